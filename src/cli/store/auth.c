@@ -36,12 +36,9 @@ int store_auth_look(StoreGroup *group, const char *kind, const char *name, json_
         return code;
 }
 
-int store_auth_connect(StoreGroup *group, const StoreArguments *arguments, size_t count, const char *complaint) {
-        int code;
+int store_auth_connect(StoreGroup *group, const StoreArguments *arguments, const char *complaint) {
+        const int code = store_check_words(group, arguments, complaint) ?: store_connect(group);
 
-        if (arguments->words.length != count)
-                return store_complain(group, STORE_EXIT_USAGE, complaint, complaint);
-        code = store_connect(group);
         /* these verbs say it twice */
         if (code == 0 && group->debug && group->old)
                 store_show_endpoints(group);
@@ -64,7 +61,7 @@ static bool print_json(const StoreGroup *group, const json_t *answer) {
 
 int store_auth_list(StoreGroup *group, const StoreArguments *arguments, const StoreAuthKind *kind) {
         json_t *answer = NULL, *one;
-        int code = store_auth_connect(group, arguments, 0, "No arguments accepted");
+        int code = store_auth_connect(group, arguments, "No arguments accepted");
         size_t i;
 
         if (code == 0)
@@ -79,7 +76,7 @@ int store_auth_list(StoreGroup *group, const StoreArguments *arguments, const St
 int store_auth_remove(StoreGroup *group, const StoreArguments *arguments, const StoreAuthKind *kind) {
         StoreAuthQuestion question = {.method = "DELETE", .kind = kind->plural, .may_make = true};
         json_t *answer = NULL;
-        int code = store_auth_connect(group, arguments, 1, kind->need_name);
+        int code = store_auth_connect(group, arguments, kind->need_name);
 
         if (code != 0)
                 return code;
@@ -95,7 +92,7 @@ int store_auth_get(StoreGroup *group, const StoreArguments *arguments, const Sto
                    void (*print)(const StoreGroup *group, const json_t *record)) {
         StoreAuthQuestion question = {.method = "GET", .kind = kind->plural};
         json_t *record = NULL;
-        int code = store_auth_connect(group, arguments, 1, kind->need_name);
+        int code = store_auth_connect(group, arguments, kind->need_name);
 
         if (code != 0)
                 return code;
@@ -112,7 +109,7 @@ int store_auth_get(StoreGroup *group, const StoreArguments *arguments, const Sto
 static int change(StoreGroup *group, const StoreArguments *arguments, const char *method, const char *done) {
         StoreAuthQuestion question = {.method = method, .kind = "enable", .may_make = true};
         json_t *json = NULL;
-        int code = store_auth_connect(group, arguments, 0, "No arguments accepted");
+        int code = store_auth_connect(group, arguments, "No arguments accepted");
 
         if (code == 0)
                 code = store_auth_ask(group, &question, &json);

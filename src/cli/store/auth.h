@@ -18,8 +18,8 @@ int store_auth_ask(StoreGroup *group, const StoreAuthQuestion *question, json_t 
 /* As above, but says nothing of an answer other than 200: *ret_json is NULL then. */
 int store_auth_look(StoreGroup *group, const char *kind, const char *name, json_t **ret_json);
 
-/* Connects, after checking the words: exactly `count`. `complaint`: etcdctl's. */
-int store_auth_connect(StoreGroup *group, const StoreArguments *arguments, size_t count, const char *complaint);
+/* Connects, after checking the words. `complaint`: etcdctl's. */
+int store_auth_connect(StoreGroup *group, const StoreArguments *arguments, const char *complaint);
 
 /* Users and roles, which these verbs treat alike. */
 typedef struct StoreAuthKind {

@@ -69,6 +69,7 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
         Error error = ERROR_NONE;
         ReplicaBackup done;
 
+        (void)store_check_words(group, arguments, NULL); /* it only warns of further words */
         if (!arguments->data_dir || !*arguments->data_dir || !arguments->backup_dir || !*arguments->backup_dir)
                 return complain(group, "--data-dir (what to back up) and --backup-dir (where to) are required");
         if (arguments->with_v3)

@@ -45,11 +45,10 @@ static void print_url(const char *endpoint, const char *token) {
 static int run_new(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_buffer_ Buffer token = BUFFER_INIT;
         uint8_t bytes[TOKEN_BYTES];
-        int code;
+        int code = store_check_words(group, arguments, NULL);
 
-        if (arguments->words.length > 0)
-                return store_complain(group, CLI_USAGE, "", "discovery new takes no arguments; --endpoints selects "
-                                                            "the store");
+        if (code != 0)
+                return code;
         if (arguments->size == 0 || arguments->size > DISCOVERY_SIZE_MAX) {
                 cli_complain(group->program, "--size is %llu; it must be 1 to %d",
                              (unsigned long long)arguments->size, DISCOVERY_SIZE_MAX);
@@ -76,6 +75,7 @@ const StoreCommand store_discovery_new = {
         .group = "discovery",
         .name = "new",
         .arguments = "",
+        .hint = "--endpoints selects the store.",
         .summary = "create a token for --discovery and print its URL",
         .example = "discovery new --size 3",
         .flags = flags,

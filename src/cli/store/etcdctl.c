@@ -222,7 +222,7 @@ static int usage_exit(const Error *error) {
 }
 
 static int run_verb(StoreGroup *group, const StoreCommand *verb, char *const *words, size_t count) {
-        _cleanup_(store_arguments_deinit) StoreArguments arguments = {0};
+        _cleanup_(store_arguments_deinit) StoreArguments arguments = {.verb = verb};
         _cleanup_free_ char **ordered = calloc(count + 1, sizeof(*ordered));
         StoreFlag flags[STORE_FLAGS_MAX];
         Error error = ERROR_NONE;

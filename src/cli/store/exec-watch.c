@@ -165,13 +165,10 @@ static int run_command(StoreGroup *group, const StoreArguments *arguments, Strin
 static int run(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_string_list_ StringList words = {0};
         char *last;
-        int code = store_connect(group);
+        int code = store_connect(group) ?: store_check_words(group, arguments, "Error:  key and command to exec required");
 
         if (code != 0)
                 return code;
-        if (arguments->words.length < 2)
-                return store_complain(group, STORE_EXIT_USAGE, "Error:  key and command to exec required",
-                                      "missing key and command: exec-watch KEY -- COMMAND [ARGUMENTS]");
         for (size_t i = 0; i < arguments->words.length; i++)
                 if (string_list_add(&words, arguments->words.items[i]) < 0)
                         return CLI_FAILED;

@@ -4,13 +4,10 @@
 static int run(StoreGroup *group, const StoreArguments *arguments) {
         StoreRequest request = {.verb = STORE_GET, .sorted = arguments->sorted, .quorum = arguments->quorum};
         StoreReply reply;
-        int code = store_connect(group);
+        int code = store_connect_for_key(group, arguments, &request.key);
 
         if (code != 0)
                 return code;
-        request.key = store_need_key(group, arguments);
-        if (!request.key)
-                return STORE_EXIT_USAGE;
         code = store_request(group, &request, &reply);
         if (code != 0)
                 return code;

@@ -167,9 +167,10 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
         Tree tree;
         int r;
 
-        if (!source || !arguments->data_dir || !*arguments->data_dir) {
-                cli_complain(group->program, "import needs the data directory or URL of an etcd, and --data-dir for "
-                                             "the new member's data");
+        if (store_check_words(group, arguments, NULL) != 0 || !source)
+                return CLI_USAGE;
+        if (!arguments->data_dir || !*arguments->data_dir) {
+                cli_complain(group->program, "import needs --data-dir for the new member's data");
                 return CLI_USAGE;
         }
         if (tree_init(&tree, NULL) < 0)

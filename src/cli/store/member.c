@@ -5,10 +5,6 @@
 #include "cli/store/target.h"
 #include "cli/table.h"
 
-static int take_words(const StoreGroup *group, const StoreArguments *arguments, size_t count, const char *complaint) {
-        return arguments->words.length == count ? 0 : store_complain(group, STORE_EXIT_USAGE, complaint, complaint);
-}
-
 /* ---- asking ---- */
 
 /* The list of members, to be released. 0, or the exit code after saying why. */
@@ -85,7 +81,7 @@ static int run_list(StoreGroup *group, const StoreArguments *arguments) {
         StoreQuestion who = {.method = "GET", .target = "/v2/members/leader", .before = "Failed to get leader:  "};
         _cleanup_store_answer_ StoreAnswer text = {0}, leader_text = {0};
         json_t *members, *leader;
-        int code = take_words(group, arguments, 0, "No arguments accepted");
+        int code = store_check_words(group, arguments, "No arguments accepted");
 
         if (code == 0)
                 code = store_connect(group);
@@ -180,7 +176,7 @@ static int run_add(StoreGroup *group, const StoreArguments *arguments) {
         StoreQuestion question = {.method = "POST", .target = "/v2/members"};
         _cleanup_store_answer_ StoreAnswer answer = {0};
         _cleanup_free_ char *body = NULL;
-        int code = take_words(group, arguments, 2, "Provide a name and a single member peerURL");
+        int code = store_check_words(group, arguments, "Provide a name and a single member peerURL");
 
         if (code == 0)
                 code = store_connect(group);
@@ -233,7 +229,7 @@ static int run_remove(StoreGroup *group, const StoreArguments *arguments) {
         StoreQuestion question = {.method = "DELETE"};
         _cleanup_store_answer_ StoreAnswer answer = {0};
         _cleanup_free_ char *target = NULL, *before = NULL;
-        int code = take_words(group, arguments, 1, "Provide a single member ID");
+        int code = store_check_words(group, arguments, "Provide a single member ID");
         const char *id;
 
         if (code == 0)
@@ -268,8 +264,7 @@ static int run_update(StoreGroup *group, const StoreArguments *arguments) {
         StoreQuestion question = {.method = "PUT"};
         _cleanup_store_answer_ StoreAnswer answer = {0};
         _cleanup_free_ char *target = NULL, *body = NULL;
-        int code = take_words(
-                group, arguments, 2,
+        int code = store_check_words(group, arguments,
                 "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)");
 
         if (code == 0)

@@ -10,13 +10,10 @@ static int set_directory(StoreGroup *group, const StoreArguments *arguments, Sto
                 .ttl = arguments->ttl,
         };
         StoreReply reply;
-        int code = store_connect(group);
+        int code = store_connect_for_key(group, arguments, &request.key);
 
         if (code != 0)
                 return code;
-        request.key = store_need_key(group, arguments);
-        if (!request.key)
-                return STORE_EXIT_USAGE;
         code = store_request(group, &request, &reply);
         if (code != 0)
                 return code;

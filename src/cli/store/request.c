@@ -181,11 +181,35 @@ int store_request_and_print(StoreGroup *group, const StoreRequest *request) {
         return CLI_OK;
 }
 
-const char *store_need_key(const StoreGroup *group, const StoreArguments *arguments) {
-        if (arguments->words.length > 0)
-                return arguments->words.items[0];
-        (void)store_complain(group, 0, "Error:  key required", "missing key; see --help");
-        return NULL;
+/* The caller has etcdctl's text, and prints it. */
+static int refuse_in_silence(const VerbCall *call) {
+        (void)call;
+        return STORE_EXIT_USAGE;
+}
+
+int store_check_words(const StoreGroup *group, const StoreArguments *arguments, const char *old) {
+        const StoreCommand *command = arguments->verb;
+        _cleanup_free_ char *name = str_printf("%s%s%s", command->group ?: "", command->group ? " " : "", command->alias ?: command->name);
+        /* etcdctl's verbs about keys pass over further words. A value must not be cut short in silence, though. */
+        const bool is_lenient = !command->group && (group->old || !strstr(command->arguments, "VALUE"));
+        const Verb verb = {.name = name ?: command->name, .arguments = command->arguments, .example = command->example,
+                           .flags = is_lenient ? VERB_IGNORES_SURPLUS : 0};
+        VerbCall call = {.verb = &verb, .program = group->program, .hint = command->hint, .arguments = arguments->words,
+                         .refuse_as_old = group->old ? refuse_in_silence : NULL};
+
+        if (verb_check_arguments(&call))
+                return 0;
+        if (group->old)
+                return store_complain(group, STORE_EXIT_USAGE, old, "");
+        return command->old_summary ? STORE_EXIT_USAGE : CLI_USAGE;
+}
+
+int store_connect_for_key(StoreGroup *group, const StoreArguments *arguments, const char **ret_key) {
+        const int code = store_connect(group) ?: store_check_words(group, arguments, "Error:  key required");
+
+        if (code == 0)
+                *ret_key = arguments->words.items[0];
+        return code;
 }
 
 /* ---- all else ---- */

@@ -48,7 +48,7 @@ static int run_add(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_free_ char *body = NULL, *text = NULL;
         json_t *there = NULL, *json = NULL;
         const char *name;
-        int code = store_auth_connect(group, arguments, 1, store_auth_role.need_name);
+        int code = store_auth_connect(group, arguments, store_auth_role.need_name);
 
         if (code != 0)
                 return code;
@@ -133,7 +133,7 @@ static int change_rights(StoreGroup *group, const StoreArguments *arguments, con
         int code = check_rights(group, arguments);
 
         if (code == 0)
-                code = store_auth_connect(group, arguments, 1, store_auth_role.need_name);
+                code = store_auth_connect(group, arguments, store_auth_role.need_name);
         if (code != 0)
                 return code;
         name = arguments->words.items[0];

@@ -25,16 +25,10 @@ static char *read_stdin(void) {
 /* Connects first, as etcdctl does: a server that is away is told before a missing argument. */
 static int set_value(StoreGroup *group, const StoreArguments *arguments, StoreRequest *request) {
         _cleanup_free_ char *value = NULL;
-        int code = store_connect(group);
+        int code = store_connect_for_key(group, arguments, &request->key);
 
         if (code != 0)
                 return code;
-        request->key = store_need_key(group, arguments);
-        if (!request->key)
-                return STORE_EXIT_USAGE;
-        if (arguments->words.length > 2 && !group->old)
-                return store_complain(group, STORE_EXIT_USAGE, "",
-                                      "too many arguments: put a value with spaces in quotes");
         value = arguments->words.length > 1 ? strdup(arguments->words.items[1]) : read_stdin();
         if (!value)
                 return store_complain(
@@ -94,9 +88,12 @@ static const StoreFlag mk_flags[] = {
 
 static const StoreFlag update_flags[] = {TTL_FLAG, {0}};
 
+static const char value_hint[] = "Put a value with spaces in quotes.";
+
 const StoreCommand store_verb_set = {
         .name = "set",
         .arguments = "KEY [VALUE]",
+        .hint = value_hint,
         .summary = "set a key; without VALUE, read it from standard input",
         .example = "set --ttl 60 /app/url http://10.0.0.1:8080",
         .old_arguments = "<key> <value>",
@@ -111,6 +108,7 @@ const StoreCommand store_verb_set = {
 const StoreCommand store_verb_mk = {
         .name = "mk",
         .arguments = "KEY [VALUE]",
+        .hint = value_hint,
         .summary = "create a key; fails if it exists",
         .example = "mk /locks/deploy m1",
         .old_arguments = "<key> <value>",
@@ -122,6 +120,7 @@ const StoreCommand store_verb_mk = {
 const StoreCommand store_verb_update = {
         .name = "update",
         .arguments = "KEY [VALUE]",
+        .hint = value_hint,
         .summary = "change an existing key",
         .example = "update /app/url http://10.0.0.2:8080",
         .old_arguments = "<key> <value>",

@@ -144,6 +144,7 @@ static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char 
                 printf("\nExample:\n  %s %s\n", group->program, verb->example);
                 return CLI_OK;
         }
+        arguments.verb = verb;
         return choose_output(group) != 0 ? CLI_USAGE : verb->run(group, &arguments);
 }
 

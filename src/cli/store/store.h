@@ -81,8 +81,11 @@ int store_request(StoreGroup *group, const StoreRequest *request, StoreReply *re
 /* As above, and prints the reply in the chosen form. */
 int store_request_and_print(StoreGroup *group, const StoreRequest *request);
 
-/* The first word, or NULL after saying that a key is needed. Borrowed. */
-const char *store_need_key(const StoreGroup *group, const StoreArguments *arguments);
+/* Counts the words by the verb's synopsis. 0, or the exit code after saying why. `old` is etcdctl's complaint. */
+int store_check_words(const StoreGroup *group, const StoreArguments *arguments, const char *old);
+
+/* Connects, and then counts the words, in etcdctl's order. The key is the first word, borrowed. 0 or the exit code. */
+int store_connect_for_key(StoreGroup *group, const StoreArguments *arguments, const char **ret_key);
 
 /* A request to any other path. */
 typedef struct StoreQuestion {

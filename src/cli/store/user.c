@@ -50,7 +50,7 @@ static int complain_password(const StoreGroup *group) {
 static int run_add(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_free_ char *name = NULL, *password = NULL;
         const char *given, *colon;
-        int code = store_auth_connect(group, arguments, 1, store_auth_user.need_name);
+        int code = store_auth_connect(group, arguments, store_auth_user.need_name);
 
         if (code != 0)
                 return code;
@@ -69,7 +69,7 @@ static int run_add(StoreGroup *group, const StoreArguments *arguments) {
 
 static int run_passwd(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_free_ char *password = NULL;
-        int code = store_auth_connect(group, arguments, 1, store_auth_user.need_name);
+        int code = store_auth_connect(group, arguments, store_auth_user.need_name);
 
         if (code != 0)
                 return code;
@@ -121,7 +121,7 @@ static int change_roles(StoreGroup *group, const StoreArguments *arguments, cons
         if (arguments->roles.length == 0)
                 return store_complain(group, STORE_EXIT_USAGE, "No roles specified; please use `--roles`",
                                       "missing roles: use --roles ROLE,ROLE");
-        code = store_auth_connect(group, arguments, 1, store_auth_user.need_name);
+        code = store_auth_connect(group, arguments, store_auth_user.need_name);
         if (code != 0)
                 return code;
         body = format_user(arguments->words.items[0], NULL, list_name, &arguments->roles, false);

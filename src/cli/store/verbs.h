@@ -6,9 +6,11 @@
 #include "cli/store/flags.h"
 
 typedef struct StoreGroup StoreGroup;
+typedef struct StoreCommand StoreCommand;
 
 /* What the flags of all verbs fill, and the words that are none. */
 typedef struct StoreArguments {
+        const StoreCommand *verb;
         StringList words;
         uint64_t ttl, previous_index, after_index;
         uint64_t size; /* of a cluster that is to be founded */
@@ -28,7 +30,7 @@ void store_arguments_deinit(StoreArguments *arguments);
 
 #define STORE_AT(member) offsetof(StoreArguments, member)
 
-typedef struct StoreCommand {
+struct StoreCommand {
         const char *group; /* "member"; NULL: the verb stands alone */
         const char *name;
         const char *alias;     /* in our own voice; NULL: none */
@@ -40,8 +42,9 @@ typedef struct StoreCommand {
         const StoreFlag *flags;   /* or NULL */
         /* Returns the exit code, having said on stderr what went wrong. */
         int (*run)(StoreGroup *group, const StoreArguments *arguments);
+        const char *hint;   /* for too few or too many arguments; may be NULL */
         bool takes_command; /* a command stands behind "--" */
-} StoreCommand;
+};
 
 typedef struct StoreCommandGroup {
         const char *name, *summary;

@@ -30,13 +30,10 @@ static int watch(StoreGroup *group, StoreWatcher *watcher) {
 static int run(StoreGroup *group, const StoreArguments *arguments) {
         StoreWatcher watcher = {0};
         const char *key;
-        int code = store_connect(group);
+        int code = store_connect_for_key(group, arguments, &key);
 
         if (code != 0)
                 return code;
-        key = store_need_key(group, arguments);
-        if (!key)
-                return STORE_EXIT_USAGE;
         code = store_watcher_begin(&watcher, group, arguments, key, arguments->forever);
         if (code == 0)
                 code = watch(group, &watcher);
