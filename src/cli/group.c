@@ -23,15 +23,3 @@ int verb_group_main(const Verb *verbs, const char *about, const char *program, i
 
         return verb ? verb_run(verb_call(verb, program, argc - 1, argv + 1), group) : code;
 }
-
-int cli_print_json(json_t *json) {
-        _cleanup_free_ char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-
-        json_decref(json);
-        if (!text) {
-                cli_complain("faering", "out of memory");
-                return CLI_FAILED;
-        }
-        (void)puts(text);
-        return CLI_OK;
-}

@@ -1,6 +1,5 @@
 #pragma once
-/* What the groups with plain tables of verbs share: finding the verb, and printing JSON. */
-#include <jansson.h>
+/* What the groups with plain tables of verbs share: finding the verb, and running it. */
 
 #include "cli/verb.h"
 
@@ -10,6 +9,3 @@ const Verb *cli_find_verb(const Verb *verbs, const char *program, const char *ab
 
 /* Finds the verb and runs it. Returns the exit code. */
 int verb_group_main(const Verb *verbs, const char *about, const char *program, int argc, char **argv, void *group);
-
-/* Takes `json`, which is NULL without memory, and prints it on one line. Returns the exit code. */
-int cli_print_json(json_t *json);

@@ -1,6 +1,7 @@
 cli_sources = files(
   'confirm.c',
   'group.c',
+  'listing.c',
   'table.c',
   'verb-read.c',
   'verb.c',
@@ -36,7 +37,7 @@ cli_dep = declare_dependency(link_with: libcli, dependencies: cli_dependencies)
 faering = executable('faering', 'main.c', include_directories: source_root, implicit_include_directories: false, dependencies: cli_dep,
            install: true)
 
-unit_tests += [{'folder': 'cli', 'dependencies': [cli_dep], 'names': ['verb-read']}]
+unit_tests += [{'folder': 'cli', 'dependencies': [cli_dep], 'names': ['listing', 'verb-read']}]
 unit_tests += [{'folder': 'cli/backup', 'dependencies': [cli_dep], 'names': ['regular']}]
 fuzzers += [{'name': 'template', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['spec', 'template']}]

@@ -8,7 +8,7 @@
 #include "cli/backup/backup.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
@@ -80,10 +80,11 @@ static int describe(Backup *backup, Error *error) {
 static int print_description(const Backup *backup) {
         const BackupHead *head = &backup->head;
 
-        return cli_print_json(json_pack("{si,ss,ss,ss,ss,sb,ss*}", "faering", 1, "cluster", head->cluster, "machine",
-                                        head->machine, "authority", head->authority ?: "", "authorityKey",
-                                        head->authority_key ?: "", "renewing", backup->is_renewing, "filesKeys",
-                                        head->files_keys));
+        return cli_print_json_new(json_pack("{si,ss,ss,ss,ss,sb,ss*}", "faering", 1, "cluster", head->cluster,
+                                            "machine", head->machine, "authority", head->authority ?: "",
+                                            "authorityKey", head->authority_key ?: "", "renewing", backup->is_renewing,
+                                            "filesKeys", head->files_keys),
+                                  JSON_COMPACT);
 }
 
 static int describe_voter(Backup *backup, Error *error) {

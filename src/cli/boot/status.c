@@ -4,6 +4,7 @@
 
 #include "boot/config/late.h"
 #include "cli/boot/boot.h"
+#include "cli/listing.h"
 
 static void print_units(const json_t *units) {
         json_t *unit;
@@ -69,8 +70,7 @@ static int print_state(const BootGroup *group, json_t *state, bool json) {
                 return CLI_FAILED;
         }
         if (json) {
-                (void)json_dumpf(state, stdout, JSON_INDENT(2));
-                printf("\n");
+                (void)cli_print_json(state, JSON_INDENT(2));
                 return str_equals(outcome, "applied") ? CLI_OK : CLI_FAILED;
         }
         (void)json_unpack(state, "{s?I, s?I, s?b}", "changed", &changed, "remade", &remade, "besideCloudInit", &beside);

@@ -4,7 +4,7 @@
 
 #include "base/secret.h"
 #include "cli/cluster/cluster.h"
-#include "cli/table.h"
+#include "cli/listing.h"
 #include "cluster/clients.h"
 #include "os/file.h"
 
@@ -21,10 +21,10 @@ static int print_json(const Clients *clients) {
                                                           "expires", client_format_expiry(client).text, "state",
                                                           client_state_name(client->state))) < 0) {
                         json_decref(list);
-                        return cli_print_json(NULL);
+                        return cli_print_json_new(NULL, JSON_COMPACT);
                 }
         }
-        return cli_print_json(json_pack("{so}", "certificates", list));
+        return cli_print_json_new(json_pack("{so}", "certificates", list), JSON_COMPACT);
 }
 
 static void print_table(const Clients *clients) {

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "cli/cluster/cluster.h"
+#include "cli/listing.h"
 #include "cluster/clients.h"
 #include "os/file.h"
 
@@ -70,7 +71,7 @@ static int answer_context(const ClusterGroup *group, const Client *wish) {
         if (r < 0)
                 answer = json_pack("{si,sb,sb,ss}", "faering", 1, "revoked", r == -EKEYREVOKED, "busy", r == -EBUSY,
                                    "refusal", *error.text ? error.text : "out of memory");
-        return cli_print_json(answer);
+        return cli_print_json_new(answer, JSON_COMPACT);
 }
 
 /* ---- where the key is made ---- */

@@ -5,6 +5,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/confirm.h"
 #include "cli/fleet/fleet.h"
+#include "cli/listing.h"
 
 typedef struct NetworkOptions {
         char *range, *port, *mtu;
@@ -157,7 +158,7 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
                 return code;
         network = after.json ?: before.json;
         if (given.as_json)
-                return cli_print_json(json_deep_copy(network));
+                return cli_print_json(network, JSON_COMPACT);
         print_network(network);
         return CLI_OK;
 }

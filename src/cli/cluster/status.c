@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "cli/cluster/cluster.h"
-#include "cli/table.h"
+#include "cli/listing.h"
 
 static void print_text(const ClusterStatus *status) {
         static const char *const headings[] = {"MACHINE", "ADDRESS", "ROLE", "STATE"};
@@ -65,7 +65,7 @@ int cluster_verb_status(void *userdata, VerbCall *call) {
                 return call->exit_code;
         if (cluster_follow_context(group, &error) < 0 || command_status(group->system, &status, &error) != 0)
                 return cluster_fail(group, "status", &error);
-        if (as_json && cli_print_json(to_json(&status)) != CLI_OK)
+        if (as_json && cli_print_json_new(to_json(&status), JSON_COMPACT) != CLI_OK)
                 return CLI_FAILED;
         if (!as_json)
                 print_text(&status);

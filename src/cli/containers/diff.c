@@ -116,8 +116,8 @@ static json_t *step_fields(const json_t *step, bool whole, bool human) {
 
 int containers_verb_history(void *userdata, VerbCall *call) {
         static const Column columns[] = {
-                {"ID", "IMAGE", false},  {"CreatedSince", "CREATED", false}, {"CreatedBy", "CREATED BY", false},
-                {"Size", "SIZE", false}, {"Comment", "COMMENT", false},      {0}};
+                {"IMAGE", .key = "ID"},  {"CREATED", .key = "CreatedSince"}, {"CREATED BY", .key = "CreatedBy"},
+                {"SIZE", .key = "Size"}, {"COMMENT", .key = "Comment"},      {0}};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;
         bool whole = false, human = true, quiet = false;

@@ -10,10 +10,10 @@
 
 /* ---- images ---- */
 
-static const Column columns[] = {{"Repository", "REPOSITORY", false}, {"Tag", "TAG", false},
-                                 {"Digest", "DIGEST", true},          {"ID", "IMAGE ID", false},
-                                 {"CreatedSince", "CREATED", false},  {"Size", "SIZE", false},
-                                 {"CreatedAt", "CREATED AT", true},   {0}};
+static const Column columns[] = {{"REPOSITORY", .key = "Repository"}, {"TAG", .key = "Tag"},
+                                 {"DIGEST", .key = "Digest", .is_hidden = true},          {"IMAGE ID", .key = "ID"},
+                                 {"CREATED", .key = "CreatedSince"},  {"SIZE", .key = "Size"},
+                                 {"CREATED AT", .key = "CreatedAt", .is_hidden = true},   {0}};
 
 static json_t *fields(const json_t *image, const char *name, bool whole) {
         _cleanup_buffer_ Buffer created = BUFFER_INIT, size = BUFFER_INIT;
@@ -52,7 +52,7 @@ static int print_images(const ContainersGroup *group, json_t *images, const char
                         (void)json_array_append_new(rows, fields(image, json_string_value(name) ?: "", whole));
         }
         memcpy(shown, columns, sizeof(columns));
-        shown[2].hidden = !digests;
+        shown[2].is_hidden = !digests;
         code = containers_show(group, shown, rows, format, header);
         json_decref(rows);
         return code;

@@ -83,21 +83,21 @@ static const char *image_text(const json_t *row, bool whole, char room[static ID
         return room;
 }
 
-static const Column columns[] = {{"ID", "CONTAINER ID", false},
-                                 {"Image", "IMAGE", false},
-                                 {"Command", "COMMAND", false},
-                                 {"RunningFor", "CREATED", false},
-                                 {"Status", "STATUS", false},
-                                 {"Ports", "PORTS", false},
-                                 {"Names", "NAMES", false},
-                                 {"CreatedAt", "CREATED AT", true},
-                                 {"State", "STATE", true},
-                                 {"Labels", "LABELS", true},
-                                 {SHOW_LABEL, "LABEL", true},
-                                 {"LocalVolumes", "LOCAL VOLUMES", true},
-                                 {"Mounts", "MOUNTS", true},
-                                 {"Networks", "NETWORKS", true},
-                                 {"Size", "SIZE", true},
+static const Column columns[] = {{"CONTAINER ID", .key = "ID"},
+                                 {"IMAGE", .key = "Image"},
+                                 {"COMMAND", .key = "Command"},
+                                 {"CREATED", .key = "RunningFor"},
+                                 {"STATUS", .key = "Status"},
+                                 {"PORTS", .key = "Ports"},
+                                 {"NAMES", .key = "Names"},
+                                 {"CREATED AT", .key = "CreatedAt", .is_hidden = true},
+                                 {"STATE", .key = "State", .is_hidden = true},
+                                 {"LABELS", .key = "Labels", .is_hidden = true},
+                                 {"LABEL", .key = SHOW_LABEL, .is_hidden = true},
+                                 {"LOCAL VOLUMES", .key = "LocalVolumes", .is_hidden = true},
+                                 {"MOUNTS", .key = "Mounts", .is_hidden = true},
+                                 {"NETWORKS", .key = "Networks", .is_hidden = true},
+                                 {"SIZE", .key = "Size", .is_hidden = true},
                                  {0}};
 
 static void append_mounts(json_t *row, Buffer *to) {
@@ -169,9 +169,9 @@ static int print_rows(const ContainersGroup *group, json_t *list, const char *fo
         int code;
 
         memcpy(shown, columns, sizeof(columns));
-        for (i = 0; shown[i].field; i++)
-                if (sizes && str_equals(shown[i].field, "Size"))
-                        shown[i].hidden = false;
+        for (i = 0; shown[i].key; i++)
+                if (sizes && str_equals(shown[i].key, "Size"))
+                        shown[i].is_hidden = false;
         json_array_foreach(list, i, row)
                 (void)json_array_append_new(rows, row_fields(row, whole));
         code = containers_show(group, shown, rows, format, header);
@@ -308,15 +308,11 @@ static int inspect_one(ContainersGroup *group, const char *name, const char *typ
 }
 
 static int print_inspected(ContainersGroup *group, json_t *found, const char *format) {
-        _cleanup_free_ char *whole = NULL;
         json_t *one;
         size_t i;
 
-        if (!format || str_equals(format, "json")) {
-                whole = json_dumps(found, format ? JSON_COMPACT : JSON_INDENT(4));
-                printf("%s\n", whole ?: "[]");
-                return CLI_OK;
-        }
+        if (!format || str_equals(format, "json"))
+                return cli_print_json(found, format ? JSON_COMPACT : JSON_INDENT(4));
         json_array_foreach (found, i, one) {
                 json_auto_t *omitted = json_pack("{s:s, s:s}", "Name", "", "Driver", ""); /* of a bind */
                 const json_t *mounts = json_object_get(one, "Mounts");

@@ -176,8 +176,8 @@ static void add_row(json_t *rows, const char *type, const Use *use) {
 
 int containers_verb_df(void *userdata, VerbCall *call) {
         static const Column columns[] = {
-                {"Type", "TYPE", false}, {"TotalCount", "TOTAL", false},        {"Active", "ACTIVE", false},
-                {"Size", "SIZE", false}, {"Reclaimable", "RECLAIMABLE", false}, {0}};
+                {"TYPE", .key = "Type"}, {"TOTAL", .key = "TotalCount"},        {"ACTIVE", .key = "Active"},
+                {"SIZE", .key = "Size"}, {"RECLAIMABLE", .key = "Reclaimable"}, {0}};
         ContainersGroup *group = userdata;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;

@@ -60,27 +60,9 @@ int containers_show_one(const ContainersGroup *group, json_t *value, const char 
 static json_t *titles_of(const Column *columns) {
         json_t *titles = json_object();
 
-        for (; columns->field; columns++)
-                (void)json_object_set_new(titles, columns->field, json_string(columns->title));
+        for (; columns->key; columns++)
+                (void)json_object_set_new(titles, columns->key, json_string(columns->heading));
         return titles;
-}
-
-static void print_columns(const Column *columns, const json_t *rows, bool header) {
-        _cleanup_table_ Table table;
-        size_t count = 0, i;
-        json_t *row;
-
-        for (const Column *column = columns; column->field; column++)
-                count += !column->hidden;
-        table_init(&table, count);
-        for (const Column *column = columns; column->field; column++)
-                if (!column->hidden)
-                        (void)table_add(&table, column->title);
-        json_array_foreach ((json_t *)(uintptr_t)rows, i, row)
-                for (const Column *column = columns; column->field; column++)
-                        if (!column->hidden)
-                                (void)table_add(&table, json_text(row, column->field));
-        table_print(&table, TABLE_WIDE, header);
 }
 
 /* Cells are what tabs part. */
@@ -129,14 +111,13 @@ int containers_show(const ContainersGroup *group, const Column *columns, json_t 
         if (!plain)
                 return CLI_FAILED;
         if (str_equals(plain, table_word))
-                print_columns(columns, rows, header);
-        else if (str_starts_with(plain, table_word))
+                return listing_print(&(Listing){.columns = columns, .style = TABLE_WIDE, .no_legend = !header}, rows);
+        if (str_starts_with(plain, table_word))
                 return print_table(group, columns, rows,
                                    plain + strlen(table_word) + strspn(plain + strlen(table_word), " "), header);
-        else
-                json_array_foreach (rows, i, row)
-                        if (code == CLI_OK)
-                                code = containers_show_one(group, row, plain);
+        json_array_foreach (rows, i, row)
+                if (code == CLI_OK)
+                        code = containers_show_one(group, row, plain);
         return code;
 }
 

@@ -1,17 +1,13 @@
 #pragma once
 /* Rows of an answer as docker shows them: a table, or what --format makes of each row. */
 #include "cli/containers/containers.h"
+#include "cli/listing.h"
 
 #define SHOW_LABEL                                                                                                     \
         "Label" /* the field of a row that has its labels, for {{.Label "NAME"}}; it is not shown by itself */
 
-typedef struct Column {
-        const char *field; /* as templates call it; NULL ends the list */
-        const char *title;
-        bool hidden; /* only templates show it */
-} Column;
-
-/* `rows`: an array of objects that have all fields of `columns`, as texts. `format`: NULL and "table" show the columns; "table TEMPLATE",
+/* The keys of `columns` are the names that templates use; only those show the hidden ones.
+ * `rows`: an array of objects that have all fields of `columns`, as texts. `format`: NULL and "table" show the columns; "table TEMPLATE",
  * "json" and templates as docker has them. `header`: the first line has the titles. The exit code. */
 int containers_show(const ContainersGroup *group, const Column *columns, json_t *rows, const char *format, bool header);
 

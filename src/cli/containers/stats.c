@@ -8,11 +8,16 @@
 
 enum { PERIOD_MSEC = 1000, ID_SHOWN = 12 };
 
-static const Column columns[] = {{"ID", "CONTAINER ID", false},    {"Name", "NAME", false},
-                                 {"CPUPerc", "CPU %", false},      {"MemUsage", "MEM USAGE / LIMIT", false},
-                                 {"MemPerc", "MEM %", false},      {"NetIO", "NET I/O", false},
-                                 {"BlockIO", "BLOCK I/O", false},  {"PIDs", "PIDS", false},
-                                 {"Container", "CONTAINER", true}, {0}};
+static const Column columns[] = {{"CONTAINER ID", .key = "ID"},
+                                 {"NAME", .key = "Name"},
+                                 {"CPU %", .key = "CPUPerc"},
+                                 {"MEM USAGE / LIMIT", .key = "MemUsage"},
+                                 {"MEM %", .key = "MemPerc"},
+                                 {"NET I/O", .key = "NetIO"},
+                                 {"BLOCK I/O", .key = "BlockIO"},
+                                 {"PIDS", .key = "PIDs"},
+                                 {"CONTAINER", .key = "Container", .is_hidden = true},
+                                 {0}};
 
 static double cpu_percent(const json_t *now, const json_t *before) {
         const json_t *cpu = json_object_get(now, "cpu_stats"), *old = json_object_get(before, "cpu_stats");

@@ -58,8 +58,7 @@ static json_t *pairs_json(const StringList *pairs) {
 }
 
 static int inspect_all(ContainersGroup *group, const char *kind, const StringList *names, const char *format) {
-        json_t *found = json_array();
-        _cleanup_free_ char *text = NULL;
+        json_auto_t *found = json_array();
         int code = CLI_OK;
 
         for (size_t i = 0; i < names->length; i++) {
@@ -73,10 +72,8 @@ static int inspect_all(ContainersGroup *group, const char *kind, const StringLis
         }
         for (size_t i = 0; format && i < json_array_size(found); i++)
                 code |= containers_show_one(group, json_array_get(found, i), format);
-        text = format ? NULL : json_dumps(found, JSON_INDENT(4));
         if (!format)
-                printf("%s\n", text ?: "[]");
-        json_decref(found);
+                (void)cli_print_json(found, JSON_INDENT(4));
         return code;
 }
 
@@ -124,10 +121,15 @@ static void insert_by_name(json_t *rows, json_t *row) {
 
 static int show_networks(const ContainersGroup *group, const json_t *found, bool quiet, bool whole,
                          const char *format) {
-        static const Column columns[] = {
-                {"ID", "NETWORK ID", false}, {"Name", "NAME", false},           {"Driver", "DRIVER", false},
-                {"Scope", "SCOPE", false},   {"Labels", "LABELS", true},        {"Internal", "INTERNAL", true},
-                {"IPv6", "IPV6", true},      {"CreatedAt", "CREATED AT", true}, {0}};
+        static const Column columns[] = {{"NETWORK ID", .key = "ID"},
+                                         {"NAME", .key = "Name"},
+                                         {"DRIVER", .key = "Driver"},
+                                         {"SCOPE", .key = "Scope"},
+                                         {"LABELS", .key = "Labels", .is_hidden = true},
+                                         {"INTERNAL", .key = "Internal", .is_hidden = true},
+                                         {"IPV6", .key = "IPv6", .is_hidden = true},
+                                         {"CREATED AT", .key = "CreatedAt", .is_hidden = true},
+                                         {0}};
         json_t *rows = json_array(), *row;
         size_t i;
         int code;
@@ -313,9 +315,12 @@ int containers_verb_network(void *group, VerbCall *call) {
 /* ---- volumes ---- */
 
 static int show_volumes(const ContainersGroup *group, const json_t *found, bool quiet, bool whole, const char *format) {
-        static const Column columns[] = {{"Driver", "DRIVER", false}, {"Name", "VOLUME NAME", false},
-                                         {"Labels", "LABELS", true},  {"Mountpoint", "MOUNTPOINT", true},
-                                         {"Scope", "SCOPE", true},    {0}};
+        static const Column columns[] = {{"DRIVER", .key = "Driver"},
+                                         {"VOLUME NAME", .key = "Name"},
+                                         {"LABELS", .key = "Labels", .is_hidden = true},
+                                         {"MOUNTPOINT", .key = "Mountpoint", .is_hidden = true},
+                                         {"SCOPE", .key = "Scope", .is_hidden = true},
+                                         {0}};
         json_t *rows = json_array(), *row;
         size_t i;
         int code;

@@ -8,7 +8,7 @@
 #include "base/secret.h"
 #include "cli/context/verbs.h"
 #include "cli/group.h"
-#include "cli/table.h"
+#include "cli/listing.h"
 #include "context/context-internal.h"
 #include "os/file.h"
 
@@ -216,7 +216,7 @@ static int verb_list(void *group, VerbCall *call) {
                     0)
                         return verb_fail(call, &ERROR_NONE);
         if (as_json)
-                return cli_print_json(json_pack("{sO}", "contexts", contexts));
+                return cli_print_json_new(json_pack("{sO}", "contexts", contexts), JSON_COMPACT);
         print_table(call, contexts);
         return CLI_OK;
 }

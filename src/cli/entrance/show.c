@@ -2,7 +2,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret) {
         return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);
@@ -65,7 +65,7 @@ int entrance_verb_list(void *group, VerbCall *call) {
                 (void)json_object_set(item, "certificate", entrance_certificate(answer.json, json_text(item, "host")));
         }
         if (as_json)
-                return cli_print_json(json_incref(routes));
+                return cli_print_json(routes, JSON_COMPACT);
         table_print(&table, TABLE_SPACES, !no_legend);
         cli_flush();
         if (*json_text(answer.json, "problem"))
@@ -131,7 +131,7 @@ int entrance_verb_show(void *group, VerbCall *call) {
         if (code != 0)
                 return code;
         if (as_json)
-                return cli_print_json(json_incref(answer.json));
+                return cli_print_json(answer.json, JSON_COMPACT);
         print_settings(json_object_get(answer.json, "settings"));
         json_object_foreach (json_object_get(answer.json, "own"), name, own) {
                 _cleanup_buffer_ Buffer names = BUFFER_INIT, day = BUFFER_INIT;

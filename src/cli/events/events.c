@@ -11,6 +11,7 @@
 #include "base/moment.h"
 #include "cli/events/line.h"
 #include "cli/fleet/fleet.h"
+#include "cli/listing.h"
 #include "context/context.h"
 
 #define NOT_GIVEN UINT64_MAX
@@ -91,10 +92,9 @@ static void print_answer(Reader *reader, const json_t *answer) {
                 const EventLine line = event_line(event);
 
                 if (reader->as_json)
-                        (void)json_dumpf(event, stdout, JSON_COMPACT | JSON_ENSURE_ASCII);
+                        (void)cli_print_json(event, JSON_COMPACT | JSON_ENSURE_ASCII);
                 else
-                        printf("%s%s", line.lead, line.text);
-                printf("\n");
+                        printf("%s%s\n", line.lead, line.text);
                 reader->reached = max_of(reader->reached, (time_t)json_int(event, "time"));
                 reader->printed++;
         }

@@ -1,7 +1,7 @@
 /* What the verbs about sealed files share: their command lines, their requests and their listings. */
 #include "base/json.h"
 #include "cli/files/files.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret) {
         return fleet_check(group, fleet_client_send_secret(&group->client, request, ret, &group->error));
@@ -23,7 +23,7 @@ int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call) {
                 return code;
         items = json_object_get(answer.json, listing->resource);
         if (as_json)
-                return cli_print_json(json_incref(items));
+                return cli_print_json(items, JSON_COMPACT);
         table_init(&table, listing->columns);
         for (i = 0; i < listing->columns; i++)
                 (void)table_add(&table, listing->header[i]);

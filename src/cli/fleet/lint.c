@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "cli/fleet/programs.h"
+#include "cli/listing.h"
 #include "fleet/unit/lint.h"
 #include "fleet/unit/programs.h"
 
@@ -346,10 +347,7 @@ static void print_json(const Linting *linting, bool cluster) {
         json_t *all = json_pack("{s:O, s:I, s:I, s:b}", "files", linting->files, "errors", (json_int_t)linting->errors,
                                 "warnings", (json_int_t)linting->warnings, "cluster", cluster);
 
-        if (all)
-                (void)json_dumpf(all, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
-        printf("\n");
-        json_decref(all);
+        (void)cli_print_json_new(all, JSON_INDENT(2) | JSON_SORT_KEYS);
 }
 
 static int lint_files(FleetGroup *group, Linting *linting, const StringList *arguments) {

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "cli/fleet/live.h"
 #include "cli/fleet/volumes.h"
+#include "cli/listing.h"
 #include "fleet/unit/unit.h"
 #include "fleetclient/names.h"
 
@@ -81,8 +82,7 @@ static int print_fields(FleetGroup *group, const Field *known, const ListOptions
 
         if (options->output && str_equals(options->output, "json")) {
                 add_names(entries);
-                (void)json_dumpf(entries, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
-                printf("\n");
+                (void)cli_print_json(entries, JSON_INDENT(2) | JSON_SORT_KEYS);
                 return CLI_OK;
         }
         if (options->output && !str_equals(options->output, "table")) {

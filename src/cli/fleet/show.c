@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "cli/fleet/log-tail.h"
+#include "cli/listing.h"
 #include "fleet/unit/resources.h"
 #include "fleet/unit/unit.h"
 #include "fleetclient/memory-limits.h"
@@ -212,10 +213,7 @@ static void print_json(json_t *unit, json_t *state, json_t *states, json_t *expl
         json_t *all = json_pack("{s:O, s:o, s:O, s:O}", "unit", unit, "state", json_object_size(state) > 0 ? json_incref(state) : json_null(),
                                 "states", states, "explanation", explanation);
 
-        if (all)
-                (void)json_dumpf(all, stdout, JSON_SORT_KEYS);
-        printf("\n");
-        json_decref(all);
+        (void)cli_print_json_new(all, JSON_SORT_KEYS);
 }
 
 /* On each machine where it is to be. */

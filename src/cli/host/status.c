@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "cli/host/host.h"
+#include "cli/listing.h"
 #include "update/disk.h"
 #include "update/holders.h"
 #include "update/rules/versions.h"
@@ -156,9 +157,8 @@ int host_verb_status(void *userdata, VerbCall *call) {
         }
         if (host.system.has_cluster)
                 gather_cluster(&host, status);
-        if (!as_json)
-                print_text(status);
-        else if (json_dumpf(status, stdout, JSON_INDENT(2)) == 0)
-                printf("\n");
+        if (as_json)
+                return cli_print_json(status, JSON_INDENT(2));
+        print_text(status);
         return CLI_OK;
 }

@@ -4,6 +4,7 @@
 #include <sched.h>
 
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/local/local.h"
 #include "status/daemons.h"
 
@@ -157,13 +158,6 @@ static void print_table(const json_t *machines, const Probe *probes, bool legend
         table_print(&table, TABLE_SPACES, legend);
 }
 
-/* Takes `object`. */
-static void print_object(json_t *object) {
-        (void)json_dumpf(object, stdout, JSON_INDENT(2));
-        (void)fputc('\n', stdout);
-        json_decref(object);
-}
-
 static void print_json(json_t *machines, const Probe *probes) {
         json_t *machine;
         size_t i;
@@ -175,7 +169,7 @@ static void print_json(json_t *machines, const Probe *probes) {
                 (void)json_object_set_new(machine, "units", units < 0 ? json_null() : json_integer(units));
                 (void)json_object_set_new(machine, "why", json_string(why_not(machine, &probes[i])));
         }
-        print_object(json_pack("{s:O}", "machines", machines));
+        (void)cli_print_json_new(json_pack("{s:O}", "machines", machines), JSON_INDENT(2));
 }
 
 static int print_machines(Status *status, const json_t *answer) {
@@ -221,7 +215,7 @@ static int print_host(const Status *status) {
                        table_add(&table, json_is_true(json_object_get(daemon, "up")) ? "up" : "down") < 0 ||
                        table_add(&table, json_text(daemon, "why")) < 0);
         if (status->json)
-                print_object(json_pack("{s:[], s:O}", "machines", "host", daemons));
+                (void)cli_print_json_new(json_pack("{s:[], s:O}", "machines", "host", daemons), JSON_INDENT(2));
         else
                 table_print(&table, TABLE_SPACES, !status->no_legend);
         if (!status->json && !status->no_legend)

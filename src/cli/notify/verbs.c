@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "cli/files/files.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 #include "cli/notify/verbs.h"
 #include "notify/message.h"
 #include "offsite/notes.h"
@@ -77,7 +77,7 @@ static int verb_list(void *userdata, VerbCall *call) {
         if (!all)
                 return ui_check(fleet_ui(group), r ?: -ENOMEM, &error);
         if (as_json)
-                return cli_print_json(take_ptr(all));
+                return cli_print_json(all, JSON_COMPACT);
         print_receivers(all, !no_legend);
         return CLI_OK;
 }

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "cli/backup/target.h"
 #include "cli/context/verbs.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
 #include "offsite/settings.h"
@@ -103,7 +103,7 @@ int offsite_verb_list(void *group, VerbCall *call) {
         while (json_array_size(reading.snapshots) > 0 &&
                json_int(json_array_get(reading.snapshots, 0), "at") > reading.at)
                 (void)json_array_remove(reading.snapshots, 0);
-        return as_json ? cli_print_json(json_incref(reading.snapshots))
+        return as_json ? cli_print_json(reading.snapshots, JSON_COMPACT)
                        : ui_check(fleet_ui(group), print_list(reading.snapshots, !no_legend), &error);
 }
 

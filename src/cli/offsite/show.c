@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/confirm.h"
-#include "cli/group.h"
+#include "cli/listing.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
 #include "offsite/settings.h"
@@ -89,11 +89,12 @@ static int print_json(const Offsite *offsite, const char *repository) {
 
         if (offsite_judge(offsite->notes, offsite_now(), problems, remarks) < 0)
                 return -ENOMEM;
-        return cli_print_json(json_pack("{s:b, s:s?, s:O?, s:O?, s:O?, s:O?, s:O}", "on", settings != NULL,
-                                        "repository", repository, "everySec", json_object_get(settings, "every"),
-                                        "keepSec", json_object_get(settings, "keep"), "cluster",
-                                        json_object_get(offsite->notes, "cluster"), "machines",
-                                        json_object_get(offsite->notes, "machines"), "problems", problems)) == CLI_OK
+        return cli_print_json_new(json_pack("{s:b, s:s?, s:O?, s:O?, s:O?, s:O?, s:O}", "on", settings != NULL,
+                                            "repository", repository, "everySec", json_object_get(settings, "every"),
+                                            "keepSec", json_object_get(settings, "keep"), "cluster",
+                                            json_object_get(offsite->notes, "cluster"), "machines",
+                                            json_object_get(offsite->notes, "machines"), "problems", problems),
+                                  JSON_COMPACT) == CLI_OK
                        ? 0
                        : -ENOMEM;
 }

@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/local/local.h"
 #include "cli/status/print.h"
 #include "context/context.h"
@@ -12,11 +13,6 @@
 #include "status/facts.h"
 
 enum { NO_CLUSTER_HERE = 1 };
-
-static void print_json(const json_t *json) {
-        (void)json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
-        printf("\n");
-}
 
 static size_t terminal_width(void) {
         struct winsize size;
@@ -81,7 +77,7 @@ static int run(void *group, VerbCall *call) {
         }
         daemons_trim(json_object_get(report, "host"));
         if (as_json)
-                print_json(report);
+                (void)cli_print_json(report, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
         else
                 report_print(report, &(ReportStyle){.legend = !no_legend, .all = all, .width = terminal_width()});
         return check && !json_flag(report, "ok") ? CLI_FAILED : CLI_OK;
@@ -116,7 +112,7 @@ int status_list_machines(void *group, VerbCall *call) {
                 return CLI_FAILED;
         }
         if (as_json)
-                print_json(machines);
+                (void)cli_print_json(machines, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
         else
                 report_print_machines(machines, !no_legend, true);
         return CLI_OK;

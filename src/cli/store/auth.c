@@ -2,6 +2,7 @@
 #include "cli/store/auth.h"
 
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/store/target.h"
 
 static int ask(StoreGroup *group, const StoreQuestion *question, const char *kind, const char *name,
@@ -54,8 +55,7 @@ const StoreAuthKind store_auth_role = {"roles", "role", "Role", "Please provide 
 static bool print_json(const StoreGroup *group, const json_t *answer) {
         if (group->old || group->output != STORE_OUTPUT_JSON)
                 return false;
-        (void)json_dumpf(answer, stdout, JSON_COMPACT);
-        printf("\n");
+        (void)cli_print_json(answer, JSON_COMPACT);
         return true;
 }
 

@@ -1,5 +1,6 @@
 /* copies, copy and discard: list the kept copies, make one, and delete one. */
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/volume/volume.h"
 
 /* Inserts those that are not `seen` yet, by their time. */
@@ -87,8 +88,7 @@ int volume_verb_copies(void *group, VerbCall *call) {
                 return code;
         copies = collect(command.all, command.volume);
         if (as_json) {
-                (void)json_dumpf(copies, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
-                printf("\n");
+                (void)cli_print_json(copies, JSON_INDENT(2) | JSON_SORT_KEYS);
         } else {
                 print_copies(copies, !no_legend);
         }

@@ -1,5 +1,6 @@
 /* list: the volumes from this machine's daemon, and their sizes from the machines that have them. */
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/volume/volume.h"
 
 /* The machine's answer, which is asked for once and kept in `known`. A machine that cannot tell is reported. */
@@ -156,8 +157,7 @@ int volume_verb_list(void *userdata, VerbCall *call) {
         json_array_foreach (volumes, i, volume)
                 volume_add_sizes(group, volume, sizes);
         if (as_json) {
-                (void)json_dumpf(volumes, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
-                printf("\n");
+                (void)cli_print_json(volumes, JSON_INDENT(2) | JSON_SORT_KEYS);
                 return CLI_OK;
         }
         table_init(&table, ARRAY_SIZE(header));
