@@ -6,46 +6,8 @@
 #include "base/json.h"
 #include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
+#include "cli/listing.h"
 #include "fleetclient/names.h"
-
-int app_print_rows(const json_t *rows, bool as_json, const char *const *columns) {
-        _cleanup_table_ Table table = {0};
-        size_t count = 0;
-        int r = 0;
-
-        if (as_json) {
-                r = json_dumpf(rows, stdout, JSON_INDENT(2));
-                printf("\n");
-                return r < 0 ? CLI_FAILED : CLI_OK;
-        }
-        while (columns[2 * count])
-                count++;
-        table_init(&table, count);
-        for (size_t i = 0; r == 0 && i < count * (json_array_size(rows) + 1); i++) {
-                const json_t *value =
-                        i < count ? NULL
-                                  : json_object_get(json_array_get(rows, i / count - 1), columns[2 * (i % count) + 1]);
-                _cleanup_buffer_ Buffer cell = BUFFER_INIT;
-
-                if (i < count)
-                        (void)buffer_append_string(&cell, columns[2 * i]);
-                else if (str_equals(columns[2 * (i % count)], "AGE") && json_integer_value(value) > 0)
-                        human_duration(
-                                (Usec)max_of((json_int_t)(clock_wall() / USEC_PER_SEC) - json_integer_value(value), 0) *
-                                        USEC_PER_SEC,
-                                &cell);
-                else if (json_integer_value(value) > 0)
-                        (void)buffer_append_u64(&cell, (uint64_t)json_integer_value(value));
-                else if (json_is_array(value))
-                        app_list_join(value, ", ", &cell);
-                else
-                        (void)buffer_append_string(&cell, json_as_text(value));
-                r = table_add(&table, buffer_length(&cell) > 0 ? buffer_string(&cell) ?: "" : "-");
-        }
-        if (r == 0)
-                table_print(&table, TABLE_SPACES, true);
-        return r < 0 ? CLI_FAILED : CLI_OK;
-}
 
 /* While a deploy is under way, a unit can be of either version. */
 static const json_t *record_of(const App *app, const char *service) {
@@ -115,11 +77,25 @@ static void note_unasked(const App *app, const json_t *rows, const json_t *runni
 }
 
 int app_verb_ps(void *group, VerbCall *call) {
-        static const char *const columns[] = {"SERVICE", "service", "INSTANCE", "instance", "MACHINE", "machine",
-                                              "ADDRESS", "address", "STATE",    "state",    "AGE",     "since",
-                                              "PORTS",   "ports",   "NOTE",     "why",      NULL};
-        static const char *const of_names[] = {"PUBLISHED",   "url",         "SERVICE", "service", "PORT", "port",
-                                               "CERTIFICATE", "certificate", "NOTE",    "problem", NULL};
+        static const Column columns[] = {
+                {"SERVICE", .key = "service"},
+                {"INSTANCE", .key = "instance", .write = app_write_number},
+                {"MACHINE", .key = "machine"},
+                {"ADDRESS", .key = "address"},
+                {"STATE", .key = "state"},
+                {"AGE", .key = "since", .write = app_write_age},
+                {"PORTS", .key = "ports"},
+                {"NOTE", .key = "why"},
+                {0},
+        };
+        static const Column of_names[] = {
+                {"PUBLISHED", .key = "url"},
+                {"SERVICE", .key = "service"},
+                {"PORT", .key = "port", .write = app_write_number},
+                {"CERTIFICATE", .key = "certificate"},
+                {"NOTE", .key = "problem"},
+                {0},
+        };
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *rows = json_array(), *running = NULL, *published = NULL;
@@ -202,9 +178,17 @@ static json_t *describe_app(const App *app) {
 
 int app_verb_list(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        static const char *const columns[] = {"NAME",  "name",  "VERSION", "version", "STATE", "state",
-                                              "READY", "ready", "MACHINE", "machine", "AGE",   "since",
-                                              "PORTS", "ports", "NOTE",    "why",     NULL};
+        static const Column columns[] = {
+                {"NAME", .key = "name"},
+                {"VERSION", .key = "version", .write = app_write_number},
+                {"STATE", .key = "state"},
+                {"READY", .key = "ready"},
+                {"MACHINE", .key = "machine"},
+                {"AGE", .key = "since", .write = app_write_age},
+                {"PORTS", .key = "ports"},
+                {"NOTE", .key = "why"},
+                {0},
+        };
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *heads = NULL, *rows = json_array();
@@ -228,4 +212,23 @@ int app_verb_list(void *userdata, VerbCall *call) {
                         return app_out_of_memory(&app);
         }
         return app_print_rows(rows, as_json, columns) ?: code;
+}
+
+void app_write_age(const Cell *cell) {
+        const json_int_t since = json_integer_value(cell->value), now = (json_int_t)(clock_wall() / USEC_PER_SEC);
+
+        if (since > 0)
+                human_duration((Usec)max_of(now - since, 0) * USEC_PER_SEC, cell->text);
+}
+
+void app_write_number(const Cell *cell) {
+        if (json_integer_value(cell->value) > 0)
+                (void)buffer_append_u64(cell->text, (uint64_t)json_integer_value(cell->value));
+        else
+                cell_put(cell, json_as_text(cell->value));
+}
+
+int app_print_rows(const json_t *rows, bool as_json, const Column *columns) {
+        return as_json ? cli_print_json(rows, JSON_INDENT(2))
+                       : listing_print(&(Listing){.columns = columns, .empty = "-"}, rows);
 }

@@ -1,14 +1,19 @@
 #pragma once
 /* "faering deploy" and the verbs of "faering app". All get a FleetGroup. */
 #include "cli/fleet/fleet.h"
+#include "cli/listing.h"
 
 extern const Verb app_verbs[], deploy_verbs[];
 
 int app_group_main(const char *program, int argc, char **argv);
 int deploy_main(const char *program, int argc, char **argv);
 
-/* Prints an array of objects. `columns` has a heading and a key for each column, and ends with NULL. The exit code. */
-int app_print_rows(const json_t *rows, bool as_json, const char *const *columns);
+/* Prints a listing in the style of all verbs of this group. The exit code. */
+int app_print_rows(const json_t *rows, bool as_json, const Column *columns);
+
+/* Cells: the time since a moment, and a number. 0 means that there is none. */
+void app_write_age(const Cell *cell);
+void app_write_number(const Cell *cell);
 
 VerbRun app_verb_deploy;
 VerbRun app_verb_diff;

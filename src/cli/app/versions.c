@@ -4,6 +4,7 @@
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
+#include "cli/listing.h"
 
 /* Sets an array of phrases for each service that differs. `from` may be NULL. */
 static int compare_versions(App *app, const json_t *from, const json_t *to, bool in_detail, json_t *changes) {
@@ -59,8 +60,15 @@ static int add_version(App *app, json_int_t number, json_t *rows) {
 }
 
 int app_verb_versions(void *group, VerbCall *call) {
-        static const char *const columns[] = {"VERSION", "version", "STATE",    "state",   "AGE",     "time", "BY",
-                                              "by",      "AFTER",   "previous", "CHANGED", "changed", NULL};
+        static const Column columns[] = {
+                {"VERSION", .key = "version", .write = app_write_number},
+                {"STATE", .key = "state"},
+                {"AGE", .key = "time", .write = app_write_age},
+                {"BY", .key = "by"},
+                {"AFTER", .key = "previous", .write = app_write_number},
+                {"CHANGED", .key = "changed"},
+                {0},
+        };
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *rows = json_array();

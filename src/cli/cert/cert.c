@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/secret.h"
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
@@ -10,7 +11,7 @@
 
 /* ---- list ---- */
 
-static int print_json(const Clients *clients) {
+static json_t *to_json(const Clients *clients) {
         json_t *list = json_array();
 
         for (size_t i = 0; i < clients->count; i++) {
@@ -21,33 +22,28 @@ static int print_json(const Clients *clients) {
                                                           "expires", client_format_expiry(client).text, "state",
                                                           client_state_name(client->state))) < 0) {
                         json_decref(list);
-                        return cli_print_json_new(NULL, JSON_COMPACT);
+                        return NULL;
                 }
         }
-        return cli_print_json_new(json_pack("{so}", "certificates", list), JSON_COMPACT);
+        return json_pack("{so}", "certificates", list);
 }
 
-static void print_table(const Clients *clients) {
-        static const char *const headings[] = {"ID", "NAME", "ACCESS", "EXPIRES", "STATE"};
-        _cleanup_table_ Table table;
-
-        table_init(&table, ARRAY_SIZE(headings));
-        for (size_t i = 0; i < ARRAY_SIZE(headings); i++)
-                (void)table_add(&table, headings[i]);
-        for (size_t i = 0; i < clients->count; i++) {
-                const Client *client = &clients->items[i];
-                char id[CLIENT_ID_LENGTH + 1], day[sizeof("2000-01-01")];
-
-                TEXT_COPY(id, client->key);
-                TEXT_COPY(day, client_format_expiry(client).text);
-                (void)table_add(&table, id);
-                (void)table_add(&table, client->name);
-                (void)table_add(&table, client->read_only ? "read-only" : "full");
-                (void)table_add(&table, day);
-                (void)table_add(&table, client_state_name(client->state));
-        }
-        table_print(&table, TABLE_SPACES, true);
+static void write_access(const Cell *cell) {
+        cell_put(cell, json_is_true(cell->value) ? "read-only" : "full");
 }
+
+static void write_day(const Cell *cell) {
+        (void)buffer_printf(cell->text, "%.10s", json_as_text(cell->value));
+}
+
+static const Column columns[] = {
+        {"ID", .key = "id"},
+        {"NAME", .key = "name"},
+        {"ACCESS", .key = "readOnly", .write = write_access},
+        {"EXPIRES", .key = "expires", .write = write_day},
+        {"STATE", .key = "state"},
+        {0},
+};
 
 static int verb_list(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
@@ -55,6 +51,7 @@ static int verb_list(void *userdata, VerbCall *call) {
         _cleanup_self_ Self self = {0};
         bool as_json = false, has_leader;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        json_auto_t *all = NULL;
         Error error = ERROR_NONE;
 
         if (!verb_read(call, options))
@@ -67,10 +64,10 @@ static int verb_list(void *userdata, VerbCall *call) {
         if (!has_leader)
                 cli_complain(group->program,
                              "list: the cluster has no majority, so the list may lack the latest changes");
-        if (as_json)
-                return print_json(&clients);
-        print_table(&clients);
-        return CLI_OK;
+        all = to_json(&clients);
+        if (as_json || !all)
+                return cli_print_json(all, JSON_COMPACT);
+        return listing_print(&(Listing){.columns = columns}, json_object_get(all, "certificates"));
 }
 
 /* ---- revoke ---- */

@@ -36,21 +36,18 @@ static int ask(FleetGroup *group, const json_t *change, JsonAnswer *answer) {
         return CLI_FAILED;
 }
 
-static void add_machine(Table *table, const json_t *machine) {
-        const json_t *blocks = json_object_get(machine, "blocks");
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static void write_name(const Cell *cell) {
+        cell_put(cell, json_text(cell->row, *json_text(cell->row, "hostname") ? "hostname" : "id"));
+}
 
-        if (json_array_size(blocks) == 0)
-                return;
-        for (size_t i = 0; i < json_array_size(blocks); i++)
-                (void)buffer_printf(&text, "%s%s", i ? "," : "", json_item(blocks, i));
-        (void)table_add(table, json_text(machine, *json_text(machine, "hostname") ? "hostname" : "id"));
-        (void)table_add(table, buffer_string(&text) ?: "");
-        (void)table_add(table, !json_flag(machine, "present")    ? "away"
-                               : !json_flag(machine, "able")     ? "runs an older release"
-                               : *json_text(machine, "problem")  ? json_text(machine, "problem")
-                               : !*json_text(machine, "address") ? "starting"
-                                                                 : "ready");
+static void write_state(const Cell *cell) {
+        const json_t *machine = cell->row;
+
+        cell_put(cell, !json_flag(machine, "present")    ? "away"
+                       : !json_flag(machine, "able")     ? "runs an older release"
+                       : *json_text(machine, "problem")  ? json_text(machine, "problem")
+                       : !*json_text(machine, "address") ? "starting"
+                                                         : "ready");
 }
 
 static int compare_names(const void *a, const void *b) {
@@ -58,9 +55,16 @@ static int compare_names(const void *a, const void *b) {
                           json_text(*(const json_t *const *)b, "hostname"));
 }
 
-static void add_machines(Table *table, const json_t *machines) {
+static void print_machines(const json_t *machines) {
+        static const Column columns[] = {
+                {"MACHINE", .write = write_name},
+                {"ADDRESSES", .key = "blocks", .write = cell_write_commas},
+                {"STATE", .write = write_state},
+                {0},
+        };
+        json_auto_t *rows = json_array();
         const size_t count = json_array_size(machines);
-        _cleanup_free_ const json_t **sorted = calloc(count + 1, sizeof(*sorted));
+        _cleanup_free_ json_t **sorted = calloc(count + 1, sizeof(*sorted));
 
         if (!sorted)
                 return;
@@ -68,13 +72,12 @@ static void add_machines(Table *table, const json_t *machines) {
                 sorted[i] = json_array_get(machines, i);
         qsort(sorted, count, sizeof(*sorted), compare_names);
         for (size_t i = 0; i < count; i++)
-                add_machine(table, sorted[i]);
+                if (json_array_size(json_object_get(sorted[i], "blocks")) > 0)
+                        (void)json_array_append(rows, sorted[i]);
+        (void)listing_print(&(Listing){.columns = columns}, rows);
 }
 
 static void print_network(const json_t *network) {
-        static const char *const headings[] = {"MACHINE", "ADDRESSES", "STATE"};
-        _cleanup_table_ Table table = {0};
-
         if (*json_text(network, "problem")) {
                 printf("The settings are not known: %s.\n", json_text(network, "problem"));
                 return;
@@ -85,11 +88,7 @@ static void print_network(const json_t *network) {
                 printf("No unit uses the cluster network yet.\n");
                 return;
         }
-        table_init(&table, ARRAY_SIZE(headings));
-        for (size_t i = 0; i < ARRAY_SIZE(headings); i++)
-                (void)table_add(&table, headings[i]);
-        add_machines(&table, json_object_get(network, "machines"));
-        table_print(&table, TABLE_SPACES, true);
+        print_machines(json_object_get(network, "machines"));
 }
 
 /* fleet judges the values. What is no number reaches it as text, and is refused there. */

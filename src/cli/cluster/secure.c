@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "cli/cluster/cluster.h"
-#include "cli/table.h"
+#include "cli/listing.h"
 #include "cluster/rules/conversion.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/paths.h"
@@ -60,24 +60,18 @@ static int find_store(ClusterGroup *group, Url *ret, JsonAnswer *ret_guard, Erro
                                     "no store answers on this machine (--store names another address)");
 }
 
-static void add_visitors(Table *table, const char *member, const json_t *guard) {
-        json_t *visitors = json_object_get(guard, "visitors"), *visitor;
+static void add_visitors(json_t *rows, json_t *member, const json_t *guard) {
+        json_t *visitor;
         size_t i;
 
-        json_array_foreach (visitors, i, visitor) {
-                char count[24];
-
-                (void)snprintf(count, sizeof(count), "%" JSON_INTEGER_FORMAT, json_int(visitor, "count"));
-                (void)table_add(table, json_text(visitor, "address"));
-                (void)table_add(table, json_text(visitor, "key"));
-                (void)table_add(table, count);
-                (void)table_add(table, json_text(visitor, "last"));
-                (void)table_add(table, member);
+        json_array_foreach (json_object_get(guard, "visitors"), i, visitor) {
+                (void)json_object_set(visitor, "member", member);
+                (void)json_array_append(rows, visitor);
         }
 }
 
 /* Each member knows only those who came to it. */
-static int collect(ClusterGroup *group, const Url *store, Table *table) {
+static int collect(ClusterGroup *group, const Url *store, json_t *rows) {
         _cleanup_json_answer_ JsonAnswer members = {0};
         Error error = ERROR_NONE;
         json_t *member;
@@ -95,7 +89,7 @@ static int collect(ClusterGroup *group, const Url *store, Table *table) {
 
                 if (url_parse(text, 2379, &url, &error) >= 0 &&
                     ask(group, &url, "GET", "/faering/v1/guard", NULL, &guard, &error) >= 0) {
-                        add_visitors(table, json_text(member, "name"), guard.json);
+                        add_visitors(rows, json_object_get(member, "name"), guard.json);
                         continue;
                 }
                 cli_complain(group->program, "secure: member %s (%s) does not list its clients: %s",
@@ -115,13 +109,18 @@ static const char *describe(const char *mode) {
         return "open: whoever reaches the store, each container included, can run programs as root on all machines";
 }
 
-static void print_visitors(const Table *table) {
-        if (table->cells.length == table->columns) {
+static void print_visitors(const json_t *rows) {
+        static const Column columns[] = {
+                {"ADDRESS", .key = "address"}, {"LAST KEY", .key = "key"},  {"REQUESTS", .key = "count"},
+                {"LAST", .key = "last"},       {"MEMBER", .key = "member"}, {0},
+        };
+
+        if (json_array_size(rows) == 0) {
                 printf("All clients seen so far could still use it after closing.\n");
                 return;
         }
         printf("After closing, these clients would be refused:\n");
-        table_print(table, TABLE_SPACES, true);
+        (void)listing_print(&(Listing){.columns = columns}, rows);
 }
 
 /* Closes it: with certificates plain HTTP ends, too. */
@@ -159,14 +158,12 @@ static int follow_conversion(const ClusterGroup *group, Error *error) {
 }
 
 static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error *error) {
-        static const char *const columns[] = {"ADDRESS", "LAST KEY", "REQUESTS", "LAST", "MEMBER"};
         _cleanup_json_answer_ JsonAnswer guard = {0};
-        _cleanup_table_ Table table;
+        json_auto_t *rows = json_array();
         const char *mode;
         Url store;
         int r;
 
-        table_init(&table, ARRAY_SIZE(columns));
         r = find_store(group, &store, &guard, error);
         if (r < 0)
                 return r;
@@ -183,10 +180,8 @@ static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error 
                 if (r < 0)
                         return r;
         }
-        for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
-                (void)table_add(&table, columns[i]);
-        (void)collect(group, &store, &table);
-        print_visitors(&table);
+        (void)collect(group, &store, rows);
+        print_visitors(rows);
         if (!finish) {
                 printf("\"%s secure --finish\" closes it.\n", group->program);
                 return 0;

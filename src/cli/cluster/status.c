@@ -4,24 +4,18 @@
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
 
-static void print_text(const ClusterStatus *status) {
-        static const char *const headings[] = {"MACHINE", "ADDRESS", "ROLE", "STATE"};
-        _cleanup_table_ Table table;
+static void print_text(const ClusterStatus *status, const json_t *machines) {
+        static const Column columns[] = {
+                {"MACHINE", .key = "name", .empty = "-"},
+                {"ADDRESS", .key = "address"},
+                {"ROLE", .key = "role"},
+                {"STATE", .key = "state"},
+                {0},
+        };
 
-        table_init(&table, ARRAY_SIZE(headings));
-        for (size_t i = 0; i < ARRAY_SIZE(headings); i++)
-                (void)table_add(&table, headings[i]);
-        for (size_t i = 0; i < status->machine_count; i++) {
-                const StatusMachine *machine = &status->machines[i];
-
-                (void)table_add(&table, *machine->name ? machine->name : "-");
-                (void)table_add(&table, machine->address);
-                (void)table_add(&table, machine->role);
-                (void)table_add(&table, machine->state);
-        }
         printf("%s\n", status->heading);
         if (status->machine_count > 0)
-                table_print(&table, TABLE_SPACES, true);
+                (void)listing_print(&(Listing){.columns = columns}, machines);
         for (size_t i = 0; i < status->notes.length; i++)
                 printf("%s\n", status->notes.items[i]);
 }
@@ -59,15 +53,17 @@ int cluster_verb_status(void *userdata, VerbCall *call) {
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        json_auto_t *all = NULL;
         Error error = ERROR_NONE;
 
         if (!verb_read(call, options))
                 return call->exit_code;
         if (cluster_follow_context(group, &error) < 0 || command_status(group->system, &status, &error) != 0)
                 return cluster_fail(group, "status", &error);
-        if (as_json && cli_print_json_new(to_json(&status), JSON_COMPACT) != CLI_OK)
+        all = to_json(&status);
+        if (as_json && cli_print_json(all, JSON_COMPACT) != CLI_OK)
                 return CLI_FAILED;
         if (!as_json)
-                print_text(&status);
+                print_text(&status, json_object_get(all, "machines"));
         return status.healthy ? CLI_OK : CLI_FAILED;
 }

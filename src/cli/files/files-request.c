@@ -7,9 +7,8 @@ int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *re
         return fleet_check(group, fleet_client_send_secret(&group->client, request, ret, &group->error));
 }
 
-int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call) {
+int files_list(FleetGroup *group, const char *resource, const Column *columns, VerbCall *call) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         int code;
@@ -18,20 +17,14 @@ int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        code = files_request(group, &(FilesRequest){.method = "GET", .resource = listing->resource}, &answer);
+        code = files_request(group, &(FilesRequest){.method = "GET", .resource = resource}, &answer);
         if (code != 0)
                 return code;
-        items = json_object_get(answer.json, listing->resource);
+        items = json_object_get(answer.json, resource);
         if (as_json)
                 return cli_print_json(items, JSON_COMPACT);
-        table_init(&table, listing->columns);
-        for (i = 0; i < listing->columns; i++)
-                (void)table_add(&table, listing->header[i]);
-        json_array_foreach (items, i, item) {
-                listing->add_row(&table, item);
+        json_array_foreach (items, i, item)
                 if (*json_text(item, "problem"))
                         fleet_complain(group, "%s", json_text(item, "problem"));
-        }
-        table_print(&table, TABLE_SPACES, !no_legend);
-        return CLI_OK;
+        return listing_print(&(Listing){.columns = columns, .no_legend = no_legend}, items);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "cli/listing.h"
 #include "fleetclient/gather.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
@@ -46,24 +47,19 @@ static int verb_add(void *group, VerbCall *call) {
         return code;
 }
 
-static void add_row(Table *table, const json_t *bundle) {
-        _cleanup_buffer_ Buffer name = BUFFER_INIT, bytes = BUFFER_INIT, users = BUFFER_INIT;
-        const json_t *user;
-        size_t i;
-
-        (void)buffer_printf(&name, "%s@%s", json_text(bundle, "name"), json_text(bundle, "version"));
-        (void)buffer_append_u64(&bytes, (uint64_t)json_int(bundle, "bytes"));
-        json_array_foreach (json_object_get(bundle, "users"), i, user)
-                (void)buffer_printf(&users, "%s%s", i > 0 ? "," : "", json_as_text(user));
-        (void)table_add(table, buffer_string(&name) ?: "");
-        (void)table_add(table, buffer_string(&bytes) ?: "");
-        (void)table_add(table, i > 0 ? buffer_string(&users) ?: "" : "-");
+static void write_bundle(const Cell *cell) {
+        (void)buffer_printf(cell->text, "%s@%s", json_text(cell->row, "name"), json_text(cell->row, "version"));
 }
 
 static int verb_list(void *group, VerbCall *call) {
-        static const char *const header[] = {"BUNDLE", "BYTES", "USERS"};
+        static const Column columns[] = {
+                {"BUNDLE", .write = write_bundle},
+                {"BYTES", .key = "bytes", .empty = "0"},
+                {"USERS", .key = "users", .write = cell_write_commas, .empty = "-"},
+                {0},
+        };
 
-        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, call);
+        return files_list(group, "files", columns, call);
 }
 
 static int verb_remove(void *group, VerbCall *call) {

@@ -1,6 +1,7 @@
 #pragma once
 /* `faering files`, `faering registry`, and the verbs of `faering machine` about secrets. All of them talk to fleet. */
 #include "cli/fleet/fleet.h"
+#include "cli/listing.h"
 #include "fleetclient/secrets.h"
 
 extern const Verb files_verbs[], registry_verbs[];
@@ -16,12 +17,5 @@ VerbRun files_verb_disallow_secrets;
 /* 0 if fleet has done it. Otherwise it says why, and returns the exit code. `ret` may be NULL. */
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret);
 
-typedef struct FilesListing {
-        const char *resource; /* its answer has an array of the same name */
-        const char *const *header;
-        size_t columns;
-        void (*add_row)(Table *table, const json_t *item);
-} FilesListing;
-
-/* A whole verb "list". */
-int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call);
+/* A whole verb "list". The answer about `resource` has an array of the same name. */
+int files_list(FleetGroup *group, const char *resource, const Column *columns, VerbCall *call);

@@ -3,37 +3,37 @@
 
 #include "base/json.h"
 #include "cli/fleet/volumes.h"
+#include "cli/listing.h"
 #include "fleetclient/names.h"
 
-static void add_machine(Table *table, const char *id) {
-        (void)table_add(table, *id ? fleet_machine_label(id).text : "-");
+static void write_machine(const Cell *cell) {
+        cell_put(cell, *json_as_text(cell->value) ? fleet_machine_label(json_as_text(cell->value)).text : "-");
 }
+
+static void write_target(const Cell *cell) {
+        if (json_flag(cell->row, "homeless"))
+                cell_put(cell, *json_as_text(cell->value) ? "stays" : "no machine");
+        else
+                write_machine(cell);
+}
+
+static const Column columns[] = {
+        {"UNIT", .key = "unit"},
+        {"FROM", .key = "from", .write = write_machine},
+        {"TO", .key = "to", .write = write_target},
+        {"WHY", .key = "why"},
+        {0},
+};
 
 /* 0, or 1 when any finds no home. */
 static int print_units(const FleetGroup *group, json_t *answer, const char *nothing) {
-        json_t *units = json_object_get(answer, "units"), *unit;
-        _cleanup_table_ Table table = {0};
-        size_t i;
+        json_t *units = json_object_get(answer, "units");
 
         if (json_array_size(units) == 0) {
                 printf("%s\n", nothing);
                 return CLI_OK;
         }
-        table_init(&table, 4);
-        (void)table_add(&table, "UNIT");
-        (void)table_add(&table, "FROM");
-        (void)table_add(&table, "TO");
-        (void)table_add(&table, "WHY");
-        json_array_foreach(units, i, unit) {
-                (void)table_add(&table, json_text(unit, "unit"));
-                add_machine(&table, json_text(unit, "from"));
-                if (json_is_true(json_object_get(unit, "homeless")))
-                        (void)table_add(&table, *json_text(unit, "to") ? "stays" : "no machine");
-                else
-                        add_machine(&table, json_text(unit, "to"));
-                (void)table_add(&table, json_text(unit, "why"));
-        }
-        table_print(&table, group->old ? TABLE_TABS : TABLE_SPACES, true);
+        (void)listing_print(&(Listing){.columns = columns, .style = group->old ? TABLE_TABS : TABLE_SPACES}, units);
         return json_integer_value(json_object_get(answer, "homeless")) > 0 ? CLI_FAILED : CLI_OK;
 }
 

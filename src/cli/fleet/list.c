@@ -18,16 +18,28 @@ typedef struct ListOptions {
         bool watch;   /* of list-units */
 } ListOptions;
 
-typedef struct Field {
-        const char *name;
-        /* Appends the field of one entry. */
-        void (*write)(json_t *entry, json_t *machines, bool full, Buffer *text);
-} Field;
+/* What the cells need beside their row. */
+typedef struct ListView {
+        json_t *machines;
+        bool full;
+} ListView;
 
 enum { FIELDS_MAX = 16 };
 
-/* The fields that were asked for, in their order; *ret_count of them. 0 or the exit code. */
-static int choose_fields(FleetGroup *group, const Field *known, const ListOptions *options, const Field *chosen[FIELDS_MAX], size_t *ret_count) {
+static void append_field_name(const Column *column, Buffer *to) {
+        for (const char *at = column->heading; *at; at++)
+                (void)buffer_append_byte(to, (char)tolower((unsigned char)*at));
+}
+
+static bool is_field(const Column *column, Slice name) {
+        _cleanup_buffer_ Buffer own = BUFFER_INIT;
+
+        append_field_name(column, &own);
+        return slice_equals(name, buffer_slice(&own));
+}
+
+/* The columns that --fields names in lower case, in that order. `chosen` is zeroed. 0 or the exit code. */
+static int choose_fields(FleetGroup *group, const Column *known, const ListOptions *options, Column chosen[FIELDS_MAX + 1]) {
         Slice rest = slice_from(options->fields), name;
         size_t count = 0;
 
@@ -36,15 +48,17 @@ static int choose_fields(FleetGroup *group, const Field *known, const ListOption
                 return CLI_FAILED;
         }
         while (slice_split(&rest, ',', &name) && count < FIELDS_MAX) {
-                const Field *field = known;
+                const Column *field = known;
 
-                while (field->name && !slice_equals(name, slice_from(field->name)))
+                while (field->heading && !is_field(field, name))
                         field++;
-                if (!field->name) {
+                if (!field->heading) {
                         _cleanup_buffer_ Buffer all = BUFFER_INIT;
 
-                        for (field = known; field->name; field++)
-                                (void)buffer_printf(&all, "%s%s", field == known ? "" : ",", field->name);
+                        for (field = known; field->heading; field++) {
+                                (void)buffer_append_string(&all, field == known ? "" : ",");
+                                append_field_name(field, &all);
+                        }
                         if (group->old)
                                 fleet_complain(group, "Invalid key in output format: \"%.*s\"", (int)name.length, name.data);
                         else
@@ -52,11 +66,10 @@ static int choose_fields(FleetGroup *group, const Field *known, const ListOption
                                                buffer_string(&all) ?: "");
                         return CLI_FAILED;
                 }
-                if (str_equals(field->name, "tmachine"))
+                if (str_equals(field->heading, "TMACHINE"))
                         (void)fprintf(stderr, "WARNING: The \"tmachine\" field is deprecated. Use \"target\" instead\n");
-                chosen[count++] = field;
+                chosen[count++] = *field;
         }
-        *ret_count = count;
         return 0;
 }
 
@@ -73,12 +86,10 @@ static void add_names(json_t *entries) {
         }
 }
 
-static int print_fields(FleetGroup *group, const Field *known, const ListOptions *options, json_t *entries, json_t *machines) {
-        const Field *chosen[FIELDS_MAX];
-        _cleanup_table_ Table table = {0};
-        size_t count = 0, i;
-        json_t *entry;
-        int code;
+static int print_fields(FleetGroup *group, const Column *known, const ListOptions *options, json_t *entries, json_t *machines) {
+        Column chosen[FIELDS_MAX + 1] = {0};
+        const Listing listing = {.columns = chosen, .style = group->old ? TABLE_TABS : TABLE_SPACES, .no_legend = options->no_legend, .empty = "-",
+                                 .most = options->watch ? fleet_live_lines() : 0, .userdata = &(ListView){machines, options->full}};
 
         if (options->output && str_equals(options->output, "json")) {
                 add_names(entries);
@@ -89,27 +100,7 @@ static int print_fields(FleetGroup *group, const Field *known, const ListOptions
                 fleet_complain(group, "unknown output format \"%s\": use table or json", options->output);
                 return CLI_USAGE;
         }
-        code = choose_fields(group, known, options, chosen, &count);
-        if (code != 0)
-                return code;
-        table_init(&table, count);
-        table.most = options->watch ? fleet_live_lines() : 0;
-        for (size_t k = 0; k < count; k++) {
-                char upper[32] = "";
-
-                for (size_t c = 0; chosen[k]->name[c] && c + 1 < sizeof(upper); c++)
-                        upper[c] = (char)toupper((unsigned char)chosen[k]->name[c]);
-                (void)table_add(&table, upper);
-        }
-        json_array_foreach(entries, i, entry)
-                for (size_t k = 0; k < count; k++) {
-                        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-                        chosen[k]->write(entry, machines, options->full, &text);
-                        (void)table_add(&table, buffer_length(&text) > 0 && buffer_string(&text) ? buffer_string(&text) : "-");
-                }
-        table_print(&table, group->old ? TABLE_TABS : TABLE_SPACES, !options->no_legend);
-        return CLI_OK;
+        return choose_fields(group, known, options, chosen) ?: listing_print(&listing, entries);
 }
 
 static void list_options_deinit(ListOptions *list) {
@@ -138,38 +129,10 @@ static bool read_list_options(VerbCall *call, ListOptions *list) {
 
 /* ---- machines ---- */
 
-static void machine_id(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)buffer_append_string(text, full ? json_text(entry, "id") : fleet_machine_label(json_text(entry, "id")).text);
-}
+static void machine_id(const Cell *cell) {
+        const ListView *view = cell->userdata;
 
-static void machine_ip(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "primaryIP"));
-}
-
-static void machine_metadata(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        json_t *metadata = json_object_get(entry, "metadata"), *value;
-        const char *key;
-
-        (void)machines;
-        (void)full;
-        json_object_foreach(metadata, key, value)
-                (void)buffer_printf(text, "%s%s=%s", buffer_length(text) ? "," : "", key, json_string_value(value) ?: "");
-}
-
-/* Of our own API; put into the entries by fleet_add_details(). */
-static void machine_state(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "state"));
-}
-
-static void machine_hostname(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "hostname"));
+        cell_put(cell, view->full ? json_text(cell->row, "id") : fleet_machine_label(json_text(cell->row, "id")).text);
 }
 
 int fleet_add_details(FleetGroup *group, json_t *machines) {
@@ -190,9 +153,14 @@ int fleet_add_details(FleetGroup *group, json_t *machines) {
 }
 
 int fleet_verb_list_machines(void *userdata, VerbCall *call) {
-        static const Field fields[] = {
-                {"machine", machine_id}, {"ip", machine_ip}, {"metadata", machine_metadata}, {"state", machine_state},
-                {"hostname", machine_hostname}, {0}};
+        static const Column fields[] = {
+                {"MACHINE", .write = machine_id},
+                {"IP", .key = "primaryIP"},
+                {"METADATA", .key = "metadata", .write = cell_write_pairs},
+                {"STATE", .key = "state"},
+                {"HOSTNAME", .key = "hostname"},
+                {0},
+        };
         FleetGroup *group = userdata;
         _cleanup_(list_options_deinit) ListOptions options = {.fields = strdup("machine,ip,metadata")};
         json_auto_t *machines = NULL;
@@ -208,42 +176,28 @@ int fleet_verb_list_machines(void *userdata, VerbCall *call) {
 
 /* ---- units ---- */
 
-static void state_unit(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "name"));
+static void state_machine(const Cell *cell) {
+        const ListView *view = cell->userdata;
+
+        if (*json_text(cell->row, "machineID"))
+                fleet_format_machine(view->machines, json_text(cell->row, "machineID"), view->full, cell->text);
 }
 
-static void state_machine(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        if (*json_text(entry, "machineID"))
-                fleet_format_machine(machines, json_text(entry, "machineID"), full, text);
+static void state_hash(const Cell *cell) {
+        const ListView *view = cell->userdata;
+
+        (void)buffer_printf(cell->text, view->full ? "%s" : "%.7s", json_text(cell->row, "hash"));
 }
 
-static void state_active(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "systemdActiveState"));
-}
-
-static void state_sub(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "systemdSubState"));
-}
-
-static void state_load(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "systemdLoadState"));
-}
-
-static void state_hash(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)buffer_printf(text, full ? "%s" : "%.7s", json_text(entry, "hash"));
-}
-
-static const Field unit_fields[] = {{"unit", state_unit}, {"machine", state_machine}, {"active", state_active},
-                                    {"sub", state_sub},   {"load", state_load},       {"hash", state_hash},     {0}};
+static const Column unit_fields[] = {
+        {"UNIT", .key = "name"},
+        {"MACHINE", .write = state_machine},
+        {"ACTIVE", .key = "systemdActiveState"},
+        {"SUB", .key = "systemdSubState"},
+        {"LOAD", .key = "systemdLoadState"},
+        {"HASH", .write = state_hash},
+        {0},
+};
 
 /* No machine has a unit that waits for its volume, so it has no state. It gets a row all the same, in the order of names. */
 static int add_waiting(FleetGroup *group, json_t *states) {
@@ -302,15 +256,6 @@ static int list_units_once(FleetGroup *group, const ListOptions *options) {
 
 /* ---- list-units -w where the output is no terminal: a line for each unit that is another one than before ---- */
 
-static void write_row(const Field *const *chosen, size_t count, json_t *state, json_t *machines, bool full, Buffer *line) {
-        for (size_t k = 0; k < count; k++) {
-                _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-                chosen[k]->write(state, machines, full, &text);
-                (void)buffer_printf(line, "%s%s", k ? "  " : "", buffer_length(&text) > 0 ? buffer_string(&text) ?: "" : "-");
-        }
-}
-
 static void print_at(const char *line, const char *what) {
         time_t now = (time_t)(clock_wall() / (WallUsec)USEC_PER_SEC);
         struct tm parts;
@@ -322,20 +267,25 @@ static void print_at(const char *line, const char *what) {
 }
 
 static int list_changes(FleetGroup *group, const ListOptions *options, json_t **told) {
-        json_t *machines = NULL, *states = NULL, *state, *lines = json_object(), *old;
-        const Field *chosen[FIELDS_MAX];
-        size_t count = 0, i;
+        ListView view = {.full = options->full};
+        json_t *states = NULL, *state, *lines = json_object(), *old;
+        const Listing listing = {.empty = "-", .userdata = &view};
+        Column chosen[FIELDS_MAX + 1] = {0};
+        size_t i;
         const char *key;
-        int code = get_states(group, &machines, &states);
+        int code = get_states(group, &view.machines, &states);
 
         if (code == 0)
-                code = choose_fields(group, unit_fields, options, chosen, &count);
+                code = choose_fields(group, unit_fields, options, chosen);
         json_array_foreach(states, i, state) {
                 _cleanup_free_ char *name = str_printf("%s on %s", json_text(state, "name"),
                                                        fleet_machine_label(json_text(state, "machineID")).text);
                 _cleanup_buffer_ Buffer line = BUFFER_INIT;
 
-                write_row(chosen, count, state, machines, options->full, &line);
+                for (const Column *column = chosen; column->heading; column++) {
+                        (void)buffer_append_string(&line, column == chosen ? "" : "  ");
+                        listing_write_cell(&listing, column, state, &line);
+                }
                 if (code != 0 || !name || !buffer_string(&line))
                         continue;
                 (void)json_object_set_new(lines, name, json_string(buffer_string(&line)));
@@ -347,7 +297,7 @@ static int list_changes(FleetGroup *group, const ListOptions *options, json_t **
                         print_at(key, " is gone");
         json_decref(*told);
         *told = lines;
-        json_decref(machines);
+        json_decref(view.machines);
         json_decref(states);
         fleet_live_printed();
         return code;
@@ -384,57 +334,53 @@ int fleet_verb_list_units(void *userdata, VerbCall *call) {
 
 /* ---- unit files ---- */
 
-static void file_hash(json_t *entry, json_t *machines, bool full, Buffer *text) {
+static void file_hash(const Cell *cell) {
+        const ListView *view = cell->userdata;
         _cleanup_unitfile_ UnitFile file = {0};
         char hex[UNIT_HASH_HEX_SIZE];
         UnitHash hash;
 
-        (void)machines;
-        if (fleet_read_options(entry, &file) < 0 || unit_hash(&file, &hash) < 0)
+        if (fleet_read_options(cell->row, &file) < 0 || unit_hash(&file, &hash) < 0)
                 return;
         unit_hash_to_hex(&hash, hex);
-        (void)buffer_printf(text, full ? "%s" : "%.7s", hex);
+        (void)buffer_printf(cell->text, view->full ? "%s" : "%.7s", hex);
 }
 
-static void file_desired(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, json_text(entry, "desiredState"));
+static void file_state(const Cell *cell) {
+        if (!fleet_unit_is_global(cell->row))
+                cell_put(cell, json_text(cell->row, "currentState"));
 }
 
-static void file_state(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        if (!fleet_unit_is_global(entry))
-                (void)buffer_append_string(text, json_text(entry, "currentState"));
-}
-
-static void file_target(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        if (fleet_unit_is_global(entry))
-                (void)buffer_append_string(text, "global");
+static void file_target(const Cell *cell) {
+        if (fleet_unit_is_global(cell->row))
+                cell_put(cell, "global");
         else
-                state_machine(entry, machines, full, text);
+                state_machine(cell);
 }
 
-static void file_global(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        (void)machines;
-        (void)full;
-        (void)buffer_append_string(text, fleet_unit_is_global(entry) ? "true" : "false");
+static void file_global(const Cell *cell) {
+        cell_put(cell, fleet_unit_is_global(cell->row) ? "true" : "false");
 }
 
-static void file_description(json_t *entry, json_t *machines, bool full, Buffer *text) {
+static void file_description(const Cell *cell) {
         _cleanup_unitfile_ UnitFile file = {0};
 
-        (void)machines;
-        (void)full;
-        if (fleet_read_options(entry, &file) >= 0)
-                (void)buffer_append_string(text, unit_description(&file));
+        if (fleet_read_options(cell->row, &file) >= 0)
+                cell_put(cell, unit_description(&file));
 }
 
 int fleet_verb_list_unit_files(void *userdata, VerbCall *call) {
-        static const Field fields[] = {{"unit", state_unit},     {"hash", file_hash},     {"dstate", file_desired},
-                                       {"state", file_state},    {"target", file_target}, {"tmachine", state_machine}, {"global", file_global},
-                                       {"desc", file_description}, {0}};
+        static const Column fields[] = {
+                {"UNIT", .key = "name"},
+                {"HASH", .write = file_hash},
+                {"DSTATE", .key = "desiredState"},
+                {"STATE", .write = file_state},
+                {"TARGET", .write = file_target},
+                {"TMACHINE", .write = state_machine},
+                {"GLOBAL", .write = file_global},
+                {"DESC", .write = file_description},
+                {0},
+        };
         FleetGroup *group = userdata;
         _cleanup_(list_options_deinit) ListOptions options = {.fields = strdup("unit,hash,dstate,state,target")};
         json_auto_t *machines = NULL, *units = NULL;

@@ -2,6 +2,7 @@
 #include "base/json.h"
 #include "cli/containers/login.h"
 #include "cli/files/files.h"
+#include "cli/listing.h"
 #include "dockerclient/docker-config.h"
 
 /* The name by which images refer to the registry. The caller frees it. */
@@ -51,15 +52,10 @@ static int verb_logout(void *group, VerbCall *call) {
         return code;
 }
 
-static void add_row(Table *table, const json_t *login) {
-        (void)table_add(table, json_text(login, "registry"));
-        (void)table_add(table, json_text(login, "username"));
-}
-
 static int verb_list(void *group, VerbCall *call) {
-        static const char *const header[] = {"REGISTRY", "USER"};
+        static const Column columns[] = {{"REGISTRY", .key = "registry"}, {"USER", .key = "username"}, {0}};
 
-        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, call);
+        return files_list(group, "logins", columns, call);
 }
 
 const Verb registry_verbs[] = {
