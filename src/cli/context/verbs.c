@@ -170,33 +170,37 @@ static json_t *describe(const char *name, const char *current) {
                          client_format_expiry(&context->client).text, "voters", voters);
 }
 
-static void print_table(const VerbCall *call, const json_t *contexts) {
-        static const char *const headings[] = {"CURRENT", "NAME", "CLUSTER", "LOGIN", "ACCESS", "VOTERS"};
-        _cleanup_table_ Table table;
-        const json_t *one, *voter;
-        size_t i, k;
-
-        table_init(&table, ARRAY_SIZE(headings));
-        for (i = 0; i < ARRAY_SIZE(headings); i++)
-                (void)table_add(&table, headings[i]);
-        json_array_foreach (contexts, i, one) {
-                const json_t *read_only = json_object_get(one, "readOnly");
-                const bool is_default = str_equals(json_text(one, "name"), CONTEXT_DEFAULT);
-                _cleanup_buffer_ Buffer voters = BUFFER_INIT;
-
-                json_array_foreach (json_object_get(one, "voters"), k, voter)
-                        text_list(&voters, json_text(voter, "name"));
-                (void)table_add(&table, json_flag(one, "current") ? "*" : "");
-                (void)table_add(&table, json_text(one, "name"));
-                (void)table_add(&table, read_only ? json_text(one, "cluster") : is_default ? "(this machine)" : "-");
-                (void)table_add(&table, read_only ? json_text(one, "login") : "-");
-                (void)table_add(&table, !read_only ? "-" : json_is_true(read_only) ? "read-only" : "full");
-                (void)table_add(&table, read_only ? text_of(&voters) : "-");
-                if (*json_text(one, "error"))
-                        cli_complain(call->program, "list: %s", json_text(one, "error"));
-        }
-        table_print(&table, TABLE_SPACES, true);
+static void write_current(const Cell *cell) {
+        cell_put(cell, json_is_true(cell->value) ? "*" : "");
 }
+
+static void write_cluster(const Cell *cell) {
+        if (json_object_get(cell->row, "readOnly"))
+                cell_put(cell, json_as_text(cell->value));
+        else
+                cell_put(cell, str_equals(json_text(cell->row, "name"), CONTEXT_DEFAULT) ? "(this machine)" : "-");
+}
+
+static void write_access(const Cell *cell) {
+        cell_put(cell, !cell->value ? "-" : json_is_true(cell->value) ? "read-only" : "full");
+}
+
+static void write_voters(const Cell *cell) {
+        for (size_t i = 0; i < json_array_size(cell->value); i++)
+                text_list(cell->text, json_text(json_array_get(cell->value, i), "name"));
+        if (!json_object_get(cell->row, "readOnly"))
+                cell_put(cell, "-");
+}
+
+static const Column columns[] = {
+        {"CURRENT", .key = "current", .write = write_current},
+        {"NAME", .key = "name"},
+        {"CLUSTER", .key = "cluster", .write = write_cluster},
+        {"LOGIN", .key = "login", .empty = "-"},
+        {"ACCESS", .key = "readOnly", .write = write_access},
+        {"VOTERS", .key = "voters", .write = write_voters},
+        {0},
+};
 
 static int verb_list(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
@@ -217,8 +221,10 @@ static int verb_list(void *group, VerbCall *call) {
                         return verb_fail(call, &ERROR_NONE);
         if (as_json)
                 return cli_print_json_new(json_pack("{sO}", "contexts", contexts), JSON_COMPACT);
-        print_table(call, contexts);
-        return CLI_OK;
+        for (size_t i = 0; i < json_array_size(contexts); i++)
+                if (*json_text(json_array_get(contexts, i), "error"))
+                        cli_complain(call->program, "list: %s", json_text(json_array_get(contexts, i), "error"));
+        return listing_print(&(Listing){.columns = columns}, contexts);
 }
 
 /* ---- use and remove ---- */

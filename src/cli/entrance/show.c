@@ -21,29 +21,41 @@ static const char *join(const json_t *items, Buffer *to) {
         return text_of(to);
 }
 
-static void add_route(Table *table, const json_t *entrance, const json_t *route) {
-        const char *host = json_text(route, "host"), *path = json_text(route, "path");
-        const json_t *limit = json_object_get(json_object_get(json_object_get(entrance, "settings"), "limits"), host);
-        _cleanup_free_ char *name = str_printf("%s%s", host, str_equals(path, "/") ? "" : path);
-        _cleanup_free_ char *count = str_printf("%zu", json_array_size(json_object_get(route, "backends")));
-        _cleanup_buffer_ Buffer access = BUFFER_INIT, certificate = BUFFER_INIT;
+static void write_route(const Cell *cell) {
+        const char *path = json_text(cell->row, "path");
 
+        (void)buffer_printf(cell->text, "%s%s", json_text(cell->row, "host"), str_equals(path, "/") ? "" : path);
+}
+
+static void write_count(const Cell *cell) {
+        (void)buffer_append_u64(cell->text, json_array_size(cell->value));
+}
+
+static void write_limits(const Cell *cell) {
+        const json_t *limit = json_object_get(cell->userdata, json_as_text(cell->value));
+
+        if (!limit)
+                cell_put(cell, "-");
         if (json_object_get(limit, "ranges"))
-                text_list(&access, "addresses");
+                text_list(cell->text, "addresses");
         if (json_object_get(limit, "users"))
-                text_list(&access, "password");
-        entrance_describe_certificate(entrance_certificate(entrance, host), &certificate);
-        (void)table_add(table, name ?: host);
-        (void)table_add(table, json_text(route, "owner"));
-        (void)table_add(table, count ?: "");
-        (void)table_add(table, limit ? text_of(&access) : "-");
-        (void)table_add(table, text_of(&certificate));
+                text_list(cell->text, "password");
+}
+
+static void write_certificate(const Cell *cell) {
+        entrance_describe_certificate(cell->value, cell->text);
 }
 
 int entrance_verb_list(void *group, VerbCall *call) {
-        static const char *const header[] = {"NAME", "OWNER", "INSTANCES", "LIMITS", "CERTIFICATE"};
+        static const Column columns[] = {
+                {"NAME", .write = write_route},
+                {"OWNER", .key = "owner"},
+                {"INSTANCES", .key = "backends", .write = write_count},
+                {"LIMITS", .key = "host", .write = write_limits},
+                {"CERTIFICATE", .key = "certificate", .write = write_certificate},
+                {0},
+        };
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         int code;
@@ -57,16 +69,14 @@ int entrance_verb_list(void *group, VerbCall *call) {
         if (code != 0)
                 return code;
         routes = json_object_get(answer.json, "routes");
-        table_init(&table, ARRAY_SIZE(header));
-        for (i = 0; i < ARRAY_SIZE(header); i++)
-                (void)table_add(&table, header[i]);
-        json_array_foreach (routes, i, item) {
-                add_route(&table, answer.json, item);
+        json_array_foreach (routes, i, item)
                 (void)json_object_set(item, "certificate", entrance_certificate(answer.json, json_text(item, "host")));
-        }
         if (as_json)
                 return cli_print_json(routes, JSON_COMPACT);
-        table_print(&table, TABLE_SPACES, !no_legend);
+        (void)listing_print(&(Listing){.columns = columns,
+                                       .no_legend = no_legend,
+                                       .userdata = json_object_get(json_object_get(answer.json, "settings"), "limits")},
+                            routes);
         cli_flush();
         if (*json_text(answer.json, "problem"))
                 fleet_complain(group, "the entrance does not work: %s", json_text(answer.json, "problem"));
@@ -96,25 +106,22 @@ static void print_settings(const json_t *settings) {
         }
 }
 
+static void write_state(const Cell *cell) {
+        const char *why = json_text(cell->row, "why");
+
+        (void)buffer_printf(cell->text, "%s%s%s", json_text(cell->row, "state"), *why ? ": " : "", why);
+}
+
 static void print_machines(const json_t *machines) {
-        _cleanup_table_ Table table = {0};
-        const json_t *machine;
-        size_t i;
+        static const Column columns[] = {
+                {"MACHINE", .key = "name"},
+                {"ADDRESS", .key = "address"},
+                {"ENTRANCE", .write = write_state},
+                {0},
+        };
 
-        table_init(&table, 3);
-        (void)table_add(&table, "MACHINE");
-        (void)table_add(&table, "ADDRESS");
-        (void)table_add(&table, "ENTRANCE");
-        json_array_foreach (machines, i, machine) {
-                const char *why = json_text(machine, "why");
-                _cleanup_free_ char *state = str_printf("%s%s%s", json_text(machine, "state"), *why ? ": " : "", why);
-
-                (void)table_add(&table, json_text(machine, "name"));
-                (void)table_add(&table, json_text(machine, "address"));
-                (void)table_add(&table, state ?: "");
-        }
         putchar('\n');
-        table_print(&table, TABLE_SPACES, true);
+        (void)listing_print(&(Listing){.columns = columns}, machines);
 }
 
 int entrance_verb_show(void *group, VerbCall *call) {

@@ -99,18 +99,36 @@ static int fleet_units(const Probe *probe) {
         return count;
 }
 
-static void format_age(WallUsec since, char *text, size_t size) {
+static void write_age(const Cell *cell) {
+        const WallUsec since = (WallUsec)json_integer_value(cell->value);
         WallUsec age = (clock_wall() - since) / (WallUsec)USEC_PER_SEC;
 
         if (since <= 0 || age < 0)
-                (void)snprintf(text, size, "-");
+                (void)buffer_printf(cell->text, "-");
         else if (age < 120)
-                (void)snprintf(text, size, "%llds", (long long)age);
+                (void)buffer_printf(cell->text, "%llds", (long long)age);
         else if (age < 7200)
-                (void)snprintf(text, size, "%lldm", (long long)age / 60);
+                (void)buffer_printf(cell->text, "%lldm", (long long)age / 60);
         else
-                (void)snprintf(text, size, "%lldh%02lldm", (long long)age / 3600, (long long)age / 60 % 60);
+                (void)buffer_printf(cell->text, "%lldh%02lldm", (long long)age / 3600, (long long)age / 60 % 60);
 }
+
+static void write_pid(const Cell *cell) {
+        if (json_integer_value(cell->value) != 0)
+                (void)buffer_printf(cell->text, "%lld", (long long)json_integer_value(cell->value));
+}
+
+static const Column columns[] = {
+        {"MACHINE", .key = "name"},
+        {"ADDRESS", .key = "address"},
+        {"POWER", .key = "power"},
+        {"PID", .key = "pid", .write = write_pid, .empty = "-"},
+        {"STORE", .key = "store"},
+        {"UNITS", .key = "units", .empty = "-"},
+        {"UP", .key = "since", .write = write_age},
+        {"WHY", .key = "why"},
+        {0},
+};
 
 /* The reason that matters most: the machine's, then the store's. */
 static const char *why_not(const json_t *machine, const Probe *probe) {
@@ -123,42 +141,7 @@ static const char *why_not(const json_t *machine, const Probe *probe) {
 
 /* ---- printing ---- */
 
-static int add_row(Table *table, const json_t *machine, const Probe *probe) {
-        char pid[16], age[32], units[16];
-        long long first = json_integer_value(json_object_get(machine, "pid"));
-        int count = fleet_units(probe);
-        const char *cells[] = {json_text(machine, "name"),
-                               json_text(machine, "address"),
-                               json_text(machine, "power"),
-                               pid,
-                               store_word(&probe->store),
-                               units,
-                               age,
-                               why_not(machine, probe)};
-        int r = 0;
-
-        (void)snprintf(pid, sizeof(pid), first ? "%lld" : "-", first);
-        (void)snprintf(units, sizeof(units), count < 0 ? "-" : "%d", count);
-        format_age((WallUsec)json_integer_value(json_object_get(machine, "since")), age, sizeof(age));
-        for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(cells); i++)
-                r = table_add(table, cells[i]);
-        return r;
-}
-
-static void print_table(const json_t *machines, const Probe *probes, bool legend) {
-        static const char *const titles[] = {"MACHINE", "ADDRESS", "POWER", "PID", "STORE", "UNITS", "UP", "WHY"};
-        _cleanup_table_ Table table;
-        json_t *machine;
-        size_t i;
-
-        table_init(&table, ARRAY_SIZE(titles));
-        for (i = 0; i < ARRAY_SIZE(titles); i++)
-                (void)table_add(&table, titles[i]);
-        json_array_foreach(machines, i, machine)(void) add_row(&table, machine, &probes[i]);
-        table_print(&table, TABLE_SPACES, legend);
-}
-
-static void print_json(json_t *machines, const Probe *probes) {
+static void add_probes(json_t *machines, const Probe *probes) {
         json_t *machine;
         size_t i;
 
@@ -169,7 +152,6 @@ static void print_json(json_t *machines, const Probe *probes) {
                 (void)json_object_set_new(machine, "units", units < 0 ? json_null() : json_integer(units));
                 (void)json_object_set_new(machine, "why", json_string(why_not(machine, &probes[i])));
         }
-        (void)cli_print_json_new(json_pack("{s:O}", "machines", machines), JSON_INDENT(2));
 }
 
 static int print_machines(Status *status, const json_t *answer) {
@@ -188,10 +170,11 @@ static int print_machines(Status *status, const json_t *answer) {
         else
                 json_array_foreach(machines, i, machine) if (is_on(machine)) probe_machine(group, machine, &probes[i]);
         await_probes(group, probes, json_array_size(machines));
+        add_probes(machines, probes);
         if (status->json)
-                print_json(machines, probes);
+                (void)cli_print_json_new(json_pack("{s:O}", "machines", machines), JSON_INDENT(2));
         else
-                print_table(machines, probes, !status->no_legend);
+                (void)listing_print(&(Listing){.columns = columns, .no_legend = status->no_legend}, machines);
         for (i = 0; i < json_array_size(machines); i++) {
                 all_work = all_work && str_equals(store_word(&probes[i].store), "healthy") && fleet_units(&probes[i]) >= 0;
                 machine_call_deinit(&probes[i].store);

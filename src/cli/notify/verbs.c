@@ -35,26 +35,28 @@ static json_t *describe_receivers(const NotifyStore *store) {
                          "receivers", rows);
 }
 
+static void write_after(const Cell *cell) {
+        cell_put(cell, offsite_interval(json_integer_value(cell->value)).text);
+}
+
+static void write_delivered(const Cell *cell) {
+        cell_put(cell,
+                 json_int(cell->row, "delivered") ? notify_time(notify_number(cell->row, "delivered")).text : "-");
+}
+
 static void print_receivers(const json_t *all, bool legend) {
-        static const char *const header[] = {"NAME", "FORMAT", "AFTER", "LAST MESSAGE", "FAILURE"};
-        _cleanup_table_ Table table = {0};
-        const json_t *row;
-        size_t i;
+        static const Column columns[] = {
+                {"NAME", .key = "name"},
+                {"FORMAT", .key = "format"},
+                {"AFTER", .key = "afterSec", .write = write_after},
+                {"LAST MESSAGE", .write = write_delivered},
+                {"FAILURE", .key = "failure", .empty = "-"},
+                {0},
+        };
+        const json_t *rows = json_object_get(all, "receivers");
 
-        table_init(&table, ARRAY_SIZE(header));
-        for (i = 0; i < ARRAY_SIZE(header); i++)
-                (void)table_add(&table, header[i]);
-        json_array_foreach (json_object_get(all, "receivers"), i, row) {
-                const NotifyTime delivered = notify_time(notify_number(row, "delivered"));
-
-                (void)table_add(&table, json_text(row, "name"));
-                (void)table_add(&table, json_text(row, "format"));
-                (void)table_add(&table, offsite_interval(json_int(row, "afterSec")).text);
-                (void)table_add(&table, json_int(row, "delivered") ? delivered.text : "-");
-                (void)table_add(&table, *json_text(row, "failure") ? json_text(row, "failure") : "-");
-        }
-        table_print(&table, TABLE_SPACES, legend);
-        if (legend && i > 0)
+        (void)listing_print(&(Listing){.columns = columns, .no_legend = !legend}, rows);
+        if (legend && json_array_size(rows) > 0)
                 printf("%s sends the messages.\n", *json_text(all, "sender") ? json_text(all, "sender") : "No machine");
 }
 

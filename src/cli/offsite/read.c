@@ -61,31 +61,31 @@ static bool parse(FleetGroup *group, VerbCall *call, const Option *options, Offs
 
 /* ---- list ---- */
 
-static int print_list(const json_t *snapshots, bool legend) {
-        static const char *const header[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "KIND", "VOLUMES"};
-        _cleanup_table_ Table table = {0};
-
-        table_init(&table, ARRAY_SIZE(header));
-        for (size_t i = 0; i < ARRAY_SIZE(header); i++)
-                if (table_add(&table, header[i]) < 0)
-                        return -ENOMEM;
-        for (size_t i = 0; i < json_array_size(snapshots); i++) {
-                const json_t *snapshot = json_array_get(snapshots, i);
-                _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
-                char id[sizeof("01234567")];
-
-                TEXT_COPY(id, json_text(snapshot, "id"));
-                copies_join(json_object_get(snapshot, "volumes"), &volumes);
-                if (table_add(&table, id) < 0 || table_add(&table, offsite_snapshot_time(snapshot).text) < 0 ||
-                    table_add(&table, offsite_snapshot_age(snapshot).text) < 0 ||
-                    table_add(&table, json_text(snapshot, "cluster")) < 0 ||
-                    table_add(&table, json_text(snapshot, "kind")) < 0 ||
-                    table_add(&table, buffer_length(&volumes) > 0 ? text_of(&volumes) : "-") < 0)
-                        return -ENOMEM;
-        }
-        table_print(&table, TABLE_SPACES, legend);
-        return 0;
+static void write_id(const Cell *cell) {
+        (void)buffer_printf(cell->text, "%.8s", json_as_text(cell->value));
 }
+
+static void write_time(const Cell *cell) {
+        cell_put(cell, offsite_snapshot_time(cell->row).text);
+}
+
+static void write_age(const Cell *cell) {
+        cell_put(cell, offsite_snapshot_age(cell->row).text);
+}
+
+static void write_volumes(const Cell *cell) {
+        copies_join(cell->value, cell->text);
+}
+
+static const Column columns[] = {
+        {"SNAPSHOT", .key = "id", .write = write_id},
+        {"TIME", .write = write_time},
+        {"AGE", .write = write_age},
+        {"CLUSTER", .key = "cluster"},
+        {"KIND", .key = "kind"},
+        {"VOLUMES", .key = "volumes", .write = write_volumes, .empty = "-"},
+        {0},
+};
 
 int offsite_verb_list(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
@@ -104,7 +104,7 @@ int offsite_verb_list(void *group, VerbCall *call) {
                json_int(json_array_get(reading.snapshots, 0), "at") > reading.at)
                 (void)json_array_remove(reading.snapshots, 0);
         return as_json ? cli_print_json(reading.snapshots, JSON_COMPACT)
-                       : ui_check(fleet_ui(group), print_list(reading.snapshots, !no_legend), &error);
+                       : listing_print(&(Listing){.columns = columns, .no_legend = no_legend}, reading.snapshots);
 }
 
 /* ---- fetch ---- */

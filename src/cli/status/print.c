@@ -4,11 +4,11 @@
 
 #include "base/json.h"
 #include "cli/events/line.h"
+#include "cli/listing.h"
 #include "cli/status/print.h"
-#include "cli/table.h"
 #include "status/amounts.h"
 
-enum { SHOWN_OF_A_KIND = 3, NUMBER_MAX = 32, WIDE_COLUMNS = 2 };
+enum { SHOWN_OF_A_KIND = 3 };
 
 static void put_text(const char *text, size_t length) {
         for (size_t i = 0; i < length; i++)
@@ -72,55 +72,53 @@ static void print_problems(const json_t *problems, const ReportStyle *style) {
                 printf("! There are more: %s. \"faering status --all\" shows them.\n", buffer_string(&others) ?: "");
 }
 
-static void add_cell(Table *table, const char *text) {
-        _cleanup_free_ char *cell = strdup(*text ? text : "-");
+static void write_plain(const Cell *cell) {
+        const char *text = json_as_text(cell->value);
 
-        for (char *at = cell; at && *at; at++)
-                if (iscntrl((unsigned char)*at))
-                        *at = ' ';
-        (void)table_add(table, cell ?: "-");
+        for (size_t i = 0; text[i]; i++)
+                (void)buffer_append_byte(cell->text, iscntrl((unsigned char)text[i]) ? ' ' : text[i]);
 }
 
-static void add_metadata(Table *table, json_t *metadata) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        const char *key;
-        json_t *value;
+static void write_load(const Cell *cell) {
+        if (json_is_number(cell->value))
+                (void)buffer_printf(cell->text, "%.2f", json_number_value(cell->value));
+}
 
-        json_object_foreach (metadata, key, value)
-                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key, json_as_text(value));
-        add_cell(table, buffer_string(&text) ?: "");
+static void write_free(const Cell *cell) {
+        if (json_object_get(cell->value, "free"))
+                cell_put(cell, amount_of_bytes((uint64_t)json_int(cell->value, "free")).text);
+}
+
+static void write_id(const Cell *cell) {
+        write_plain(cell);
+        buffer_truncate(cell->text, min_of(buffer_length(cell->text), (size_t)8));
+}
+
+static void write_metadata(const Cell *cell) {
+        _cleanup_buffer_ Buffer pairs = BUFFER_INIT;
+        json_auto_t *text = NULL;
+
+        cell_write_pairs(&(Cell){.value = cell->value, .text = &pairs});
+        text = json_string(buffer_string(&pairs) ?: "");
+        write_plain(&(Cell){.value = text, .text = cell->text});
 }
 
 void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
-        static const char *const headings[] = {"MACHINE", "ADDRESS", "ROLE", "STATE", "VERSION",
-                                               "UNITS",   "LOAD",    "FREE", "ID",    "METADATA"};
-        static const char *const texts[] = {"name", "address", "role", "state", "version"};
-        _cleanup_table_ Table table;
-        const json_t *machine;
-        size_t i;
+        const Column columns[] = {
+                {"MACHINE", .key = "name", .write = write_plain},
+                {"ADDRESS", .key = "address", .write = write_plain},
+                {"ROLE", .key = "role", .write = write_plain},
+                {"STATE", .key = "state", .write = write_plain},
+                {"VERSION", .key = "version", .write = write_plain},
+                {"UNITS", .key = "units"},
+                {"LOAD", .key = "load", .write = write_load},
+                {"FREE", .key = "disk", .write = write_free},
+                {"ID", .key = "id", .write = write_id, .is_hidden = !is_wide},
+                {"METADATA", .key = "metadata", .write = write_metadata, .is_hidden = !is_wide},
+                {0},
+        };
 
-        table_init(&table, ARRAY_SIZE(headings) - (is_wide ? 0 : WIDE_COLUMNS));
-        for (i = 0; i < table.columns; i++)
-                add_cell(&table, headings[i]);
-        json_array_foreach (machines, i, machine) {
-                const json_t *units = json_object_get(machine, "units"), *load = json_object_get(machine, "load");
-                const json_t *room = json_object_get(json_object_get(machine, "disk"), "free");
-                char text[NUMBER_MAX];
-
-                for (size_t k = 0; k < ARRAY_SIZE(texts); k++)
-                        add_cell(&table, json_text(machine, texts[k]));
-                (void)snprintf(text, sizeof(text), "%lld", json_integer_value(units));
-                add_cell(&table, json_is_integer(units) ? text : "");
-                (void)snprintf(text, sizeof(text), "%.2f", json_number_value(load));
-                add_cell(&table, json_is_number(load) ? text : "");
-                add_cell(&table, room ? amount_of_bytes((uint64_t)json_integer_value(room)).text : "");
-                if (!is_wide)
-                        continue;
-                (void)snprintf(text, sizeof(text), "%.8s", json_text(machine, "id"));
-                add_cell(&table, text);
-                add_metadata(&table, json_object_get(machine, "metadata"));
-        }
-        table_print(&table, TABLE_SPACES, legend);
+        (void)listing_print(&(Listing){.columns = columns, .no_legend = !legend, .empty = "-"}, machines);
 }
 
 static void print_units(const json_t *report) {

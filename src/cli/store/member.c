@@ -1,9 +1,9 @@
 /* member list, add, remove and update. */
 #include "base/json-write.h"
 #include "base/json.h"
+#include "cli/listing.h"
 #include "cli/store/store.h"
 #include "cli/store/target.h"
-#include "cli/table.h"
 
 /* ---- asking ---- */
 
@@ -53,29 +53,19 @@ static void print_old(json_t *members, const char *leader) {
         }
 }
 
-static void print_table(const StoreGroup *group, json_t *members, const char *leader) {
-        static const char *const headings[] = {"MEMBER", "NAME", "ROLE", "PEER URLS", "CLIENT URLS"};
-        _cleanup_table_ Table table;
-        json_t *member;
-        size_t i;
-
-        table_init(&table, ARRAY_SIZE(headings));
-        for (i = 0; i < ARRAY_SIZE(headings); i++)
-                (void)table_add(&table, headings[i]);
-        json_array_foreach (members, i, member) {
-                _cleanup_buffer_ Buffer peers = BUFFER_INIT, clients = BUFFER_INIT;
-                const char *id = json_text(member, "id"), *name = json_text(member, "name");
-
-                join_urls(json_object_get(member, "peerURLs"), &peers);
-                join_urls(json_object_get(member, "clientURLs"), &clients);
-                (void)table_add(&table, id);
-                (void)table_add(&table, *name ? name : "-");
-                (void)table_add(&table, !*name ? "unstarted" : str_equals(leader, id) ? "leader" : "follower");
-                (void)table_add(&table, buffer_string(&peers) ?: "");
-                (void)table_add(&table, buffer_length(&clients) ? buffer_string(&clients) : "-");
-        }
-        table_print(&table, TABLE_SPACES, !group->no_legend);
+static void write_role(const Cell *cell) {
+        cell_put(cell, !*json_text(cell->row, "name") ? "unstarted"
+                       : str_equals(cell->userdata, json_text(cell->row, "id")) ? "leader" : "follower");
 }
+
+static const Column columns[] = {
+        {"MEMBER", .key = "id"},
+        {"NAME", .key = "name", .empty = "-"},
+        {"ROLE", .write = write_role},
+        {"PEER URLS", .key = "peerURLs", .write = cell_write_commas},
+        {"CLIENT URLS", .key = "clientURLs", .write = cell_write_commas, .empty = "-"},
+        {0},
+};
 
 static int run_list(StoreGroup *group, const StoreArguments *arguments) {
         StoreQuestion who = {.method = "GET", .target = "/v2/members/leader", .before = "Failed to get leader:  "};
@@ -98,7 +88,7 @@ static int run_list(StoreGroup *group, const StoreArguments *arguments) {
         else if (code == 0 && group->old)
                 print_old(json_object_get(members, "members"), json_text(leader, "id"));
         else if (code == 0)
-                print_table(group, json_object_get(members, "members"), json_text(leader, "id"));
+                (void)listing_print(&(Listing){.columns = columns, .no_legend = group->no_legend, .userdata = json_text(leader, "id")}, json_object_get(members, "members"));
         json_decref(members);
         json_decref(leader);
         return code;

@@ -32,36 +32,48 @@ static json_t *collect(const json_t *all, const json_t *only) {
         return copies;
 }
 
-static void add_row(Table *table, const json_t *copy) {
-        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
-        char pause[32] = "-";
+static void write_time(const Cell *cell) {
+        cell_put(cell, copies_time(cell->row).text);
+}
 
-        if (json_int(copy, "pauseMsec") > 0)
-                (void)snprintf(pause, sizeof(pause), "%.2f s", (double)json_int(copy, "pauseMsec") / 1000);
-        copies_join(json_object_get(copy, "volumes"), &volumes);
-        (void)table_add(table, json_text(copy, "id"));
-        (void)table_add(table, copies_time(copy).text);
-        (void)table_add(table, copies_age(copy).text);
-        (void)table_add(table, fleet_place_label(copy).text);
-        (void)table_add(table, copies_size((uint64_t)json_int(copy, "bytes")).text);
-        (void)table_add(table, json_text(copy, "reason"));
-        (void)table_add(table, pause);
-        (void)table_add(table, buffer_string(&volumes) ?: "");
+static void write_age(const Cell *cell) {
+        cell_put(cell, copies_age(cell->row).text);
+}
+
+static void write_place(const Cell *cell) {
+        cell_put(cell, fleet_place_label(cell->row).text);
+}
+
+static void write_size(const Cell *cell) {
+        cell_put(cell, copies_size((uint64_t)json_integer_value(cell->value)).text);
+}
+
+static void write_pause(const Cell *cell) {
+        if (json_integer_value(cell->value) > 0)
+                (void)buffer_printf(cell->text, "%.2f s", (double)json_integer_value(cell->value) / 1000);
+}
+
+static void write_volumes(const Cell *cell) {
+        copies_join(cell->value, cell->text);
 }
 
 static void print_copies(const json_t *copies, bool legend) {
-        static const char *const header[] = {"ID", "TIME", "AGE", "MACHINE", "SIZE", "REASON", "PAUSE", "VOLUMES"};
+        static const Column columns[] = {
+                {"ID", .key = "id"},
+                {"TIME", .write = write_time},
+                {"AGE", .write = write_age},
+                {"MACHINE", .write = write_place},
+                {"SIZE", .key = "bytes", .write = write_size},
+                {"REASON", .key = "reason"},
+                {"PAUSE", .key = "pauseMsec", .write = write_pause, .empty = "-"},
+                {"VOLUMES", .key = "volumes", .write = write_volumes},
+                {0},
+        };
         _cleanup_string_list_ StringList away = {0};
-        _cleanup_table_ Table table = {0};
         const json_t *copy;
         size_t i;
 
-        table_init(&table, ARRAY_SIZE(header));
-        for (i = 0; i < ARRAY_SIZE(header); i++)
-                (void)table_add(&table, header[i]);
-        json_array_foreach (copies, i, copy)
-                add_row(&table, copy);
-        table_print(&table, TABLE_SPACES, legend);
+        (void)listing_print(&(Listing){.columns = columns, .no_legend = !legend}, copies);
         cli_flush();
         json_array_foreach (copies, i, copy) {
                 if (*json_text(copy, "warning"))
@@ -87,11 +99,9 @@ int volume_verb_copies(void *group, VerbCall *call) {
         if (code != 0)
                 return code;
         copies = collect(command.all, command.volume);
-        if (as_json) {
-                (void)cli_print_json(copies, JSON_INDENT(2) | JSON_SORT_KEYS);
-        } else {
-                print_copies(copies, !no_legend);
-        }
+        if (as_json)
+                return cli_print_json(copies, JSON_INDENT(2) | JSON_SORT_KEYS);
+        print_copies(copies, !no_legend);
         return CLI_OK;
 }
 

@@ -41,40 +41,33 @@ void volume_format_size(const json_t *size, Buffer *to) {
                                     copies_size((uint64_t)json_int(size, "bytes")).text);
 }
 
-static void format_copy(const json_t *volume, Buffer *to) {
+static void write_copy(const Cell *cell) {
+        const json_t *volume = cell->row;
         const json_t *copy = json_object_get(volume, "copy");
         const char *state = json_text(volume, "copyState");
 
         if (!json_is_object(copy))
-                (void)buffer_append_string(to, str_equals(state, "pending") ? "no copy yet" : "no copy");
+                cell_put(cell, str_equals(state, "pending") ? "no copy yet" : "no copy");
         else
-                (void)buffer_printf(to, "copy %son %s%s, %s old",
+                (void)buffer_printf(cell->text, "copy %son %s%s, %s old",
                                     str_equals(json_text(copy, "machine"), json_text(volume, "machine")) ? "only " : "",
                                     fleet_place_label(copy).text, json_flag(copy, "present") ? "" : " (away)",
                                     copies_age(copy).text);
         if (str_equals(state, "overdue"))
-                (void)buffer_append_string(to, ", overdue");
+                cell_put(cell, ", overdue");
 }
 
-static void add_cell(Table *table, Buffer *text) {
-        (void)table_add(table, buffer_length(text) > 0 && buffer_string(text) ? buffer_string(text) : "-");
-        buffer_clear(text);
+static void write_home(const Cell *cell) {
+        if (*json_as_text(cell->value))
+                cell_put(cell, fleet_machine_label(json_as_text(cell->value)).text);
 }
 
-static void add_row(Table *table, const json_t *volume) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static void write_size(const Cell *cell) {
+        volume_format_size(cell->value, cell->text);
+}
 
-        (void)table_add(table, json_text(volume, "name"));
-        if (*json_text(volume, "machine"))
-                (void)buffer_append_string(&text, fleet_machine_label(json_text(volume, "machine")).text);
-        add_cell(table, &text);
-        volume_format_size(json_object_get(volume, "size"), &text);
-        add_cell(table, &text);
-        (void)table_add(table, json_text(volume, "state"));
-        fleet_volume_users(volume, ",", &text);
-        add_cell(table, &text);
-        format_copy(volume, &text);
-        add_cell(table, &text);
+static void write_users(const Cell *cell) {
+        fleet_volume_users(cell->row, ",", cell->text);
 }
 
 /* Data that is being sent or received, or is kept until the units have tried the new. */
@@ -138,9 +131,16 @@ static void tell_of_copying(const json_t *volume, json_t *told) {
 }
 
 int volume_verb_list(void *userdata, VerbCall *call) {
-        static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS", "COPY"};
+        static const Column columns[] = {
+                {"VOLUME", .key = "name"},
+                {"MACHINE", .key = "machine", .write = write_home},
+                {"SIZE", .key = "size", .write = write_size},
+                {"STATE", .key = "state"},
+                {"USERS", .write = write_users},
+                {"COPY", .write = write_copy},
+                {0},
+        };
         FleetGroup *group = userdata;
-        _cleanup_table_ Table table = {0};
         json_auto_t *all = NULL, *sizes = json_object(), *told = json_object();
         bool as_json = false, no_legend = false;
         const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
@@ -160,12 +160,7 @@ int volume_verb_list(void *userdata, VerbCall *call) {
                 (void)cli_print_json(volumes, JSON_INDENT(2) | JSON_SORT_KEYS);
                 return CLI_OK;
         }
-        table_init(&table, ARRAY_SIZE(header));
-        for (i = 0; i < ARRAY_SIZE(header); i++)
-                (void)table_add(&table, header[i]);
-        json_array_foreach (volumes, i, volume)
-                add_row(&table, volume);
-        table_print(&table, TABLE_SPACES, !no_legend);
+        (void)listing_print(&(Listing){.columns = columns, .no_legend = no_legend, .empty = "-"}, volumes);
         cli_flush();
         json_array_foreach (volumes, i, volume) {
                 tell_troubles(volume);
