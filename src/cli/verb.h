@@ -112,6 +112,10 @@ int cli_end(int code);
 /* "program: text" on stderr. */
 void cli_complain(const char *program, const char *format, ...) _printf_(2, 3);
 
+/* These complain, and give the exit code of a failure, or of a mistake in usage. */
+#define cli_fail(program, ...) (cli_complain(program, __VA_ARGS__), CLI_FAILED)
+#define cli_refuse(program, ...) (cli_complain(program, __VA_ARGS__), CLI_USAGE)
+
 /* The terminal, for code outside src/cli. Results go to standard output, and all else to standard error. */
 Ui cli_ui(const char *program);
 void cli_ui_write(const Ui *ui, UiKind kind, const char *text);

@@ -28,12 +28,10 @@ static int control_open(Control *control, FleetGroup *group, const VerbCall *cal
 
         if (code != 0)
                 return code;
-        if (app->current && app->pending && !str_equals(verb, "stop") && !json_equal(app->current, app->pending)) {
-                fleet_complain(group,
-                               "a change of %s was interrupted. Run that command again, or \"faering app rollback %s\"",
-                               app->name, app->name);
-                return CLI_FAILED;
-        }
+        if (app->current && app->pending && !str_equals(verb, "stop") && !json_equal(app->current, app->pending))
+                return fleet_fail(
+                        group, "a change of %s was interrupted. Run that command again, or \"faering app rollback %s\"",
+                        app->name, app->name);
         order = json_object_get(app_latest(app), "order");
         for (size_t i = 0; arguments->length == 1 && i < json_array_size(order); i++)
                 if (string_list_add(&control->services, json_item(order, i)) < 0)
@@ -141,11 +139,9 @@ int app_verb_scale(void *group, VerbCall *call) {
 
         if (!control_begin(&control, group, call))
                 return call->exit_code;
-        if (!control.app.current) {
-                fleet_complain(group, "%s has not been deployed with success yet. Use \"faering deploy --scale\"",
-                               control.app.name);
-                return CLI_FAILED;
-        }
+        if (!control.app.current)
+                return fleet_fail(group, "%s has not been deployed with success yet. Use \"faering deploy --scale\"",
+                                  control.app.name);
         version = json_incref(control.app.current);
         change.version = version;
         code = control.dry ? app_check_plan(&control.app, version, &changes)

@@ -148,13 +148,11 @@ static int copy_group(App *app, const char *name) {
         if (!order || shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
                 return app_out_of_memory(app);
         cli_flush();
-        if (fleet_transfer_run(app_group(app), order, &transfer) != 0) {
-                ui_complain(app->ui,
-                            "the data of %s could not be copied, so nothing was changed. --no-copy goes on without "
-                            "a copy",
-                            app->name);
-                return CLI_FAILED;
-        }
+        if (fleet_transfer_run(app_group(app), order, &transfer) != 0)
+                return ui_fail(app->ui,
+                               "the data of %s could not be copied, so nothing was changed. --no-copy goes on without "
+                               "a copy",
+                               app->name);
         copies_join(json_object_get(transfer, "volumes"), &volumes);
         printf("  The copy of %s is on %s. To return to it: faering volume rewind %s --to %s\n",
                buffer_string(&volumes) ?: name, fleet_machine_label(json_text(transfer, "to")).text,

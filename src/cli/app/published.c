@@ -29,10 +29,9 @@ static int read_routes(App *app, const json_t *version) {
         app->routes = json_incref(json_object_get(answer.json, "routes"));
         if (app->routes || !uses_network(version))
                 return 0;
-        ui_complain(
+        return ui_fail(
                 app->ui,
                 "this cluster runs a release without the cluster network. Nothing was changed: upgrade its machines");
-        return CLI_FAILED;
 }
 
 int app_check_published(App *app, const json_t *version) {
@@ -50,12 +49,11 @@ int app_check_published(App *app, const json_t *version) {
                         return app_out_of_memory(app);
                 if (!json_object_get(names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
-                ui_complain(
+                return ui_fail(
                         app->ui,
                         "%s is published by %s. Nothing was changed: choose another name or a path below it, or take "
                         "it back there",
                         name, json_text(route, "owner"));
-                return CLI_FAILED;
         }
         return 0;
 }

@@ -77,10 +77,8 @@ int app_verb_remove(void *group, VerbCall *call) {
         if (!yes)
                 printf("This stops all services of %s, and forgets its versions and secrets. Its volumes stay.\n",
                        app.name);
-        if (cli_ask("Remove it?", yes, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (cli_ask("Remove it?", yes, &error) < 0)
+                return fleet_fail(group, "%s", error.text);
         json_object_foreach (app.units, unit, entry)
                 if (string_list_add(&units, unit) < 0)
                         return app_out_of_memory(&app);

@@ -167,10 +167,8 @@ static int create_again(OneOff *run, DockerClient *engine) {
 
         if (code != 0 || found.status != 200)
                 return code ?: docker_complain(engine, &found);
-        if (!target || change_body(run, found.json, body, &error) < 0) {
-                ui_complain(run->command.app.ui, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (!target || change_body(run, found.json, body, &error) < 0)
+                return ui_fail(run->command.app.ui, "%s", error.text);
         code = docker_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
         json_answer_deinit(&answer);
         return code ?: docker_request(engine, "POST", target, body, &answer);

@@ -158,13 +158,11 @@ static int go_back(App *app, json_t *scale) {
             (app->copies_before && json_object_set(app->head, "copies", app->copies_before) < 0))
                 return app_out_of_memory(app);
         code = app_apply(app, &undo);
-        if (!undo.is_applied) {
-                ui_complain(app->ui,
-                            "version %lld of %s has not come back. \"faering app ps %s\" shows its state, and "
-                            "\"faering app rollback %s\" tries again",
-                            number, app->name, app->name, app->name);
-                return CLI_FAILED;
-        }
+        if (!undo.is_applied)
+                return ui_fail(app->ui,
+                               "version %lld of %s has not come back. \"faering app ps %s\" shows its state, and "
+                               "\"faering app rollback %s\" tries again",
+                               number, app->name, app->name, app->name);
         app_record_event(app, "rolled-back", "the change has failed", "was rolled back to version %lld", number);
         if (make_current(app, app->current) == 0 && app_prune(app) == 0)
                 ui_complain(app->ui, "the change has failed, and %s %s version %lld again", app->name,

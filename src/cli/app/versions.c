@@ -152,9 +152,9 @@ static int choose_target(App *app, const char *named, json_t **ret) {
         }
         if (*ret && app_keeps_version(app, json_int(*ret, "number")))
                 return 0;
-        ui_complain(app->ui, "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
-                    app->name, named ? "such" : "earlier", app->name);
-        return CLI_FAILED;
+        return ui_fail(app->ui,
+                       "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
+                       app->name, named ? "such" : "earlier", app->name);
 }
 
 int app_verb_rollback(void *group, VerbCall *call) {
@@ -192,9 +192,7 @@ int app_verb_rollback(void *group, VerbCall *call) {
                 return no_copy ? 0 : app_preview_copy(&app, version);
         }
         question = str_printf("Go back to version %lld?", (long long)json_int(version, "number"));
-        if (!question || (changes && cli_ask(question, change.yes, &error) < 0)) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (!question || (changes && cli_ask(question, change.yes, &error) < 0))
+                return fleet_fail(group, "%s", error.text);
         return (no_copy ? 0 : app_copy_before(&app, version)) ?: app_switch(&app, version, &change);
 }

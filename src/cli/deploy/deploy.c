@@ -258,10 +258,8 @@ static int read_copy_options(FleetGroup *group, Deploy *deploy) {
                 Error error = {.text = "out of memory"};
 
                 if (deploy->copy_options[key] &&
-                    app_copying_read_option(key, deploy->copy_options[key], deploy->copies, &error) < 0) {
-                        fleet_complain(group, "%s", error.text);
-                        return CLI_USAGE;
-                }
+                    app_copying_read_option(key, deploy->copy_options[key], deploy->copies, &error) < 0)
+                        return fleet_refuse(group, "%s", error.text);
         }
         return 0;
 }
@@ -270,10 +268,8 @@ static int read_names(FleetGroup *group, const StringList *list, bool takes_back
         for (size_t i = 0; i < list->length; i++) {
                 Error error = {.text = "out of memory"};
 
-                if (app_publish_read_option(list->items[i], takes_back, names, &error) < 0) {
-                        fleet_complain(group, "%s", error.text);
-                        return CLI_USAGE;
-                }
+                if (app_publish_read_option(list->items[i], takes_back, names, &error) < 0)
+                        return fleet_refuse(group, "%s", error.text);
         }
         return 0;
 }
@@ -322,10 +318,8 @@ int app_verb_deploy(void *userdata, VerbCall *call) {
         call->hint = "Give each of several files with -f.";
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (call->arguments.length > 0 && deploy.request.files.length > 0) {
-                fleet_complain(group, "give one FILE, or each of several with -f");
-                return CLI_USAGE;
-        }
+        if (call->arguments.length > 0 && deploy.request.files.length > 0)
+                return fleet_refuse(group, "give one FILE, or each of several with -f");
         if (call->arguments.length > 0)
                 string_list_swap(&call->arguments, &deploy.request.files);
         deploy.request.name = deploy.name;

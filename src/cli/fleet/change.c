@@ -34,10 +34,8 @@ static int known_units(FleetLook *look, const StringList *arguments, StringList 
                 json_t *unit = NULL;
                 int code;
 
-                if (unit_name_mangle(arguments->items[i], &name, &error) < 0) {
-                        fleet_complain(look->group, "%s", error.text);
-                        return CLI_USAGE;
-                }
+                if (unit_name_mangle(arguments->items[i], &name, &error) < 0)
+                        return fleet_refuse(look->group, "%s", error.text);
                 if (string_list_contains(names, name)) /* named twice */
                         continue;
                 code = fleet_look_unit(look, name, &unit);
@@ -169,10 +167,8 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, VerbCall 
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (waiting.yes && waiting.no_block) {
-                fleet_complain(group, "--yes cannot be combined with --no-block: a question about a volume comes up only while waiting");
-                return CLI_USAGE;
-        }
+        if (waiting.yes && waiting.no_block)
+                return fleet_refuse(group, "--yes cannot be combined with --no-block: a question about a volume comes up only while waiting");
         if (dry && replace)
                 return dry_run_refuse(group, "--replace", "\"faering fleet plan --replace\" shows where the new files would run");
         look = fleet_look(group, call->arguments.length);
@@ -306,8 +302,7 @@ static int forget_run(FleetGroup *group, const char *name) {
 
         if (code != 0 || answer.status == 204 || answer.status == 404)
                 return code;
-        fleet_complain(group, "cannot run %s again: %s", name, fleet_answer_message(&answer));
-        return CLI_FAILED;
+        return fleet_fail(group, "cannot run %s again: %s", name, fleet_answer_message(&answer));
 }
 
 static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {

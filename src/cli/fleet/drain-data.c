@@ -38,8 +38,7 @@ static int read_roster(FleetGroup *group, Roster *ret) {
         if (context_selected_system(&system, &error) >= 0 &&
             roster_read(system, STORE_HERE, READ_QUORUM, ret, &error) >= 0)
                 return 0;
-        fleet_complain(group, "cannot tell which machines are workers: %s. Name the machine with --to", error.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "cannot tell which machines are workers: %s. Name the machine with --to", error.text);
 }
 
 static bool is_worker(const Roster *roster, const char *id) {
@@ -97,11 +96,11 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
                 (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(json_text(target, "id")).text,
                                     refusal.text);
         }
-        fleet_complain(group, "volume %s cannot move:%s", json_text(volume, "name"),
-                       json_array_size(targets) > 0
-                               ? buffer_string(&reasons) ?: ""
-                               : " all other machines are cordoned, off, or workers. A worker must be named with --to");
-        return CLI_FAILED;
+        return fleet_fail(
+                group, "volume %s cannot move:%s", json_text(volume, "name"),
+                json_array_size(targets) > 0
+                        ? buffer_string(&reasons) ?: ""
+                        : " all other machines are cordoned, off, or workers. A worker must be named with --to");
 }
 
 /* ---- one group after the other ---- */
@@ -163,10 +162,8 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
         }
         if (!try_once(volume, tried))
                 return -1;
-        if (!json_object_get(volume, "copies")) {
-                fleet_complain(group, "volume %s cannot move: " COPIES_UNKNOWN, json_text(volume, "name"));
-                return CLI_FAILED;
-        }
+        if (!json_object_get(volume, "copies"))
+                return fleet_fail(group, "volume %s cannot move: " COPIES_UNKNOWN, json_text(volume, "name"));
         code = order_move(group, volume, target, &transfer);
         if (code != 0)
                 return code;

@@ -269,10 +269,8 @@ static int ask_plan(Model *model, const StringList *names, bool has_new, JsonAns
                 json_t *unit = json_object_get(model->units, name);
                 Error error = ERROR_NONE;
 
-                if (unit_validate_name(name, &error) < 0 || unit_validate_state(name, UNIT_LAUNCHED, &error) < 0) {
-                        fleet_complain(model->run.group, "%s", error.text);
-                        return CLI_FAILED;
-                }
+                if (unit_validate_name(name, &error) < 0 || unit_validate_state(name, UNIT_LAUNCHED, &error) < 0)
+                        return fleet_fail(model->run.group, "%s", error.text);
                 fleet_warn_of_data(model->run.group, unit, &warned);
                 if (json_object_set(model->named, name, json_true()) < 0 ||
                     json_array_append_new(

@@ -116,8 +116,7 @@ void dry_run_end(const DryRun *run) {
 }
 
 int dry_run_refuse(const FleetGroup *group, const char *option, const char *advice) {
-        fleet_complain(group, "--dry-run cannot be combined with %s: %s", option, advice);
-        return CLI_USAGE;
+        return fleet_refuse(group, "--dry-run cannot be combined with %s: %s", option, advice);
 }
 
 static void say_state(DryRun *run, const json_t *machine, const char *state) {

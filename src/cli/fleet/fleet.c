@@ -172,10 +172,8 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
         code = fleet_follow_context(group, verb, argc, argv);
         if (code != 0)
                 return code;
-        if (fleet_client_connect(&group->client, &error) < 0) {
-                fleet_complain(group, "%s", error.text[0] ? error.text : "out of memory");
-                return CLI_USAGE;
-        }
+        if (fleet_client_connect(&group->client, &error) < 0)
+                return fleet_refuse(group, "%s", error.text[0] ? error.text : "out of memory");
         code = fleet_tunnel_open(group);
         if (code == 0)
                 code = verb_run(call, group);
@@ -291,10 +289,8 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const Verb *verb;
 
-        if (!room) {
-                cli_complain(group->program, "out of memory");
-                return CLI_FAILED;
-        }
+        if (!room)
+                return cli_fail(group->program, "out of memory");
         sort_words(group->verbs, options, argc, argv, &words);
         room[0] = argv[0];
         if (options_parse(options, OPTIONS_GNU, (int)words.n_group + 1, room, &unexpected, &error) < 0) {

@@ -50,7 +50,11 @@ static inline const Ui *fleet_ui(const FleetGroup *group) {
 /* The text on stderr: as fleetctl without the program's name. */
 #define fleet_complain(group, ...) ui_complain(fleet_ui(group), __VA_ARGS__)
 
-/* The same for a fault that fleetctl has a recorded text for. Only that name prints it: "faering" has its own words. */
+/* These also give the exit code of a failure, or of a mistake in usage. */
+#define fleet_fail(group, ...) ui_fail(fleet_ui(group), __VA_ARGS__)
+#define fleet_refuse(group, ...) (fleet_complain(group, __VA_ARGS__), CLI_USAGE)
+
+/* A complaint of a fault that fleetctl has a recorded text for. Only that name prints it: "faering" has its own words. */
 #define fleet_complain_either(group, old_text, own_text, ...) \
         ((group)->old ? fleet_complain(group, old_text, ##__VA_ARGS__) : fleet_complain(group, own_text, ##__VA_ARGS__))
 

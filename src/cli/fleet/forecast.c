@@ -125,10 +125,8 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, JsonAnswer
 
         if (arguments->length == 1 && str_equals(arguments->items[0], "any-1"))
                 return fleet_request_own(group, "GET", "/faering/v1/whatif/any-1", NULL, "losses", ret);
-        if (arguments->length < 2 || (!str_equals(arguments->items[0], "node-loss") && !str_equals(arguments->items[0], "drain"))) {
-                fleet_complain(group, "whatif needs \"node-loss MACHINE…\", \"drain MACHINE…\" or \"any-1\"");
-                return CLI_USAGE;
-        }
+        if (arguments->length < 2 || (!str_equals(arguments->items[0], "node-loss") && !str_equals(arguments->items[0], "drain")))
+                return fleet_refuse(group, "whatif needs \"node-loss MACHINE…\", \"drain MACHINE…\" or \"any-1\"");
         for (size_t i = 1; i < arguments->length; i++)
                 if (string_list_add(&names, arguments->items[i]) < 0)
                         return CLI_FAILED;

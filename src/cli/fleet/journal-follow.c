@@ -191,10 +191,8 @@ static int take_turn(Follower *follower) {
         if (follower->must_look && look(follower) != 0)
                 return CLI_FAILED;
         now = clock_monotonic();
-        if (follower->lost_since > 0 && now - follower->lost_since > PATIENCE_SEC * USEC_PER_SEC && !follower->call) {
-                fleet_complain(journal->group, "lost the connection to faering-fleet: %s", follower->loss.text);
-                return CLI_FAILED;
-        }
+        if (follower->lost_since > 0 && now - follower->lost_since > PATIENCE_SEC * USEC_PER_SEC && !follower->call)
+                return fleet_fail(journal->group, "lost the connection to faering-fleet: %s", follower->loss.text);
         if (is_over(journal) || (!follower->call && now >= follower->ask_again && ask_changes(follower) != 0))
                 return CLI_FAILED;
         next = tend_streams(follower, now);

@@ -407,10 +407,8 @@ static int add_argument(Journal *journal, const char *argument) {
         Error error = ERROR_NONE;
         int code;
 
-        if (unit_name_mangle(argument, &name, &error) < 0) {
-                fleet_complain(journal->group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(argument, &name, &error) < 0)
+                return fleet_refuse(journal->group, "%s", error.text);
         code = fleet_get_unit(journal->group, name, &unit);
         if (code != 0)
                 return code;

@@ -313,22 +313,18 @@ static int lint_file(FleetGroup *group, Linting *linting, const char *argument) 
         Error error = ERROR_NONE;
         int r;
 
-        if (unit_name_mangle(argument, &name, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(argument, &name, &error) < 0)
+                return fleet_refuse(group, "%s", error.text);
         r = fleet_read_local_text(argument, name, &text, &source);
         if (r == -ENOENT) { /* a file of any name */
                 free(source);
                 source = strdup(argument);
                 r = source ? fleet_read_file(argument, &text) : -ENOMEM;
         }
-        if (r < 0) {
-                fleet_complain(group,
-                               "cannot read %s: %s. lint checks local files; for an instance, the file of its template",
-                               argument, strerror(-r));
-                return CLI_USAGE;
-        }
+        if (r < 0)
+                return fleet_refuse(group,
+                                    "cannot read %s: %s. lint checks local files; for an instance, the file of its template",
+                                    argument, strerror(-r));
         if (lint_unit(name, slice_from(text), cluster_get(&linting->cluster), &report) < 0)
                 return CLI_FAILED;
         add_programs(&linting->cluster, text, &settled, &report);

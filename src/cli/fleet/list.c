@@ -96,10 +96,8 @@ static int print_fields(FleetGroup *group, const Column *known, const ListOption
                 (void)cli_print_json(entries, JSON_INDENT(2) | JSON_SORT_KEYS);
                 return CLI_OK;
         }
-        if (options->output && !str_equals(options->output, "table")) {
-                fleet_complain(group, "unknown output format \"%s\": use table or json", options->output);
-                return CLI_USAGE;
-        }
+        if (options->output && !str_equals(options->output, "table"))
+                return fleet_refuse(group, "unknown output format \"%s\": use table or json", options->output);
         return choose_fields(group, known, options, chosen) ?: listing_print(&listing, entries);
 }
 
@@ -325,10 +323,8 @@ int fleet_verb_list_units(void *userdata, VerbCall *call) {
 
         if (!read_list_options(call, &options))
                 return call->exit_code;
-        if (options.watch && options.output) {
-                fleet_complain(group, "-w cannot be combined with -o");
-                return CLI_USAGE;
-        }
+        if (options.watch && options.output)
+                return fleet_refuse(group, "-w cannot be combined with -o");
         return options.watch ? watch_units(group, &options) : list_units_once(group, &options);
 }
 

@@ -66,8 +66,7 @@ static int ask_changes(FleetGroup *group, uint64_t since, JsonAnswer *ret) {
 
         if (fleet_client_wait(&group->client, &wait, ret, &group->error) >= 0)
                 return 0;
-        fleet_complain(group, "lost the connection to faering-fleet: %s", group->error.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "lost the connection to faering-fleet: %s", group->error.text);
 }
 
 int fleet_live_wait(FleetGroup *group, uint64_t *number) {

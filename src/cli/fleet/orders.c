@@ -39,18 +39,14 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
                                 found = json_text(machine, "id");
                                 matches++;
                         }
-                if (matches == 0 && machine_names_find_id(fleet_names(), wanted)) {
-                        fleet_complain(group, "%s is off, or fleet does not run there; see \"faering status\"", wanted);
-                        return CLI_FAILED;
-                }
-                if (matches != 1) {
-                        fleet_complain(group, matches ? "\"%s\" matches several machines: give more characters of the "
-                                                        "ID"
-                                                      : "no machine with ID, name or address \"%s\"; see "
-                                                        "\"%s\"",
-                                       wanted, group->old ? "list-machines" : "faering machine list");
-                        return CLI_FAILED;
-                }
+                if (matches == 0 && machine_names_find_id(fleet_names(), wanted))
+                        return fleet_fail(group, "%s is off, or fleet does not run there; see \"faering status\"", wanted);
+                if (matches != 1)
+                        return fleet_fail(group, matches ? "\"%s\" matches several machines: give more characters of the "
+                                                           "ID"
+                                                         : "no machine with ID, name or address \"%s\"; see "
+                                                           "\"%s\"",
+                                          wanted, group->old ? "list-machines" : "faering machine list");
                 if (string_list_add(ids, found) < 0)
                         return CLI_FAILED;
         }
@@ -216,19 +212,16 @@ static int drain_with_data(FleetGroup *group, const StringList *ids, char *targe
         _cleanup_string_list_ StringList targets = {0};
         int code = target ? fleet_find_machines(group, &(StringList){.items = &target, .length = 1}, &targets) : 0;
 
-        if (code == 0 && target && string_list_contains(ids, targets.items[0])) {
-                fleet_complain(group, "--to %s names a machine that is to be drained", target);
-                return CLI_USAGE;
-        }
+        if (code == 0 && target && string_list_contains(ids, targets.items[0]))
+                return fleet_refuse(group, "--to %s names a machine that is to be drained", target);
         for (size_t i = 0; code == 0 && i < ids->length; i++)
                 code = cordon_if_active(group, ids->items[i]);
         if (code != 0)
                 return code;
         if (drain_move_volumes(group, ids, target ? targets.items[0] : NULL) != 0) {
                 (void)drain_print_left(group, ids);
-                fleet_complain(group, "not all volumes have moved, so the units were not drained. Repeat the command to go on, or "
-                                      "end the cordon with \"faering machine uncordon %s\"", fleet_machine_label(ids->items[0]).text);
-                return CLI_FAILED;
+                return fleet_fail(group, "not all volumes have moved, so the units were not drained. Repeat the command to go on, or "
+                                         "end the cordon with \"faering machine uncordon %s\"", fleet_machine_label(ids->items[0]).text);
         }
         code = drain_copy_volumes(group, ids);
         code = drain_units(group, ids, false) ?: code;
@@ -255,11 +248,9 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
         code = fleet_find_machines(group, &call->arguments, &ids);
         if (code != 0)
                 return code;
-        if (with_data ? no_block : target != NULL) {
-                fleet_complain(group, with_data ? "--with-data moves one volume after the other, and so cannot be used with --no-block"
-                                                : "--to names the machine for the volumes, and needs --with-data");
-                return CLI_USAGE;
-        }
+        if (with_data ? no_block : target != NULL)
+                return fleet_refuse(group, with_data ? "--with-data moves one volume after the other, and so cannot be used with --no-block"
+                                                     : "--to names the machine for the volumes, and needs --with-data");
         if (dry && with_data)
                 return dry_run_refuse(group, "--with-data", "each volume's machine is chosen only when the one before it has moved");
         if (dry)

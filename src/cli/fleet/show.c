@@ -20,10 +20,8 @@ int fleet_show_unit(FleetGroup *group, const char *argument, const char *complai
         Error error = ERROR_NONE;
         int code;
 
-        if (unit_name_mangle(argument, ret_name, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(argument, ret_name, &error) < 0)
+                return fleet_refuse(group, "%s", error.text);
         code = fleet_get_unit(group, *ret_name, ret_unit);
         if (code == 0 && !*ret_unit) {
                 fleet_complain_no_unit(group, *ret_name, complaint);
@@ -90,10 +88,8 @@ int fleet_verb_explain(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (unit_name_mangle(call->arguments.items[0], &name, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(call->arguments.items[0], &name, &error) < 0)
+                return fleet_refuse(group, "%s", error.text);
         code = get_explanation(group, name, &answer);
         if (code != 0)
                 return code;

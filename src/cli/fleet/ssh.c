@@ -88,8 +88,7 @@ static int add_host(const FleetSsh *ssh, const char *host, StringList *command) 
 }
 
 static int no_memory(FleetGroup *group) {
-        fleet_complain(group, "out of memory");
-        return CLI_FAILED;
+        return fleet_fail(group, "out of memory");
 }
 
 /* Runs a command to its end. Its exit status, or 255. */
@@ -183,16 +182,12 @@ int fleet_tunnel_open(FleetGroup *group) {
         start_closer(group);
         if (tunnel_command(group, &command) < 0)
                 return no_memory(group);
-        if (run_command(group, &command) != 0) {
-                fleet_complain(group, "cannot open the tunnel through %s; see the output of ssh "
-                                      "above", group->ssh.tunnel);
-                return CLI_FAILED;
-        }
+        if (run_command(group, &command) != 0)
+                return fleet_fail(group, "cannot open the tunnel through %s; see the output of ssh "
+                                         "above", group->ssh.tunnel);
         text = str_printf("unix://%s/api", group->tunnel_folder);
-        if (!text || url_parse(text, 0, &group->client.endpoint, &error) < 0) {
-                fleet_complain(group, "%s", text ? error.text : "out of memory");
-                return CLI_FAILED;
-        }
+        if (!text || url_parse(text, 0, &group->client.endpoint, &error) < 0)
+                return fleet_fail(group, "%s", text ? error.text : "out of memory");
         return 0;
 }
 
@@ -270,10 +265,8 @@ static int find_unit(FleetGroup *group, json_t *machines, const char *argument, 
         int code;
 
         *ret_address = "";
-        if (unit_name_mangle(argument, &name, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(argument, &name, &error) < 0)
+                return fleet_refuse(group, "%s", error.text);
         code = fleet_get_unit(group, name, &unit);
         if (code == 0 && !unit && of_unit) {
                 fleet_complain_either(group, "Unable to proceed: unit does not exist", "there is no such unit; see \"faering fleet ls\"");
@@ -294,12 +287,10 @@ static int find_either(FleetGroup *group, json_t *machines, const char *argument
                 return code;
         if (count > 1)
                 return complain_machines(group, argument, count);
-        if (count == 1 && *of_unit) {
-                fleet_complain(group,
-                               "%s%s is a machine and a unit: say which with --machine or --unit",
-                               group->old ? "Unable to proceed: " : "", argument);
-                return CLI_FAILED;
-        }
+        if (count == 1 && *of_unit)
+                return fleet_fail(group,
+                                  "%s%s is a machine and a unit: say which with --machine or --unit",
+                                  group->old ? "Unable to proceed: " : "", argument);
         *ret_address = count == 1 ? of_machine : of_unit;
         if (**ret_address)
                 return 0;
@@ -468,6 +459,5 @@ int fleet_verb_verify(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
 
         (void)call;
-        fleet_complain(group, "verify has no effect: signed units were removed in fleet 1.0");
-        return CLI_USAGE;
+        return fleet_refuse(group, "verify has no effect: signed units were removed in fleet 1.0");
 }

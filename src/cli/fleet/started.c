@@ -214,11 +214,9 @@ static int follow_all(Starts *starts, const FleetWaiting *waiting) {
                 }
                 if (!pending)
                         return 0;
-                if (limit > 0 && clock_monotonic() - starts->begun >= limit) {
-                        fleet_complain(starts->look->group, "timed out waiting for %s, which is still starting",
-                                       pending->name);
-                        return CLI_FAILED;
-                }
+                if (limit > 0 && clock_monotonic() - starts->begun >= limit)
+                        return fleet_fail(starts->look->group, "timed out waiting for %s, which is still starting",
+                                          pending->name);
                 code = wait_for_change(starts);
                 if (code != 0)
                         return code;

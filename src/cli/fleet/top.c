@@ -366,8 +366,7 @@ static int read_order(FleetGroup *group, const char *text, TopOrder *ret) {
                         *ret = (TopOrder)i;
                         return 0;
                 }
-        fleet_complain(group, "--sort must be cpu, memory or unit, not \"%s\"", text);
-        return CLI_USAGE;
+        return fleet_refuse(group, "--sort must be cpu, memory or unit, not \"%s\"", text);
 }
 
 int fleet_verb_top(void *userdata, VerbCall *call) {
@@ -388,10 +387,8 @@ int fleet_verb_top(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (top.interval == 0 || top.interval > INTERVAL_SEC_MAX) {
-                fleet_complain(group, "--interval must be 1 to %d seconds", INTERVAL_SEC_MAX);
-                return CLI_USAGE;
-        }
+        if (top.interval == 0 || top.interval > INTERVAL_SEC_MAX)
+                return fleet_refuse(group, "--interval must be 1 to %d seconds", INTERVAL_SEC_MAX);
         code = sort ? read_order(group, sort, &top.order) : 0;
         if (code != 0)
                 return code;

@@ -38,10 +38,8 @@ static int post(FleetGroup *group, const json_t *order, JsonAnswer *ret) {
 
         if (r < 0)
                 return fleet_check(group, r);
-        if (ret->status == 404 && !*fleet_answer_message(ret)) {
-                fleet_complain(group, COPIES_UNKNOWN);
-                return CLI_FAILED;
-        }
+        if (ret->status == 404 && !*fleet_answer_message(ret))
+                return fleet_fail(group, COPIES_UNKNOWN);
         return ret->status < 300 && !*json_text(ret->json, "kind") ? fleet_complain_foreign(group, ret) : 0;
 }
 
@@ -213,9 +211,8 @@ static int look(Follower *follower, const char *id) {
                         (void)(r < 0 ? fleet_check(group,
                                                    fleet_error_unanswered(&group->client, r, &error, &group->error))
                                      : fleet_complain_answer(group, &answer));
-                        fleet_complain(group, "%s may still go on; \"faering volume list\" shows it",
-                                       buffer_string(&follower->name) ?: "");
-                        return CLI_FAILED;
+                        return fleet_fail(group, "%s may still go on; \"faering volume list\" shows it",
+                                          buffer_string(&follower->name) ?: "");
                 }
                 if (passing && !told && waited >= 1) {
                         told = true;
@@ -283,11 +280,9 @@ int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **re
 
         if (code != 0)
                 return code;
-        if (fleet_transfer_has_failed(follower.transfer)) {
-                fleet_complain(group, "%s has failed: %s", buffer_string(&follower.name) ?: "",
-                               json_text(follower.transfer, "problem"));
-                return CLI_FAILED;
-        }
+        if (fleet_transfer_has_failed(follower.transfer))
+                return fleet_fail(group, "%s has failed: %s", buffer_string(&follower.name) ?: "",
+                                  json_text(follower.transfer, "problem"));
         if (str_equals(json_text(transfer, "kind"), "copy"))
                 code = wait_listed(group, follower.transfer);
         if (code == 0 && ret_transfer)

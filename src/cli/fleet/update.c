@@ -131,10 +131,8 @@ static int add_argument(Update *update, const char *argument) {
         bool template;
         int code;
 
-        if (unit_name_mangle(argument, &name, &error) < 0) {
-                fleet_complain(update->group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (unit_name_mangle(argument, &name, &error) < 0)
+                return fleet_refuse(update->group, "%s", error.text);
         template = unit_name_split(slice_from(name)).kind == UNIT_NAME_TEMPLATE;
         code = template ? add_instances(update, name) : 0;
         if (code == 0)
@@ -368,14 +366,10 @@ static int read_new_text(Update *update, const char *path) {
         UnitHash hash;
         int r = fleet_read_file(path, &text);
 
-        if (r < 0) {
-                fleet_complain(update->group, "cannot read %s: %s", path, strerror(-r));
-                return CLI_USAGE;
-        }
-        if (unitfile_parse(&update->file, slice_from(text), &at, &error) < 0) {
-                fleet_complain(update->group, "%s:%u:%u: %s", path, at.line, at.column, error.text);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return fleet_refuse(update->group, "cannot read %s: %s", path, strerror(-r));
+        if (unitfile_parse(&update->file, slice_from(text), &at, &error) < 0)
+                return fleet_fail(update->group, "%s:%u:%u: %s", path, at.line, at.column, error.text);
         if (unit_hash(&update->file, &hash) < 0)
                 return CLI_FAILED;
         unit_hash_to_hex(&hash, update->hash);
@@ -486,11 +480,9 @@ int fleet_verb_update(void *userdata, VerbCall *call) {
         if (call->arguments.length == 0 && !file)
                 return print_rolls(group);
         if (call->arguments.length == 0 || (!file && !back) || update.at_once == 0 || update.at_once > AT_ONCE_MAX ||
-            timeout > UINT32_MAX || (healthy_for != UINT64_MAX && healthy_for > UINT32_MAX)) {
-                fleet_complain(group, "update needs units and --file FILE (or --back); --at-once must be 1 to %d",
-                               AT_ONCE_MAX);
-                return CLI_USAGE;
-        }
+            timeout > UINT32_MAX || (healthy_for != UINT64_MAX && healthy_for > UINT32_MAX))
+                return fleet_refuse(group, "update needs units and --file FILE (or --back); --at-once must be 1 to %d",
+                                    AT_ONCE_MAX);
         if (back)
                 return run_back(group, &call->arguments);
         update.timeout = timeout * USEC_PER_SEC;

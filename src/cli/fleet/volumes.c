@@ -44,9 +44,8 @@ static int check_knows_keys(FleetGroup *group, const UnitFile *file) {
         group->knows_keys = code == 0 && answer.status != 404;
         if (code != 0 || group->knows_keys)
                 return code;
-        fleet_complain(group, "this faering-fleet is of a release that does not know %s; upgrade it first",
-                       unit_application_key(&requirements));
-        return CLI_FAILED;
+        return fleet_fail(group, "this faering-fleet is of a release that does not know %s; upgrade it first",
+                          unit_application_key(&requirements));
 }
 
 int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file) {
@@ -87,8 +86,7 @@ int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes) {
 
         if (buffer_failed(facts) == 0 && buffer_string(facts) && cli_confirm(buffer_string(facts), yes, &error) >= 0)
                 return 0;
-        fleet_complain(group, "%s", error.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "%s", error.text);
 }
 
 int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volume, const char *machine) {
@@ -101,10 +99,9 @@ int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {
         const char *name = json_text(volume, "name");
         int code;
 
-        if (!str_equals(json_text(volume, "state"), "unconfirmed")) {
-                fleet_complain(group, "volume %s does not wait for a confirmation: %s", name, json_text(volume, "why"));
-                return CLI_FAILED;
-        }
+        if (!str_equals(json_text(volume, "state"), "unconfirmed"))
+                return fleet_fail(group, "volume %s does not wait for a confirmation: %s", name,
+                                  json_text(volume, "why"));
         (void)buffer_printf(&facts, "Not every machine can be asked for data of volume %s: %s.\n%s", name,
                             json_text(volume, "unasked"),
                             json_array_size(copies) > 0
@@ -131,9 +128,8 @@ static int decide_for_start(FleetGroup *group, const char *name, const json_t *w
                     fleet_confirm_volume(group, fleet_find_volume(all, json_text(wait, "volume")), yes) == 0)
                         return code;
         }
-        fleet_complain(group, "%s is waiting: %s. The unit starts as soon as that is settled", name,
-                       json_text(wait, "why"));
-        return CLI_FAILED;
+        return fleet_fail(group, "%s is waiting: %s. The unit starts as soon as that is settled", name,
+                          json_text(wait, "why"));
 }
 
 int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *waiting) {
