@@ -43,8 +43,7 @@ void listing_write_cell(const Listing *listing, const Column *column, json_t *ro
 }
 
 static int complain_of_memory(void) {
-        cli_complain("faering", "out of memory");
-        return CLI_FAILED;
+        return cli_fail("faering", "out of memory");
 }
 
 int listing_print(const Listing *listing, const json_t *rows) {

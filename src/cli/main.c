@@ -147,10 +147,8 @@ static int run(int argc, char **argv) {
                 if (commands[i].personality && str_equals(name, commands[i].personality))
                         return commands[i].main(commands[i].personality, argc, argv);
         verb_set_finder(find_elsewhere);
-        if (context_take_option(&argc, argv, &error) < 0) {
-                cli_complain(PROGRAM, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (context_take_option(&argc, argv, &error) < 0)
+                return cli_refuse(PROGRAM, "%s", error.text);
         if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h") || str_equals(argv[1], "help"))
                 return print_help();
         if (str_equals(argv[1], "--version") || str_equals(argv[1], "version")) {

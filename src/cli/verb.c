@@ -53,8 +53,7 @@ int verb_run(VerbCall call, void *group) {
 }
 
 int verb_fail(const VerbCall *call, const Error *error) {
-        cli_complain(call->program, "%s: %s", call->verb->name, *error->text ? error->text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(call->program, "%s: %s", call->verb->name, *error->text ? error->text : "out of memory");
 }
 
 void cli_complain(const char *program, const char *format, ...) {

@@ -65,10 +65,8 @@ static int print_state(const BootGroup *group, json_t *state, bool json) {
         int beside = 0;
 
         if (json_unpack(state, "{s:s, s:s, s:s, s:s, s:s, s:I, s:I}", "when", &when, "source", &source, "outcome",
-                        &outcome, "error", &why, "unitManager", &manager, "steps", &steps, "done", &done) < 0) {
-                cli_complain(group->program, "%s is damaged; the next run will recreate it", BOOT_STATE_PATH);
-                return CLI_FAILED;
-        }
+                        &outcome, "error", &why, "unitManager", &manager, "steps", &steps, "done", &done) < 0)
+                return cli_fail(group->program, "%s is damaged; the next run will recreate it", BOOT_STATE_PATH);
         if (json) {
                 (void)cli_print_json(state, JSON_INDENT(2));
                 return str_equals(outcome, "applied") ? CLI_OK : CLI_FAILED;

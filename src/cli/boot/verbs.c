@@ -11,8 +11,7 @@ void boot_arguments_deinit(BootArguments *arguments) {
 }
 
 int boot_complain(const BootGroup *group, const Error *error) {
-        cli_complain(group->program, "%s", error->text[0] ? error->text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(group->program, "%s", error->text[0] ? error->text : "out of memory");
 }
 
 int boot_arguments_want_json(const BootGroup *group, const BootArguments *arguments) {

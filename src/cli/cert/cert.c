@@ -141,11 +141,11 @@ static int verb_revoke(void *userdata, VerbCall *call) {
                        text_of(&silent));
         if (buffer_length(&outdated) == 0 || client.read_only) /* they refuse that kind anyway */
                 return CLI_OK;
-        cli_complain(group->program,
-                     "revoke: these voters run version 0.2.0, and still accept it: %s. Upgrade them, or run \"faering "
-                     "cluster renew\", which ends all certificates",
-                     text_of(&outdated));
-        return CLI_FAILED;
+        return cli_fail(
+                group->program,
+                "revoke: these voters run version 0.2.0, and still accept it: %s. Upgrade them, or run \"faering "
+                "cluster renew\", which ends all certificates",
+                text_of(&outdated));
 }
 
 /* ---- the group ---- */

@@ -38,8 +38,7 @@ const Verb cluster_verbs[] = {
 };
 
 int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error) {
-        cli_complain(group->program, "%s: %s", verb, error->text[0] ? error->text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(group->program, "%s: %s", verb, error->text[0] ? error->text : "out of memory");
 }
 
 int cluster_conclude(const ClusterGroup *group, const char *verb, int r, const Error *error) {

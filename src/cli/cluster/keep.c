@@ -55,8 +55,7 @@ static int check_before(const ClusterGroup *group, const char *unit) {
                 (void)cluster_fail(group, "keep", &error);
         if (may_start)
                 return CLI_OK;
-        cli_complain(group->program, "%s does not start: %s", unit, why.text);
-        return CLI_FAILED;
+        return cli_fail(group->program, "%s does not start: %s", unit, why.text);
 }
 
 static int keep(System *system, Error *error) {

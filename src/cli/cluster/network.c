@@ -30,10 +30,9 @@ static int ask(FleetGroup *group, const json_t *change, JsonAnswer *answer) {
 
         if (code != 0 || answer->status < 400)
                 return code;
-        fleet_complain(group, "%s",
-                       answer->status == 404 ? "this machine's fleet has no cluster network: upgrade it"
-                                             : fleet_answer_message(answer));
-        return CLI_FAILED;
+        return fleet_fail(group, "%s",
+                          answer->status == 404 ? "this machine's fleet has no cluster network: upgrade it"
+                                                : fleet_answer_message(answer));
 }
 
 static void write_name(const Cell *cell) {
@@ -125,10 +124,8 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = {"out of memory"};
 
-        if (!change || confirm_change(network, options, &error) < 0) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (!change || confirm_change(network, options, &error) < 0)
+                return fleet_fail(group, "%s", error.text);
         return ask(group, change, &answer);
 }
 

@@ -70,14 +70,10 @@ int cluster_verb_token(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (offer.lifetime < LIFETIME_MIN || offer.lifetime > LIFETIME_MAX) {
-                cli_complain(group->program, "token: --ttl must be from 1m to 168h");
-                return CLI_USAGE;
-        }
-        if (founding && (worker || offer.others_end || offer.lifetime != TOKEN_LIFETIME)) {
-                cli_complain(group->program, "token: --new cannot be combined with other options");
-                return CLI_USAGE;
-        }
+        if (offer.lifetime < LIFETIME_MIN || offer.lifetime > LIFETIME_MAX)
+                return cli_refuse(group->program, "token: --ttl must be from 1m to 168h");
+        if (founding && (worker || offer.others_end || offer.lifetime != TOKEN_LIFETIME))
+                return cli_refuse(group->program, "token: --new cannot be combined with other options");
         if (founding)
                 return print_new();
         if (cluster_forward(call, NULL))

@@ -180,8 +180,7 @@ static int write_id(const ContainersGroup *group, const char *path, const char *
 
         if (file_replace(path, 0666, slice_from(id), false, &error) >= 0)
                 return CLI_OK;
-        cli_complain(group->program, "%s", error.text);
-        return CLI_FAILED;
+        return cli_fail(group->program, "%s", error.text);
 }
 
 /* The engine sends only the image ID, or the whole log if the build fails. */
@@ -212,10 +211,8 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         if (r >= 0 && !is_url(place))
                 r = str_equals(place, "-") ? build_context_open_input(flags->dockerfile, &context, &error)
                                            : build_context_open_folder(place, flags->dockerfile, &context, &error);
-        if (r < 0) {
-                cli_complain(group->program, "%s", error.text[0] ? error.text : strerror(-r));
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(group->program, "%s", error.text[0] ? error.text : strerror(-r));
         format_target(flags, context.dockerfile ?: flags->dockerfile, is_url(place) ? place : NULL, &target);
         if (!buffer_string(&target))
                 return CLI_FAILED;
@@ -224,10 +221,8 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         lines.announces = !flags->quiet && lines.file >= 0;
         code = (flags->quiet ? post_quietly : lines_post)(&lines, buffer_string(&target), buffer_string(&headers));
         group->passes_status = lines.failure;
-        if (code == 0 && build_context_end(&context, &error) < 0) {
-                cli_complain(group->program, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (code == 0 && build_context_end(&context, &error) < 0)
+                return cli_fail(group->program, "%s", error.text);
         return code == 0 && flags->id_file ? write_id(group, flags->id_file, lines.id) : code;
 }
 

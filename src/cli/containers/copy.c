@@ -197,8 +197,7 @@ static int unpack(const ContainersGroup *group, int file, const char *name, bool
 static int enter(const ContainersGroup *group, const char *folder) {
         if (chdir(folder) >= 0)
                 return CLI_OK;
-        cli_complain(group->program, "cannot copy to %s: %s", folder, strerror(errno));
-        return CLI_FAILED;
+        return cli_fail(group->program, "cannot copy to %s: %s", folder, strerror(errno));
 }
 
 static int place_here(const ContainersGroup *group, int file, const char *source, bool is_folder, const char *target,
@@ -214,14 +213,10 @@ static int place_here(const ContainersGroup *group, int file, const char *source
                 code = enter(group, target);
                 return code ? code : unpack(group, file, contents ? NULL : source_name, keep_owner);
         }
-        if (is_folder && stat(target, &info) >= 0) {
-                cli_complain(group->program, "cannot copy directory");
-                return CLI_FAILED;
-        }
-        if (ends_with_slash(target) && !is_folder) {
-                cli_complain(group->program, "invalid output path: directory \"%s\" does not exist", target);
-                return CLI_FAILED;
-        }
+        if (is_folder && stat(target, &info) >= 0)
+                return cli_fail(group->program, "cannot copy directory");
+        if (ends_with_slash(target) && !is_folder)
+                return cli_fail(group->program, "invalid output path: directory \"%s\" does not exist", target);
         code = enter(group, folder);
         return code ? code : unpack(group, file, name, keep_owner);
 }
@@ -269,15 +264,11 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
                 return send_to(group, to, to->path, to_user, STDIN_FILENO);
         if (!path || split_path(path, &folder, &name) < 0 || split_path(from, &source_folder, &source_name) < 0)
                 return CLI_FAILED;
-        if ((follow ? stat(from, &info) : lstat(from, &info)) < 0) {
-                cli_complain(group->program, "%s: %s", from, strerror(errno));
-                return CLI_FAILED;
-        }
+        if ((follow ? stat(from, &info) : lstat(from, &info)) < 0)
+                return cli_fail(group->program, "%s: %s", from, strerror(errno));
         if (!into &&
-            ((ends_with_slash(to->path) && !S_ISDIR(info.st_mode)) || (S_ISDIR(info.st_mode) && status.exists))) {
-                cli_complain(group->program, "%s is not a folder of %s", to->path, to->container);
-                return CLI_FAILED;
-        }
+            ((ends_with_slash(to->path) && !S_ISDIR(info.st_mode)) || (S_ISDIR(info.st_mode) && status.exists)))
+                return cli_fail(group->program, "%s is not a folder of %s", to->path, to->container);
         file = open_temporary(group);
         if (file < 0)
                 return CLI_FAILED;

@@ -124,10 +124,9 @@ int containers_verb_tag(void *userdata, VerbCall *call) {
                 return docker_complain_unreachable(group->docker, &error);
         if (!str_starts_with(json_text(answer.json, "message"), "invalid reference format"))
                 return answer.status < 400 ? CLI_OK : docker_complain(group->docker, &answer);
-        cli_complain(group->program, "Error parsing reference: \"%s\" is not a valid repository/tag: %s",
-                     call->arguments.items[strstr(json_text(answer.json, "message"), call->arguments.items[0]) ? 0 : 1],
-                     json_text(answer.json, "message"));
-        return CLI_FAILED;
+        return cli_fail(group->program, "Error parsing reference: \"%s\" is not a valid repository/tag: %s",
+                        call->arguments.items[strstr(json_text(answer.json, "message"), call->arguments.items[0]) ? 0 : 1],
+                        json_text(answer.json, "message"));
 }
 
 int containers_verb_rmi(void *userdata, VerbCall *call) {

@@ -269,11 +269,9 @@ int containers_verb_port(void *userdata, VerbCall *call) {
                 qsort(lines.items, lines.length, sizeof(*lines.items), compare_naturally);
         for (i = 0; i < lines.length; i++)
                 printf("%s\n", lines.items[i]);
-        if (wanted && lines.length == 0) {
-                cli_complain(group->program, "No public port '%s' published for %s", call->arguments.items[1],
-                             call->arguments.items[0]);
-                return CLI_FAILED;
-        }
+        if (wanted && lines.length == 0)
+                return cli_fail(group->program, "No public port '%s' published for %s", call->arguments.items[1],
+                                call->arguments.items[0]);
         return CLI_OK;
 }
 
@@ -303,8 +301,7 @@ static int inspect_one(ContainersGroup *group, const char *name, const char *typ
                 if (answer.status != 404 || group->kind)
                         return docker_complain(group->docker, &answer);
         }
-        cli_complain(group->program, "Error: No such %s: %s", type ?: "object", name);
-        return CLI_FAILED;
+        return cli_fail(group->program, "Error: No such %s: %s", type ?: "object", name);
 }
 
 static int print_inspected(ContainersGroup *group, json_t *found, const char *format) {

@@ -58,14 +58,11 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
         }
         if (from_stdin && !*password) {
                 *password = read_password();
-                if (!*password) {
-                        cli_complain(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
-                        return CLI_FAILED;
-                }
+                if (!*password)
+                        return cli_fail(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
         } else if (!isatty(STDIN_FILENO) && (!*user || !*password)) {
-                cli_complain(program, "cannot ask for a name and a password without a terminal: give --username and "
-                                      "--password-stdin");
-                return CLI_FAILED;
+                return cli_fail(program, "cannot ask for a name and a password without a terminal: give --username and "
+                                         "--password-stdin");
         }
         if (!*user)
                 *user = ask("Username: ", false);
@@ -73,8 +70,7 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
                 *password = ask("Password: ", true);
         if (*user && **user && *password && **password)
                 return CLI_OK;
-        cli_complain(program, "a name and a password are needed");
-        return CLI_FAILED;
+        return cli_fail(program, "a name and a password are needed");
 }
 
 static int log_in(ContainersGroup *group, const char *registry, const char *user, const char *password) {
@@ -89,10 +85,8 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
         json_decref(body);
         if (code != CLI_OK)
                 return code;
-        if (credentials_store(registry, user, password, json_text(answer.json, "IdentityToken"), &plain, &error) < 0) {
-                cli_complain(group->program, "logged in, but the password cannot be kept: %s", error.text);
-                return CLI_FAILED;
-        }
+        if (credentials_store(registry, user, password, json_text(answer.json, "IdentityToken"), &plain, &error) < 0)
+                return cli_fail(group->program, "logged in, but the password cannot be kept: %s", error.text);
         if (plain)
                 (void)fputs("WARNING! Your password is stored unencrypted in docker's config.json. A credential helper "
                             "(credsStore) "
@@ -146,10 +140,8 @@ int containers_verb_logout(void *userdata, VerbCall *call) {
                 return call->exit_code;
         registry = docker_config_key(call->arguments.length > 0 ? call->arguments.items[0] : "");
         r = registry ? credentials_forget(registry, &error) : -ENOMEM;
-        if (r < 0) {
-                cli_complain(group->program, "%s", error.text[0] ? error.text : strerror(-r));
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(group->program, "%s", error.text[0] ? error.text : strerror(-r));
         printf(r > 0 ? "Not logged in to %s\n" : "Removing login credentials for %s\n", registry);
         return CLI_OK;
 }

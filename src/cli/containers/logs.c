@@ -185,10 +185,8 @@ static int exec_run(ContainersGroup *group, const ExecOptions *options, const St
         int code;
 
         if (containers_environment_build(&options->environment_files, &options->environment, &environment, &error) <
-            0) {
-                cli_complain(group->program, "%s", error.text);
-                return CLI_FAILED;
-        }
+            0)
+                return cli_fail(group->program, "%s", error.text);
         body = exec_body(options, arguments, environment);
         code = target ? docker_request(group->docker, "POST", target, body, &answer) : CLI_FAILED;
         return code ? code : exec_start(group, json_text(answer.json, "Id"), options);

@@ -533,14 +533,10 @@ int containers_follow(ContainersGroup *group, const char *name, bool starts, boo
 
         if (code != 0)
                 return code;
-        if (!starts && !json_is_true(json_object_get(json_object_get(answer.json, "State"), "Running"))) {
-                cli_complain(group->program, "You cannot attach to a stopped container, start it first");
-                return CLI_FAILED;
-        }
-        if (json_is_true(json_object_get(json_object_get(answer.json, "State"), "Paused"))) {
-                cli_complain(group->program, "You cannot attach to a paused container, unpause it first");
-                return CLI_FAILED;
-        }
+        if (!starts && !json_is_true(json_object_get(json_object_get(answer.json, "State"), "Running")))
+                return cli_fail(group->program, "You cannot attach to a stopped container, start it first");
+        if (json_is_true(json_object_get(json_object_get(answer.json, "State"), "Paused")))
+                return cli_fail(group->program, "You cannot attach to a paused container, unpause it first");
         spec.tty = json_is_true(json_object_get(config, "Tty"));
         spec.interactive = input && json_is_true(json_object_get(config, "OpenStdin"));
         spec.remove = json_is_true(json_object_get(json_object_get(answer.json, "HostConfig"), "AutoRemove"));

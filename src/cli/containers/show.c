@@ -43,8 +43,7 @@ static int format_one(const ContainersGroup *group, const char *format, json_t *
         r = template_format(format, value, text, &error);
         if (r >= 0)
                 return CLI_OK;
-        cli_complain(group->program, "%s", error.text[0] ? error.text : strerror(-r));
-        return CLI_FAILED;
+        return cli_fail(group->program, "%s", error.text[0] ? error.text : strerror(-r));
 }
 
 int containers_show_one(const ContainersGroup *group, json_t *value, const char *format) {

@@ -74,10 +74,8 @@ static int send_file(ContainersGroup *group, const char *target, const char *pat
         int code;
 
         lines->file = str_equals(path, "-") ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-        if (lines->file < 0) {
-                cli_complain(group->program, "cannot open %s: %s", path, strerror(errno));
-                return CLI_FAILED;
-        }
+        if (lines->file < 0)
+                return cli_fail(group->program, "cannot open %s: %s", path, strerror(errno));
         code = lines_post(lines, target, type);
         if (lines->file != STDIN_FILENO)
                 (void)close(lines->file);
@@ -222,10 +220,8 @@ static int save_to_file(ContainersGroup *group, const char *target, const char *
         _cleanup_free_ char *beside = str_printf("%s.part", path);
         int file = beside ? open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1, code;
 
-        if (file < 0) {
-                cli_complain(group->program, "cannot write %s: %s", beside ?: path, strerror(errno));
-                return CLI_FAILED;
-        }
+        if (file < 0)
+                return cli_fail(group->program, "cannot write %s: %s", beside ?: path, strerror(errno));
         code = containers_download_to(group, target, file);
         if (code == 0 && (close(file) < 0 || rename(beside, path) < 0)) {
                 cli_complain(group->program, "cannot write %s: %s", path, strerror(errno));

@@ -21,16 +21,14 @@ int context_refuse(const char *command, int argc, char *const *argv) {
 
         if (only_asks_for_help(argc, argv))
                 return CLI_OK;
-        if (context_selected_name(name, &error) < 0) {
-                cli_complain(command, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (context_selected_name(name, &error) < 0)
+                return cli_fail(command, "%s", error.text);
         if (str_equals(name, CONTEXT_DEFAULT))
                 return CLI_OK;
-        cli_complain(command,
-                     "this command is about the machine that it runs on, but %s selects the context \"%s\". Log in to "
-                     "the machine that you mean (\"faering fleet ssh MACHINE\"), or use --context " CONTEXT_DEFAULT
-                     " for this one",
-                     context_selector(), name);
-        return CLI_FAILED;
+        return cli_fail(
+                command,
+                "this command is about the machine that it runs on, but %s selects the context \"%s\". Log in to "
+                "the machine that you mean (\"faering fleet ssh MACHINE\"), or use --context " CONTEXT_DEFAULT
+                " for this one",
+                context_selector(), name);
 }

@@ -16,8 +16,7 @@
 enum { PEM_MAX = 28 << 10, RENEW_SECONDS = 600, POLL_USEC = 250000 }; /* two such files fit into a request */
 
 static int fail(const FleetGroup *group, const Error *error) {
-        fleet_complain(group, "%s", error->text);
-        return CLI_FAILED;
+        return fleet_fail(group, "%s", error->text);
 }
 
 /* Takes `change`, which is NULL if jansson has refused a text. */
@@ -81,11 +80,9 @@ int entrance_verb_set(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (protocol ? !str_equals(protocol, "on") && !str_equals(protocol, "off") : !machines && proxies.length == 0) {
-                fleet_complain(group, protocol ? "--proxy-protocol must be on or off"
-                                               : "set needs --machines, --proxies or --proxy-protocol");
-                return CLI_USAGE;
-        }
+        if (protocol ? !str_equals(protocol, "on") && !str_equals(protocol, "off") : !machines && proxies.length == 0)
+                return fleet_refuse(group, protocol ? "--proxy-protocol must be on or off"
+                                                    : "set needs --machines, --proxies or --proxy-protocol");
         if (machines)
                 chosen = str_equals(machines, "all") ? json_null() : json_string(machines) ?: json_string("");
         if (proxies.length > 0)
@@ -145,11 +142,9 @@ static int await_order(FleetGroup *group, const char *host) {
 
                 if (code != 0)
                         return code;
-                if (str_equals(json_text(certificate, "order"), "failed")) {
-                        fleet_complain(group, "the order for %s has failed: %s", host,
-                                       json_text(certificate, "problem"));
-                        return CLI_FAILED;
-                }
+                if (str_equals(json_text(certificate, "order"), "failed"))
+                        return fleet_fail(group, "the order for %s has failed: %s", host,
+                                          json_text(certificate, "problem"));
                 if (!*json_text(certificate, "order")) {
                         entrance_describe_certificate(certificate, &text);
                         printf("%s: %s\n", host, text_of(&text));
@@ -161,10 +156,9 @@ static int await_order(FleetGroup *group, const char *host) {
                 if (!may_answer)
                         break;
         }
-        fleet_complain(group,
-                       "the order for %s is still waiting; \"faering entrance show\" says whether the entrance runs",
-                       host);
-        return CLI_FAILED;
+        return fleet_fail(group,
+                          "the order for %s is still waiting; \"faering entrance show\" says whether the entrance runs",
+                          host);
 }
 
 int entrance_verb_renew(void *group, VerbCall *call) {
@@ -243,10 +237,8 @@ static int remove_user(FleetGroup *group, const char *host, const char *user) {
 
         if (code != 0)
                 return code;
-        if (!json_object_get(users, user)) {
-                fleet_complain(group, "%s has no user %s; see \"faering entrance show\"", host, user);
-                return CLI_FAILED;
-        }
+        if (!json_object_get(users, user))
+                return fleet_fail(group, "%s has no user %s; see \"faering entrance show\"", host, user);
         code = patch(group, json_pack("{s{s{s{sn}}}}", "limits", host, "users", user));
         if (code == 0 && json_object_size(users) == 1)
                 printf("That was the last user, so %s no longer asks for a password.\n", host);

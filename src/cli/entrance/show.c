@@ -167,10 +167,8 @@ int entrance_verb_local_ca(void *group, VerbCall *call) {
         code = entrance_request_state(group, &answer);
         if (code != 0)
                 return code;
-        if (!*json_text(answer.json, "localCA")) {
-                fleet_complain(group, "there is no local CA yet: it is made when the first name is published");
-                return CLI_FAILED;
-        }
+        if (!*json_text(answer.json, "localCA"))
+                return fleet_fail(group, "there is no local CA yet: it is made when the first name is published");
         (void)fputs(json_text(answer.json, "localCA"), stdout);
         return CLI_OK;
 }

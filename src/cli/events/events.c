@@ -150,8 +150,7 @@ static int choose_voter(FleetGroup *group) {
 
         if (r == -EHOSTUNREACH || (r > 0 && url_parse(url, 0, &group->client.endpoint, &error) >= 0))
                 return 0;
-        fleet_complain(group, "%s", error.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "%s", error.text);
 }
 
 /* ssh removes its control socket when it ends, and then no daemon will answer again. */
@@ -173,10 +172,8 @@ static int follow(Reader *reader) {
 
                 if (r > 0)
                         return r;
-                if (r < 0 && has_lost_tunnel(group)) {
-                        fleet_complain(group, "the tunnel has closed; run the command again with --since");
-                        return CLI_FAILED;
-                }
+                if (r < 0 && has_lost_tunnel(group))
+                        return fleet_fail(group, "the tunnel has closed; run the command again with --since");
                 if (r < 0 && !is_away)
                         fleet_complain(group, "waiting for faering-fleet: %s", error.text);
                 else if (r == 0 && is_away)
@@ -216,12 +213,10 @@ static int run(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         reader.name = call->arguments.length > 0 ? call->arguments.items[0] : "";
-        if (call->arguments.length == 1 && (!*reader.name || strlen(reader.name) >= EVENT_TEXT_MAX)) {
-                fleet_complain(
+        if (call->arguments.length == 1 && (!*reader.name || strlen(reader.name) >= EVENT_TEXT_MAX))
+                return fleet_refuse(
                         group,
                         "give one name of a unit, an application, a machine or a volume, or none for all events");
-                return CLI_USAGE;
-        }
         if (reader.limit == NOT_GIVEN && reader.since < 0)
                 reader.limit = LINES_DEFAULT;
         reader.since = max_of(reader.since, (time_t)0);

@@ -37,10 +37,8 @@ static int verb_add(void *group, VerbCall *call) {
         if (!bundle)
                 return CLI_FAILED;
         for (size_t i = 1; i < call->arguments.length; i++)
-                if (gather_argument(&gathered, call->arguments.items[i], &error) < 0) {
-                        fleet_complain(group, "%s", error.text);
-                        return CLI_FAILED;
-                }
+                if (gather_argument(&gathered, call->arguments.items[i], &error) < 0)
+                        return fleet_fail(group, "%s", error.text);
         code = files_request(group, &(FilesRequest){"POST", "files", call->arguments.items[0], bundle}, &answer);
         if (code == 0)
                 printf("%s@%s\n", call->arguments.items[0], json_text(answer.json, "version"));

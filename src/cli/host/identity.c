@@ -72,22 +72,17 @@ int host_verb_identity(void *userdata, VerbCall *call) {
                 return call->exit_code;
         if (call->arguments.length == 0)
                 return tell();
-        if (!str_equals(call->arguments.items[0], "keep") && !str_equals(call->arguments.items[0], "new")) {
-                cli_complain(
+        if (!str_equals(call->arguments.items[0], "keep") && !str_equals(call->arguments.items[0], "new"))
+                return cli_refuse(
                         program,
                         "identity takes \"keep\" or \"new\"; without it, it says whether there is anything to decide");
-                return CLI_USAGE;
-        }
-        if (access(IDENTITY_MARK, F_OK) < 0) {
-                cli_complain(program,
-                             "there is nothing to decide: this machine's disk was not copied, or that is settled");
-                return CLI_FAILED;
-        }
+        if (access(IDENTITY_MARK, F_OK) < 0)
+                return cli_fail(program,
+                                "there is nothing to decide: this machine's disk was not copied, or that is settled");
         r = system ? system_check_root(&error) ?: system_lock(system, true, &error) : -ENOMEM;
         if (r >= 0)
                 r = str_equals(call->arguments.items[0], "keep") ? keep(system, &error) : become_new(system, &error);
         if (r >= 0)
                 return CLI_OK;
-        cli_complain(program, "%s", error.text[0] ? error.text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(program, "%s", error.text[0] ? error.text : "out of memory");
 }

@@ -203,8 +203,7 @@ static void print_ending(const Install *install) {
 static int give_up(const Install *install, Error *error) {
         cli_flush();
         cli_complain(install->program, "%s", reason(error));
-        cli_complain(install->program, "no disk was changed");
-        return CLI_FAILED;
+        return cli_fail(install->program, "no disk was changed");
 }
 
 int host_verb_install(void *userdata, VerbCall *call) {
@@ -229,11 +228,10 @@ int host_verb_install(void *userdata, VerbCall *call) {
                 return give_up(&install, &error);
         if (write_disk(&install, &error) < 0) {
                 cli_complain(program, "%s", reason(&error));
-                cli_complain(program,
-                             "%s may be erased, and will not boot. Look for disk errors with \"dmesg\", then "
-                             "install again",
-                             install.disk->path);
-                return CLI_FAILED;
+                return cli_fail(program,
+                                "%s may be erased, and will not boot. Look for disk errors with \"dmesg\", then "
+                                "install again",
+                                install.disk->path);
         }
         print_ending(&install);
         return CLI_OK;

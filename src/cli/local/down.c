@@ -19,10 +19,9 @@ static int wait_for_end(const MachineGroup *group, pid_t pid, int pidfd) {
         while (n < 0 && errno == EINTR);
         if (n > 0)
                 return CLI_OK;
-        cli_complain(group->program,
-                     "down: faering-machines (PID %d) did not exit within %d s; see %s/machines.log", pid,
-                     DOWN_WAIT_MSEC / 1000, group->directory);
-        return CLI_FAILED;
+        return cli_fail(group->program,
+                        "down: faering-machines (PID %d) did not exit within %d s; see %s/machines.log", pid,
+                        DOWN_WAIT_MSEC / 1000, group->directory);
 }
 
 /* One that was killed: its machines died with it, but files and control groups are left. */
@@ -30,10 +29,8 @@ static int clear(const MachineGroup *group, bool keep_disks) {
         Error error = ERROR_NONE;
         int r = machines_clear(group->directory, keep_disks, &error);
 
-        if (r < 0) {
-                cli_complain(group->program, "down: %s", error.text);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(group->program, "down: %s", error.text);
         if (r == 0)
                 printf("no local machines\n");
         return CLI_OK;
@@ -47,21 +44,15 @@ static int down_all(MachineGroup *group, bool keep_disks) {
 
         if (machine_is_nobody_there(r))
                 return clear(group, keep_disks);
-        if (r < 0) {
-                cli_complain(group->program, "down: cannot reach faering-machines: %s", machines.error.text);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(group->program, "down: cannot reach faering-machines: %s", machines.error.text);
         pid = (pid_t)json_integer_value(json_object_get(machines.json, "pid"));
         pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-        if (pidfd < 0) {
-                cli_complain(group->program, "down: cannot wait for faering-machines (PID %d): "
-                                             "%s", pid, strerror(errno));
-                return CLI_FAILED;
-        }
-        if (machine_ask(group, "POST", keep_disks ? "down?keepDisks=1" : "down", (Slice){NULL, 0}, &down) < 0) {
-                cli_complain(group->program, "down: %s", down.error.text);
-                return CLI_FAILED;
-        }
+        if (pidfd < 0)
+                return cli_fail(group->program, "down: cannot wait for faering-machines (PID %d): "
+                                                "%s", pid, strerror(errno));
+        if (machine_ask(group, "POST", keep_disks ? "down?keepDisks=1" : "down", (Slice){NULL, 0}, &down) < 0)
+                return cli_fail(group->program, "down: %s", down.error.text);
         return wait_for_end(group, pid, pidfd);
 }
 
@@ -94,15 +85,11 @@ static int check_names(const MachineGroup *group, const StringList *names) {
         Error error = ERROR_NONE;
         unsigned number;
 
-        if (names->length > PLAN_MACHINES_MAX) {
-                cli_complain(group->program, "down: too many machines named (limit: %d)", PLAN_MACHINES_MAX);
-                return CLI_USAGE;
-        }
+        if (names->length > PLAN_MACHINES_MAX)
+                return cli_refuse(group->program, "down: too many machines named (limit: %d)", PLAN_MACHINES_MAX);
         for (size_t i = 0; i < names->length; i++)
-                if (plan_parse_name(names->items[i], &number, &error) < 0) {
-                        cli_complain(group->program, "down: %s", error.text);
-                        return CLI_USAGE;
-                }
+                if (plan_parse_name(names->items[i], &number, &error) < 0)
+                        return cli_refuse(group->program, "down: %s", error.text);
         return 0;
 }
 
@@ -123,17 +110,13 @@ int machine_verb_down(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (plug && call->arguments.length == 0) {
-                cli_complain(group->program,
-                             "down: --plug needs machine names; without names, all machines are removed");
-                return CLI_USAGE;
-        }
-        if (keep_disks && call->arguments.length > 0) {
-                cli_complain(group->program,
-                             "down: --keep-disks cannot be combined with machine names: named machines always keep "
-                             "their disks");
-                return CLI_USAGE;
-        }
+        if (plug && call->arguments.length == 0)
+                return cli_refuse(group->program,
+                                  "down: --plug needs machine names; without names, all machines are removed");
+        if (keep_disks && call->arguments.length > 0)
+                return cli_refuse(group->program,
+                                  "down: --keep-disks cannot be combined with machine names: named machines always keep "
+                                  "their disks");
         code = check_names(group, &call->arguments);
         if (code == 0)
                 code = machine_open(group, true);

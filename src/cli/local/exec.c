@@ -37,9 +37,8 @@ static void exec_deinit(Exec *exec) {
 }
 
 static int complain(const Exec *exec, const Error *error) {
-        cli_complain(exec->group->program, "exec: %s: %s", exec->machine,
-                     error->text[0] ? error->text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(exec->group->program, "exec: %s: %s", exec->machine,
+                        error->text[0] ? error->text : "out of memory");
 }
 
 /* ---- going in ---- */
@@ -169,8 +168,7 @@ static int run_command(Exec *exec) {
         child = fork();
         if (child < 0) {
                 (void)sigprocmask(SIG_SETMASK, &before, NULL);
-                cli_complain(exec->group->program, "exec: cannot start a process: %s", strerror(errno));
-                return CLI_FAILED;
+                return cli_fail(exec->group->program, "exec: cannot start a process: %s", strerror(errno));
         }
         if (child == 0) {
                 (void)sigprocmask(SIG_SETMASK, &before, NULL);
@@ -192,11 +190,9 @@ static int enter(Exec *exec, const json_t *machine) {
         Error error = ERROR_NONE;
         int r;
 
-        if (pid <= 0) {
-                cli_complain(exec->group->program, "exec: %s is %s; \"faering local up %s\" powers it on", exec->machine,
-                             json_text(machine, "power"), exec->machine);
-                return CLI_FAILED;
-        }
+        if (pid <= 0)
+                return cli_fail(exec->group->program, "exec: %s is %s; \"faering local up %s\" powers it on", exec->machine,
+                                json_text(machine, "power"), exec->machine);
         r = open_groups(exec, machine, &error);
         if (r >= 0)
                 r = enter_namespaces(pid, &error);
@@ -218,10 +214,9 @@ static int find_and_enter(MachineGroup *group, Exec *exec) {
 
         if (r >= 0)
                 return enter(exec, call.json);
-        cli_complain(group->program, "exec: %s",
-                     machine_is_nobody_there(r) ? "there are no local machines; \"faering local up\" creates them"
-                                                : call.error.text);
-        return CLI_FAILED;
+        return cli_fail(group->program, "exec: %s",
+                        machine_is_nobody_there(r) ? "there are no local machines; \"faering local up\" creates them"
+                                                   : call.error.text);
 }
 
 int machine_verb_exec(void *userdata, VerbCall *call) {
@@ -238,10 +233,8 @@ int machine_verb_exec(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (plan_parse_name(call->arguments.items[0], &number, &error) < 0) {
-                cli_complain(group->program, "exec: %s", error.text);
-                return CLI_USAGE;
-        }
+        if (plan_parse_name(call->arguments.items[0], &number, &error) < 0)
+                return cli_refuse(group->program, "exec: %s", error.text);
         exec.machine = call->arguments.items[0];
         exec.command = call->arguments.items + 1;
         code = machine_open(group, true);

@@ -62,20 +62,16 @@ void machine_group_deinit(MachineGroup *group) {
 }
 
 int machine_open(MachineGroup *group, bool change) {
-        if (change && geteuid() != 0) {
-                cli_complain(group->program,
-                             "%s: needs root to create namespaces; run it with sudo",
-                             group->verb->name);
-                return CLI_FAILED;
-        }
+        if (change && geteuid() != 0)
+                return cli_fail(group->program,
+                                "%s: needs root to create namespaces; run it with sudo",
+                                group->verb->name);
         if (option_default(&group->directory, MACHINES_DIRECTORY_DEFAULT) < 0)
                 return CLI_FAILED;
         group->control = (Url){.scheme = URL_UNIX};
         if (snprintf(group->control.host, sizeof(group->control.host), "%s/control.sock", group->directory) >=
-            (int)sizeof(group->control.host)) {
-                cli_complain(group->program, "the directory's path is too long: %s", group->directory);
-                return CLI_USAGE;
-        }
+            (int)sizeof(group->control.host))
+                return cli_refuse(group->program, "the directory's path is too long: %s", group->directory);
         group->http = http_client_new(&group->loop, NULL);
         return group->http ? 0 : CLI_FAILED;
 }

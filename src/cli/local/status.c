@@ -226,20 +226,16 @@ int machine_verb_status(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         status.json = output && str_equals(output, "json");
-        if (output && !status.json && !str_equals(output, "table")) {
-                cli_complain(group->program, "status: --output must be table or json");
-                return CLI_USAGE;
-        }
+        if (output && !status.json && !str_equals(output, "table"))
+                return cli_refuse(group->program, "status: --output must be table or json");
         code = machine_open(group, false);
         if (code != 0)
                 return code;
         r = machine_ask(group, "GET", "machines", (Slice){NULL, 0}, &machines);
         if (machine_is_nobody_there(r) || (r == -EACCES && geteuid() != 0))
                 return print_host(&status);
-        if (r < 0) {
-                cli_complain(group->program, "status: cannot reach faering-machines: %s",
-                             machines.error.text);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(group->program, "status: cannot reach faering-machines: %s",
+                                machines.error.text);
         return print_machines(&status, machines.json);
 }

@@ -60,14 +60,11 @@ static int choose(Up *up, const StringList *arguments) {
         if (arguments->length == 1 && str_parse_u64(slice_from(arguments->items[0]), UINT32_MAX, &count) >= 0) {
                 if (count >= 1 && count <= PLAN_MACHINES_MAX)
                         return add_numbered(up, count);
-                cli_complain(program, "up: the number of machines must be 1 to %d", PLAN_MACHINES_MAX);
-                return CLI_USAGE;
+                return cli_refuse(program, "up: the number of machines must be 1 to %d", PLAN_MACHINES_MAX);
         }
         for (size_t i = 0; i < arguments->length; i++) {
-                if (plan_parse_name(arguments->items[i], &number, &error) < 0) {
-                        cli_complain(program, "up: %s", error.text);
-                        return CLI_USAGE;
-                }
+                if (plan_parse_name(arguments->items[i], &number, &error) < 0)
+                        return cli_refuse(program, "up: %s", error.text);
                 if (!string_list_contains(&up->names, arguments->items[i]) &&
                     string_list_add(&up->names, arguments->items[i]) < 0)
                         return CLI_FAILED;
@@ -130,8 +127,7 @@ static int read_cloud_config(Up *up) {
         }
         if (r >= 0)
                 return 0;
-        cli_complain(up->group->program, "up: %s", error.text);
-        return CLI_FAILED;
+        return cli_fail(up->group->program, "up: %s", error.text);
 }
 
 /* ---- the daemon ---- */
@@ -145,16 +141,13 @@ static int reach_daemon(Up *up, MachineCall *machines) {
         if (machine_is_nobody_there(r)) {
                 machine_call_deinit(machines);
                 r = machine_daemon_start(group->directory, up->programs, &up->starter, &error);
-                if (r < 0) {
-                        cli_complain(group->program, "up: %s", error.text);
-                        return CLI_FAILED;
-                }
+                if (r < 0)
+                        return cli_fail(group->program, "up: %s", error.text);
                 r = machine_ask(group, "GET", "machines", (Slice){NULL, 0}, machines);
         }
         if (r >= 0)
                 return 0;
-        cli_complain(group->program, "up: cannot reach faering-machines: %s", machines->error.text);
-        return CLI_FAILED;
+        return cli_fail(group->program, "up: cannot reach faering-machines: %s", machines->error.text);
 }
 
 static void say_what_is_missing(const Up *up, const json_t *answer) {
@@ -179,16 +172,13 @@ static int make_one(Up *up, size_t i, const json_t *machines) {
                 return CLI_FAILED;
         if (known && !up->cloud_config)
                 user_data = (Slice){NULL, 0};
-        if (machine_ask(up->group, "POST", make, user_data, &made) < 0) {
-                cli_complain(up->group->program, "up: %s", made.error.text);
-                return CLI_FAILED;
-        }
+        if (machine_ask(up->group, "POST", make, user_data, &made) < 0)
+                return cli_fail(up->group->program, "up: %s", made.error.text);
         up->made[i] = !known;
         up->powered[i] = str_equals(json_text(made.json, "power"), "off");
         if (machine_ask(up->group, "POST", on, (Slice){NULL, 0}, &powered) >= 0)
                 return 0;
-        cli_complain(up->group->program, "up: %s", powered.error.text);
-        return CLI_FAILED;
+        return cli_fail(up->group->program, "up: %s", powered.error.text);
 }
 
 static int add_forwards(Up *up) {
@@ -196,10 +186,8 @@ static int add_forwards(Up *up) {
                 _cleanup_free_ char *target = str_printf("forwards?spec=%s", up->forwards.items[i]);
                 _cleanup_machine_call_ MachineCall call = {0};
 
-                if (!target || machine_ask(up->group, "POST", target, (Slice){NULL, 0}, &call) < 0) {
-                        cli_complain(up->group->program, "up: %s", call.error.text);
-                        return CLI_FAILED;
-                }
+                if (!target || machine_ask(up->group, "POST", target, (Slice){NULL, 0}, &call) < 0)
+                        return cli_fail(up->group->program, "up: %s", call.error.text);
         }
         return 0;
 }
@@ -376,10 +364,8 @@ static int check_forwards(const Up *up) {
                 Error error = ERROR_NONE;
                 PlanForward plan;
 
-                if (plan_parse_forward(up->forwards.items[i], &plan, &error) < 0) {
-                        cli_complain(up->group->program, "up: %s", error.text);
-                        return CLI_USAGE;
-                }
+                if (plan_parse_forward(up->forwards.items[i], &plan, &error) < 0)
+                        return cli_refuse(up->group->program, "up: %s", error.text);
         }
         return 0;
 }

@@ -27,17 +27,13 @@ static int run_console(void *group, VerbCall *call) {
                 return CLI_FAILED;
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (geteuid() != 0) {
-                cli_complain(program, "console needs root: run it with sudo");
-                return CLI_FAILED;
-        }
+        if (geteuid() != 0)
+                return cli_fail(program, "console needs root: run it with sudo");
         if (system && is_issue)
                 console_follow(&ui, &cluster);
         text = system ? console_describe(&cluster) : NULL;
-        if (!text) {
-                cli_complain(program, "out of memory");
-                return CLI_FAILED;
-        }
+        if (!text)
+                return cli_fail(program, "out of memory");
         printf("%s", text);
         return CLI_OK;
 }

@@ -196,10 +196,8 @@ int notify_verb_add(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         r = check_input(&adding, call->arguments.length > 0 ? call->arguments.items[0] : "-", &error);
-        if (r == -EINVAL) {
-                fleet_complain(group, "%s", error.text);
-                return CLI_USAGE;
-        }
+        if (r == -EINVAL)
+                return fleet_refuse(group, "%s", error.text);
         return ui_check(fleet_ui(group), r ?: add(&adding, &error), &error);
 }
 

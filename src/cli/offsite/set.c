@@ -209,14 +209,11 @@ int offsite_verb_set(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every)) {
-                fleet_complain(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h", setting.every);
-                return CLI_USAGE;
-        }
-        if (!service_read_span(setting.keep, DAY, KEEP_MAX, &keep)) {
-                fleet_complain(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
-                return CLI_USAGE;
-        }
+        if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every))
+                return fleet_refuse(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h",
+                                    setting.every);
+        if (!service_read_span(setting.keep, DAY, KEEP_MAX, &keep))
+                return fleet_refuse(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
         return ui_check(fleet_ui(group), set(&setting, call->arguments.items[0], every, keep, &error), &error);
 }
 

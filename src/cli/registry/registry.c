@@ -27,10 +27,8 @@ static int verb_login(void *userdata, VerbCall *call) {
                 return code;
         host = find_host(&call->arguments);
         login = json_pack("{ss,ss}", "username", user, "password", password);
-        if (!host || !login) {
-                fleet_complain(group, "the name and the password must be UTF-8");
-                return CLI_FAILED;
-        }
+        if (!host || !login)
+                return fleet_fail(group, "the name and the password must be UTF-8");
         code = files_request(group, &(FilesRequest){"PUT", "logins", host, login}, NULL);
         if (code == 0)
                 printf("The cluster is logged in to %s as %s.\n", host, user);

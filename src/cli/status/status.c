@@ -71,10 +71,8 @@ static int run(void *group, VerbCall *call) {
         if (r == NO_CLUSTER_HERE)
                 return machine_verb_main(call->program, machine_verb_find("status"), call->argc, call->argv);
         report = r < 0 ? NULL : report_make(facts);
-        if (!report) {
-                cli_complain(call->program, "status: %s", r < 0 && *error.text ? error.text : "out of memory");
-                return CLI_FAILED;
-        }
+        if (!report)
+                return cli_fail(call->program, "status: %s", r < 0 && *error.text ? error.text : "out of memory");
         daemons_trim(json_object_get(report, "host"));
         if (as_json)
                 (void)cli_print_json(report, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
@@ -104,13 +102,11 @@ int status_list_machines(void *group, VerbCall *call) {
         if (!parse(call, options))
                 return call->exit_code;
         machines = gather(false, &facts, &error) != 0 ? NULL : report_list_machines(facts);
-        if (json_array_size(machines) == 0) {
-                cli_complain(call->program, "no machine is known: %s",
-                             facts         ? "\"faering status\" says why"
-                             : *error.text ? error.text
-                                           : "out of memory");
-                return CLI_FAILED;
-        }
+        if (json_array_size(machines) == 0)
+                return cli_fail(call->program, "no machine is known: %s",
+                                facts         ? "\"faering status\" says why"
+                                : *error.text ? error.text
+                                              : "out of memory");
         if (as_json)
                 (void)cli_print_json(machines, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
         else

@@ -49,11 +49,9 @@ static int run_new(StoreGroup *group, const StoreArguments *arguments) {
 
         if (code != 0)
                 return code;
-        if (arguments->size == 0 || arguments->size > DISCOVERY_SIZE_MAX) {
-                cli_complain(group->program, "--size is %llu; it must be 1 to %d",
-                             (unsigned long long)arguments->size, DISCOVERY_SIZE_MAX);
-                return CLI_USAGE;
-        }
+        if (arguments->size == 0 || arguments->size > DISCOVERY_SIZE_MAX)
+                return cli_refuse(group->program, "--size is %llu; it must be 1 to %d",
+                                  (unsigned long long)arguments->size, DISCOVERY_SIZE_MAX);
         random_secret(bytes, sizeof(bytes));
         if (encode_hex(&token, bytes, sizeof(bytes)) < 0 || !buffer_string(&token))
                 return CLI_FAILED;

@@ -60,10 +60,8 @@ static int build_environment(const StoreReply *reply, StringList *environment) {
 }
 
 static int complain_start(const StoreGroup *group, const char *program, int r) {
-        if (!group->old) {
-                cli_complain(group->program, "cannot run %s: %s", program, uv_strerror(r));
-                return CLI_FAILED;
-        }
+        if (!group->old)
+                return cli_fail(group->program, "cannot run %s: %s", program, uv_strerror(r));
         if (r == UV_ENOENT && !strchr(program, '/'))
                 (void)fprintf(stderr, "exec: \"%s\": executable file not found in $PATH", program);
         else

@@ -17,8 +17,7 @@
 enum { HTTP_OK = 200, HTTP_NOT_FOUND = 404 };
 
 static int complain(const StoreGroup *group, const Error *error) {
-        cli_complain(group->program, "import: %s", error->text[0] ? error->text : "out of memory");
-        return CLI_FAILED;
+        return cli_fail(group->program, "import: %s", error->text[0] ? error->text : "out of memory");
 }
 
 /* ---- over the API ---- */
@@ -169,10 +168,8 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
 
         if (store_check_words(group, arguments, NULL) != 0 || !source)
                 return CLI_USAGE;
-        if (!arguments->data_dir || !*arguments->data_dir) {
-                cli_complain(group->program, "import needs --data-dir for the new member's data");
-                return CLI_USAGE;
-        }
+        if (!arguments->data_dir || !*arguments->data_dir)
+                return cli_refuse(group->program, "import needs --data-dir for the new member's data");
         if (tree_init(&tree, NULL) < 0)
                 return CLI_FAILED;
         r = strstr(source, "://") ? read_server(group, arguments, &tree, &error)

@@ -117,8 +117,7 @@ static int choose_output(StoreGroup *group) {
                         group->output = (StoreOutput)i;
                         return 0;
                 }
-        cli_complain(group->program, "--output must be simple, extended or json, not \"%s\"", group->output_name);
-        return CLI_USAGE;
+        return cli_refuse(group->program, "--output must be simple, extended or json, not \"%s\"", group->output_name);
 }
 
 /* The verb's own flags and, behind the verb too, the global ones. */
@@ -133,10 +132,8 @@ static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char 
                 return CLI_FAILED;
         options[count++] = (Option){"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &group->help, NULL};
         options[count] = (Option){0};
-        if (options_parse(options, OPTIONS_GNU, argc, argv, &arguments.words, &error) < 0) {
-                cli_complain(group->program, "%s: %s", verb->name, error.text[0] ? error.text : "out of memory");
-                return CLI_USAGE;
-        }
+        if (options_parse(options, OPTIONS_GNU, argc, argv, &arguments.words, &error) < 0)
+                return cli_refuse(group->program, "%s: %s", verb->name, error.text[0] ? error.text : "out of memory");
         if (group->help) {
                 printf("Usage: %s %s%s%s [OPTIONS] %s\n\n%s\n", group->program, verb->group ?: "",
                        verb->group ? " " : "", verb->alias ?: verb->name, verb->arguments, verb->summary);
@@ -163,10 +160,8 @@ static int run(StoreGroup *group, int argc, char **argv) {
                 (Option){"version", 'v', OPTION_SWITCH, NULL, NULL, "print the version", &group->version, NULL};
         options[count++] = (Option){"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &group->help, NULL};
         options[count] = (Option){0};
-        if (options_parse(options, OPTIONS_STOP_AT_ARGUMENT, argc, argv, &words, &error) < 0) {
-                cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
-                return CLI_USAGE;
-        }
+        if (options_parse(options, OPTIONS_STOP_AT_ARGUMENT, argc, argv, &words, &error) < 0)
+                return cli_refuse(group->program, "%s", error.text[0] ? error.text : "out of memory");
         if (group->version || (words.length > 0 && str_equals(words.items[0], "version"))) {
                 printf("%s %s\nAPI version: 2\n", group->program, FAERING_VERSION);
                 return CLI_OK;

@@ -27,10 +27,8 @@ static int await_listed(FleetGroup *group, const json_t *order, json_t **ret_pla
 
                 if (code != 0 || *ret_plan)
                         return code;
-                if (clock_monotonic() >= end) {
-                        fleet_complain(group, "%s", refusal.text);
-                        return CLI_FAILED;
-                }
+                if (clock_monotonic() >= end)
+                        return fleet_fail(group, "%s", refusal.text);
         }
 }
 
@@ -72,14 +70,11 @@ static int open_output(FleetGroup *group, const char *path, int *ret_fd) {
                         if (signal(signals[i], on_signal) == SIG_IGN)
                                 (void)signal(signals[i], SIG_IGN);
         }
-        if (*ret_fd < 0) {
-                fleet_complain(group, "cannot write to %s: %m", path ?: "standard output");
-                return CLI_FAILED;
-        }
+        if (*ret_fd < 0)
+                return fleet_fail(group, "cannot write to %s: %m", path ?: "standard output");
         if (!isatty(*ret_fd))
                 return 0;
-        fleet_complain(group, "an archive is not written to a terminal; add -o FILE, or redirect the output");
-        return CLI_USAGE;
+        return fleet_refuse(group, "an archive is not written to a terminal; add -o FILE, or redirect the output");
 }
 
 static int finish_output(FleetGroup *group, const char *path, int fd, int code) {
@@ -166,19 +161,14 @@ static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
         struct stat info;
 
         *ret_fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY) : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
-        if (*ret_fd < 0 || fstat(*ret_fd, &info) < 0) {
-                fleet_complain(group, "cannot read %s: %m", path ?: "standard input");
-                return CLI_FAILED;
-        }
-        if (S_ISDIR(info.st_mode)) {
-                fleet_complain(group, "%s is a directory; pipe \"tar -C DIRECTORY -c .\" into this command",
-                               path ?: "standard input");
-                return CLI_FAILED;
-        }
+        if (*ret_fd < 0 || fstat(*ret_fd, &info) < 0)
+                return fleet_fail(group, "cannot read %s: %m", path ?: "standard input");
+        if (S_ISDIR(info.st_mode))
+                return fleet_fail(group, "%s is a directory; pipe \"tar -C DIRECTORY -c .\" into this command",
+                                  path ?: "standard input");
         if (!isatty(*ret_fd))
                 return 0;
-        fleet_complain(group, "an archive is not read from a terminal; name a file, or redirect the input");
-        return CLI_USAGE;
+        return fleet_refuse(group, "an archive is not read from a terminal; name a file, or redirect the input");
 }
 
 /* Sets the order's "machine", unless --to has. */
@@ -187,13 +177,11 @@ static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order
         const char *machine = json_text(volume, "machine");
         int code;
 
-        if (str_equals(json_text(volume, "state"), "away")) {
-                fleet_complain(group,
-                               "volume %s is on %s, which is away. Bring that machine back, or give the volume up "
-                               "with \"%s abandon\"",
-                               json_text(volume, "name"), fleet_place_label(volume).text, group->program);
-                return CLI_FAILED;
-        }
+        if (str_equals(json_text(volume, "state"), "away"))
+                return fleet_fail(group,
+                                  "volume %s is on %s, which is away. Bring that machine back, or give the volume up "
+                                  "with \"%s abandon\"",
+                                  json_text(volume, "name"), fleet_place_label(volume).text, group->program);
         if (*json_text(order, "machine"))
                 return 0;
         code = *machine ? 0 : drain_list_targets(group, targets);
@@ -203,8 +191,7 @@ static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order
                 machine = json_text(json_array_get(targets, 0), "id");
         if (*machine)
                 return json_object_set_new(order, "machine", json_string(machine)) < 0 ? CLI_FAILED : 0;
-        fleet_complain(group, "all machines are cordoned, off, or workers; name one with --to");
-        return CLI_FAILED;
+        return fleet_fail(group, "all machines are cordoned, off, or workers; name one with --to");
 }
 
 /* Lists the volumes that the archive replaces: this one, and those inside it. Refuses what the rewind would refuse
@@ -215,31 +202,25 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
         size_t i;
 
         if (under_way && !str_equals(json_text(under_way, "kind"), "copy") &&
-            !str_equals(json_text(under_way, "kind"), "discard")) {
-                fleet_complain(group, "a %s of volume %s is under way. Wait for its end, or run \"%s cancel %s\"",
-                               json_text(under_way, "kind"), name, group->program, name);
-                return CLI_FAILED;
-        }
+            !str_equals(json_text(under_way, "kind"), "discard"))
+                return fleet_fail(group, "a %s of volume %s is under way. Wait for its end, or run \"%s cancel %s\"",
+                                  json_text(under_way, "kind"), name, group->program, name);
         (void)json_array_append_new(names, json_string(name));
         json_array_foreach (json_object_get(command->all, "volumes"), i, other) {
                 const char *its = json_text(other, "name"), *its_home = json_text(other, "machine");
 
                 if (str_equals(its, name) || !(str_equals(its_home, machine) || str_equals(its_home, home)))
                         continue;
-                if (volume_contains(its, name)) {
-                        fleet_complain(group, "%s lies inside volume %s, and cannot be replaced alone", name, its);
-                        return CLI_FAILED;
-                }
+                if (volume_contains(its, name))
+                        return fleet_fail(group, "%s lies inside volume %s, and cannot be replaced alone", name, its);
                 if (volume_contains(name, its))
                         (void)json_array_append_new(names, json_string(its));
         }
         if (*home && !str_equals(home, machine) &&
             (str_equals(json_text(command->volume, "state"), "ready") ||
-             json_array_size(json_object_get(command->volume, "group")) > json_array_size(names))) {
-                fleet_complain(group, "the home of volume %s is %s. Import it there, and then use \"%s move\"", name,
-                               fleet_place_label(command->volume).text, group->program);
-                return CLI_FAILED;
-        }
+             json_array_size(json_object_get(command->volume, "group")) > json_array_size(names)))
+                return fleet_fail(group, "the home of volume %s is %s. Import it there, and then use \"%s move\"", name,
+                                  fleet_place_label(command->volume).text, group->program);
         return 0;
 }
 
@@ -329,17 +310,13 @@ int volume_verb_import(void *group, VerbCall *call) {
         path = call->arguments.length > 1 && !str_equals(call->arguments.items[1], "-") ? call->arguments.items[1]
                                                                                         : NULL;
         volume_name_normalize(name);
-        if (volume_name_check(name, &error) < 0) {
-                fleet_complain(group, "\"%s\" cannot be a volume: %s", name, error.text);
-                return CLI_USAGE;
-        }
+        if (volume_name_check(name, &error) < 0)
+                return fleet_refuse(group, "\"%s\" cannot be a volume: %s", name, error.text);
         code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all);
         if (code != 0)
                 return code;
         command.volume = fleet_find_volume(command.all, name);
-        if (command.volume && !json_object_get(command.volume, "copies")) {
-                fleet_complain(group, COPIES_UNKNOWN);
-                return CLI_FAILED;
-        }
+        if (command.volume && !json_object_get(command.volume, "copies"))
+                return fleet_fail(group, COPIES_UNKNOWN);
         return import(group, &command, target, fd, path);
 }

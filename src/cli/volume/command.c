@@ -54,8 +54,7 @@ static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
 static int check_release(FleetGroup *group, const VolumeCommand *command) {
         if (json_object_get(command->volume, "copies"))
                 return 0;
-        fleet_complain(group, COPIES_UNKNOWN);
-        return CLI_FAILED;
+        return fleet_fail(group, COPIES_UNKNOWN);
 }
 
 int volume_command_find(FleetGroup *group, VolumeCommand *command) {
@@ -85,8 +84,7 @@ int volume_order_check(FleetGroup *group, const json_t *order, json_t **ret_tran
 
         if (code != 0 || *ret_transfer)
                 return code;
-        fleet_complain(group, "%s", refusal.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "%s", refusal.text);
 }
 
 int volume_choose_copy(FleetGroup *group, const json_t *volume, const char *when, json_t **ret_copy) {
@@ -173,10 +171,8 @@ int volume_wait_ready(FleetGroup *group, const json_t *names) {
 
                 if (code != 0 || !volume)
                         return code;
-                if (waited >= DECISION_SEC && !str_equals(state, "pending") && !str_equals(state, "held")) {
-                        fleet_complain(group, "the data has arrived, but %s", json_text(volume, "why"));
-                        return CLI_FAILED;
-                }
+                if (waited >= DECISION_SEC && !str_equals(state, "pending") && !str_equals(state, "held"))
+                        return fleet_fail(group, "the data has arrived, but %s", json_text(volume, "why"));
                 if (waited >= TELL_SEC && !told) {
                         told = true;
                         (void)fprintf(stderr, "  %s\n", json_text(volume, "why"));

@@ -178,11 +178,9 @@ int volume_verb_discard(void *userdata, VerbCall *call) {
                 return code;
         copies = collect(command.all, NULL);
         copy = copies_find(copies, call->arguments.items[0]);
-        if (!copy) {
-                fleet_complain(group, "there is no copy with the ID %s; see \"%s copies\"", call->arguments.items[0],
-                               group->program);
-                return CLI_FAILED;
-        }
+        if (!copy)
+                return fleet_fail(group, "there is no copy with the ID %s; see \"%s copies\"", call->arguments.items[0],
+                                  group->program);
         order = json_pack("{s:s, s:s}", "kind", "discard", "copy", json_text(copy, "id"));
         describe_discard(command.all, copy, &facts);
         code = volume_order_check(group, order, &plan)

@@ -126,13 +126,12 @@ static int choose_away(FleetGroup *group, const VolumeCommand *order, json_t *ch
                                 return CLI_FAILED;
                 if (json_array_size(chosen) == before + 1)
                         continue;
-                fleet_complain(
+                return fleet_fail(
                         group,
                         json_array_size(chosen) == before
                                 ? "no machine that is away has the name or ID \"%s\""
                                 : "\"%s\" matches several machines that are away: give more characters of the ID",
                         order->arguments->items[i]);
-                return CLI_FAILED;
         }
         return 0;
 }

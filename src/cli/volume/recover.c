@@ -83,8 +83,7 @@ static int ask(FleetGroup *group, const VolumeCommand *command, const json_t *pl
                 if (cli_ask(is_home_away(command->volume) ? question : "Go on?", command->yes, &error) >= 0)
                         return 0;
         }
-        fleet_complain(group, "%s", error.text);
-        return CLI_FAILED;
+        return fleet_fail(group, "%s", error.text);
 }
 
 static int begin(FleetGroup *group, const VolumeCommand *command, json_t *order, json_t **ret_transfer) {

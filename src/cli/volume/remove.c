@@ -33,10 +33,9 @@ static int check_containers(FleetGroup *group, const json_t *volume) {
         user = json_string_value(json_array_get(json_object_get(json_array_get(answer.json, 0), "Names"), 0));
         if (code != 0 || !user)
                 return code;
-        fleet_complain(group,
-                       "the container %s on %s uses volume %s. Nothing was changed: remove it there with \"docker rm\"",
-                       user + (*user == '/'), fleet_machine_label(machine).text, name);
-        return CLI_FAILED;
+        return fleet_fail(
+                group, "the container %s on %s uses volume %s. Nothing was changed: remove it there with \"docker rm\"",
+                user + (*user == '/'), fleet_machine_label(machine).text, name);
 }
 
 static int check(FleetGroup *group, const json_t *volume) {
@@ -44,21 +43,19 @@ static int check(FleetGroup *group, const json_t *volume) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         fleet_volume_users(volume, ", ", &text);
-        if (buffer_length(&text) > 0) {
-                fleet_complain(group,
-                               "volume %s belongs to %s. Nothing was changed: first use \"faering app remove\" or "
-                               "\"faering fleet destroy\"",
-                               name, buffer_string(&text) ?: "");
-                return CLI_FAILED;
-        }
+        if (buffer_length(&text) > 0)
+                return fleet_fail(group,
+                                  "volume %s belongs to %s. Nothing was changed: first use \"faering app remove\" or "
+                                  "\"faering fleet destroy\"",
+                                  name, buffer_string(&text) ?: "");
         if (!*json_text(volume, "machine") || json_flag(volume, "present"))
                 return has_files_to_delete(volume) ? check_containers(group, volume) : 0;
         fleet_volume_machine(json_text(volume, "machine"), json_text(volume, "hostname"), &text);
-        fleet_complain(group,
-                       "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
-                       "for good, run \"%s abandon %s\" first",
-                       name, buffer_string(&text) ?: "", group->program, name);
-        return CLI_FAILED;
+        return fleet_fail(
+                group,
+                "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
+                "for good, run \"%s abandon %s\" first",
+                name, buffer_string(&text) ?: "", group->program, name);
 }
 
 /* A copy is whole or absent, so it stays while one of its volumes does. */

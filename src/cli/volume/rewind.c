@@ -60,11 +60,9 @@ int volume_verb_rewind(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (!when) {
-                fleet_complain(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
-                               call->arguments.items[0]);
-                return CLI_USAGE;
-        }
+        if (!when)
+                return fleet_refuse(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
+                                    call->arguments.items[0]);
         code = volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
                 return code;
