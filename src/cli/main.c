@@ -6,18 +6,23 @@
 #include "cli/app/verbs.h"
 #include "cli/backup/backup.h"
 #include "cli/boot/boot.h"
+#include "cli/cert/cert.h"
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
 #include "cli/context/verbs.h"
 #include "cli/dashboard/dashboard.h"
+#include "cli/deploy/deploy.h"
 #include "cli/entrance/entrance.h"
 #include "cli/events/events.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
 #include "cli/local/local.h"
+#include "cli/machine/machine.h"
 #include "cli/notify/verbs.h"
 #include "cli/offsite/verbs.h"
+#include "cli/registry/registry.h"
+#include "cli/restore/restore.h"
 #include "cli/status/status.h"
 #include "cli/store/store.h"
 #include "cli/store/verbs.h"
@@ -36,11 +41,6 @@ typedef struct TopCommand {
         const Verb *verbs; /* NULL: it has none, or a table of another kind */
         bool is_local;     /* it is about this machine, and so refuses a context */
 } TopCommand;
-
-static int backup_main(const char *program, int argc, char **argv) {
-        (void)program;
-        return backup_verb_main(verb_find(backup_verbs, argv[0], false), argc, argv);
-}
 
 /* What people do most comes first, in the help and in hints. */
 static const TopCommand commands[] = {
@@ -75,7 +75,7 @@ static const TopCommand commands[] = {
          cluster_group_main, cluster_verbs, false},
         {"backup", PROGRAM, NULL, "save the keys and units, but no volumes; see also restore",
          backup_main, NULL, false},
-        {"restore", PROGRAM, NULL, NULL, backup_main, NULL, false},
+        {"restore", PROGRAM, NULL, NULL, restore_main, NULL, false},
         {"offsite", "faering offsite", NULL, "keep the data and the cluster's backup in a restic repository",
          offsite_group_main, offsite_verbs, false},
         {"cert", "faering cert", NULL, "create, list and revoke the certificates of clients",

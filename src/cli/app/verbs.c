@@ -1,4 +1,4 @@
-/* The tables of verbs. */
+/* The table of verbs. */
 #include "cli/app/verbs.h"
 
 const Verb app_verbs[] = {
@@ -23,23 +23,7 @@ const Verb app_verbs[] = {
         {0},
 };
 
-const Verb deploy_verbs[] = {
-        {"deploy", "[FILE]", "run a Compose file on the cluster", app_verb_deploy, "deploy --scale web=3", 0},
-        {0},
-};
-
 int app_group_main(const char *program, int argc, char **argv) {
         return fleet_group_main_of(app_verbs, "Manages the applications that \"faering deploy\" has made.", program,
                                    argc, argv);
-}
-
-/* "deploy" is a verb of its own group. --print needs no cluster, so it must not follow a context, either. */
-int deploy_main(const char *program, int argc, char **argv) {
-        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
-
-        for (int i = 1; i < argc; i++)
-                if (str_equals(argv[i], "--print"))
-                        return fleet_group_init(&group, program)
-                                       ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
-        return fleet_command_main(deploy_verbs, program, argc, argv);
 }

@@ -1,12 +1,11 @@
 #pragma once
-/* "faering deploy" and the verbs of "faering app". All get a FleetGroup. */
+/* The verbs of "faering app". All get a FleetGroup. */
 #include "cli/fleet/fleet.h"
 #include "cli/listing.h"
 
-extern const Verb app_verbs[], deploy_verbs[];
+extern const Verb app_verbs[];
 
 int app_group_main(const char *program, int argc, char **argv);
-int deploy_main(const char *program, int argc, char **argv);
 
 /* Prints a listing in the style of all verbs of this group. The exit code. */
 int app_print_rows(const json_t *rows, bool as_json, const Column *columns);
@@ -15,7 +14,6 @@ int app_print_rows(const json_t *rows, bool as_json, const Column *columns);
 void app_write_age(const Cell *cell);
 void app_write_number(const Cell *cell);
 
-VerbRun app_verb_deploy;
 VerbRun app_verb_diff;
 VerbRun app_verb_exec;
 VerbRun app_verb_list;

@@ -292,7 +292,7 @@ static void note_attempt(const Backup *backup, Usec every, const char *failure) 
                 cli_complain("faering", "backup: \"faering status\" will not know of this attempt: %s", error.text);
 }
 
-int backup_verb_backup(void *group, VerbCall *call) {
+static int run_backup(void *group, VerbCall *call) {
         _cleanup_(backup_deinit)
                 Backup backup = {.target = BACKUP_TARGET_INIT, .refusal = BUFFER_INIT_LIMIT(REFUSAL_MAX)};
         _cleanup_free_ char *path = NULL, *directory = NULL, *passphrase_file = NULL;
@@ -342,4 +342,16 @@ int backup_verb_backup(void *group, VerbCall *call) {
         if (regular && keep > 0 && backup_regular_prune(path, cluster, keep, &error) < 0)
                 return verb_fail(call, &error);
         return CLI_OK;
+}
+
+int backup_main(const char *program, int argc, char **argv) {
+        static const Verb verb = {
+                "backup",
+                "FILE",
+                "save the cluster's state (keys and units, but no volumes) in an encrypted file; -: standard output",
+                run_backup,
+                "backup /srv/monday.backup",
+                0};
+
+        return verb_run(verb_call(&verb, program, argc, argv), NULL);
 }

@@ -4,13 +4,7 @@
 #include "base/buffer.h"
 #include "cli/verb.h"
 
-extern const Verb backup_verbs[];
-
-/* Runs the verb argv[0]. */
-int backup_verb_main(const Verb *verb, int argc, char **argv);
-
-VerbRun backup_verb_backup;
-VerbRun backup_verb_restore;
+int backup_main(const char *program, int argc, char **argv);
 
 /* A backup that has been read. */
 typedef struct Restored {

@@ -3,5 +3,4 @@ cli_sources += files(
   'passphrase.c',
   'regular.c',
   'target.c',
-  'verbs.c',
 )

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "cli/cert/cert.h"
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
 #include "cluster/clients.h"

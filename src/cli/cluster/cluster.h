@@ -16,11 +16,8 @@ typedef struct ClusterGroup {
 } ClusterGroup;
 
 extern const Verb cluster_verbs[];
-extern const Verb cert_verbs[];
 
 int cluster_group_main(const char *program, int argc, char **argv);
-
-int cert_group_main(const char *program, int argc, char **argv);
 
 /* For another group whose verbs get a ClusterGroup. */
 int cluster_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);

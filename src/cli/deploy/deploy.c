@@ -11,9 +11,9 @@
 #include "app/publish.h"
 #include "base/json.h"
 #include "cli/app/rollout.h"
-#include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
+#include "cli/deploy/deploy.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 
@@ -274,7 +274,7 @@ static int read_names(FleetGroup *group, const StringList *list, bool takes_back
         return 0;
 }
 
-int app_verb_deploy(void *userdata, VerbCall *call) {
+static int run_deploy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(deploy_deinit)
                 Deploy deploy = {.bundles = json_object(), .copies = json_object(), .names = json_object()};
@@ -338,4 +338,20 @@ int app_verb_deploy(void *userdata, VerbCall *call) {
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;
         return run(&deploy);
+}
+
+static const Verb deploy_verbs[] = {
+        {"deploy", "[FILE]", "run a Compose file on the cluster", run_deploy, "deploy --scale web=3", 0},
+        {0},
+};
+
+/* "deploy" is a verb of its own group. --print needs no cluster, so it must not follow a context, either. */
+int deploy_main(const char *program, int argc, char **argv) {
+        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+
+        for (int i = 1; i < argc; i++)
+                if (str_equals(argv[i], "--print"))
+                        return fleet_group_init(&group, program)
+                                       ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
+        return fleet_command_main(deploy_verbs, program, argc, argv);
 }

@@ -4,10 +4,9 @@
 #include "cli/listing.h"
 #include "fleetclient/secrets.h"
 
-extern const Verb files_verbs[], registry_verbs[];
+extern const Verb files_verbs[];
 
 int files_group_main(const char *program, int argc, char **argv);
-int registry_group_main(const char *program, int argc, char **argv);
 
 VerbRun files_verb_allow_secrets;
 VerbRun files_verb_disallow_secrets;

@@ -4,6 +4,7 @@
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
+#include "cli/machine/machine.h"
 #include "cli/status/status.h"
 #include "status/console/console.h"
 

@@ -9,6 +9,8 @@
 #include "base/random.h"
 #include "cli/backup/backup.h"
 #include "cli/cluster/cluster.h"
+#include "cli/context/verbs.h"
+#include "cli/restore/restore.h"
 #include "cli/store/new-member.h"
 #include "cluster/rules/founding.h"
 #include "cluster/system.h"
@@ -190,7 +192,7 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
                                error);
 }
 
-int backup_verb_restore(void *group, VerbCall *call) {
+static int run_restore(void *group, VerbCall *call) {
         _cleanup_free_ char *name = NULL, *address = NULL, *passphrase_file = NULL;
         bool check = false;
         const Option options[] = {
@@ -224,4 +226,18 @@ int backup_verb_restore(void *group, VerbCall *call) {
         printf("The cluster runs on %s with this data. ", self.own.address);
         return cluster_print_token(&cluster, "restore",
                                    &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});
+}
+
+int restore_main(const char *program, int argc, char **argv) {
+        static const Verb verb = {
+                "restore",
+                "FILE",
+                "start a cluster on this machine with everything that a backup contains; -: standard input",
+                run_restore,
+                "restore /srv/monday.backup",
+                0};
+
+        if (context_refuse("faering restore", argc, argv) != 0)
+                return CLI_FAILED;
+        return verb_run(verb_call(&verb, program, argc, argv), NULL);
 }

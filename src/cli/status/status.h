@@ -2,10 +2,6 @@
 /* "faering status" and "faering machine": the cluster as a whole, and its machines. */
 #include "cli/verb.h"
 
-extern const Verb machine_group_verbs[];
-
 /* argv[0] is the verb. */
 int status_main(const char *program, int argc, char **argv);
 VerbRun status_list_machines;
-
-int machine_group_main(const char *program, int argc, char **argv);
