@@ -21,6 +21,7 @@
 #include "cli/machine/machine.h"
 #include "cli/notify/verbs.h"
 #include "cli/offsite/verbs.h"
+#include "cli/refuse-context.h"
 #include "cli/registry/registry.h"
 #include "cli/restore/restore.h"
 #include "cli/status/status.h"

@@ -1,8 +1,14 @@
 cli_sources = files(
   'confirm.c',
+  'files-request.c',
+  'fleet-context.c',
+  'fleet-group.c',
+  'fleet-requests.c',
   'group.c',
   'listing.c',
+  'refuse-context.c',
   'table.c',
+  'this-machine.c',
   'verb-read.c',
   'verb.c',
 )

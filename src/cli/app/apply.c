@@ -3,7 +3,6 @@
  * instances are replaced one by one. Each replacement is a trial that fleet judges and undoes by itself, so this command
  * may die at any moment. It keeps no state of its own: the next run compares the units again, and does what is left.
  */
-#include <errno.h>
 
 #include "app/deploy/upload.h"
 #include "app/diff.h"

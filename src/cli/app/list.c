@@ -1,5 +1,4 @@
 /* "faering app list" and "ps". Each makes its rows as JSON, and prints them as that or as a table. */
-#include <errno.h>
 
 #include "app/publish.h"
 #include "base/human.h"

@@ -5,6 +5,7 @@
 #include "app/placement.h"
 #include "base/json.h"
 #include "cli/app/rollout.h"
+#include "cli/table.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 

@@ -4,7 +4,7 @@
  * rollout that they watch. Functions return 0, or the exit code after they have said why.
  */
 #include "app/deploy/app.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 
 static inline App app_of_group(FleetGroup *group, const char *name) {
         return (App){.fleet = &group->client, .ui = &group->ui, .name = name};

@@ -1,6 +1,6 @@
 #pragma once
 /* The verbs of "faering app". All get a FleetGroup. */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "cli/listing.h"
 
 extern const Verb app_verbs[];

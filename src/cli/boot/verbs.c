@@ -1,6 +1,5 @@
 /* What the verbs of `faering boot` share, and validate and apply. All go through one session: open the root, read the file,
  * do what the verb is for. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "cli/boot/boot.h"

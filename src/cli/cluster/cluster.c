@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "cli/confirm.h"
-#include "cli/context/verbs.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
+#include "cli/refuse-context.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system.h"
 

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "cli/cluster/this-machine.h"
+#include "cli/this-machine.h"
 #include "cluster/rules/paths.h"
 #include "fleet/secrets/store.h"
 

@@ -1,5 +1,4 @@
 /* join: makes this machine one of a cluster, by a token. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "cli/cluster/cluster.h"

@@ -12,6 +12,5 @@ cli_sources += files(
   'restart.c',
   'secure.c',
   'status.c',
-  'this-machine.c',
   'token.c',
 )

@@ -4,7 +4,7 @@
 #include "base/json.h"
 #include "cli/cluster/cluster.h"
 #include "cli/confirm.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "cli/listing.h"
 
 typedef struct NetworkOptions {

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/cluster/cluster.h"
-#include "cli/cluster/this-machine.h"
+#include "cli/this-machine.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/paths.h"
 #include "os/run-program.h"

@@ -1,5 +1,4 @@
 /* token: prints what a machine needs to join. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "base/random.h"

@@ -1,7 +1,5 @@
 #include "cli/containers/containers.h"
 
-#include <errno.h>
-
 #include "base/json.h"
 #include "base/version.h"
 

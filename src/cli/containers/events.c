@@ -1,5 +1,4 @@
 /* events: what happens to containers, as it happens. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

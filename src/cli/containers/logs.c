@@ -1,5 +1,4 @@
 /* logs, exec: a container's output and commands in it. */
-#include <errno.h>
 #include <signal.h>
 #include <time.h>
 

@@ -1,5 +1,4 @@
 /* docker container prune, image prune, system df and system prune: disk space, and how to get it back. */
-#include <errno.h>
 #include <unistd.h>
 
 #include "base/human.h"

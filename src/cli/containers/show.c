@@ -1,7 +1,5 @@
 #include "cli/containers/show.h"
 
-#include <errno.h>
-
 #include "base/json.h"
 #include "cli/containers/go-types.h"
 #include "cli/containers/template.h"

@@ -1,5 +1,4 @@
 /* docker network … and docker volume …, and pause and unpause. */
-#include <errno.h>
 
 #include "base/json.h"
 #include "cli/containers/containers.h"

@@ -1,4 +1,3 @@
 cli_sources += files(
-  'refuse.c',
   'verbs.c',
 )

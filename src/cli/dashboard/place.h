@@ -1,6 +1,6 @@
 #pragma once
 /* Where the dashboard's commands run: on this computer with or without a context, in a local machine, or over ssh. */
-#include "cli/fleet/ssh.h"
+#include "cli/fleet-ssh.h"
 #include "dashboard/server.h"
 
 typedef struct Place {

@@ -1,6 +1,6 @@
 #pragma once
 /* `faering entrance`, and what "deploy" needs of the entrance. All of it talks to fleet. */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "fleetclient/entrance.h"
 
 /* ---- verbs.c ---- */

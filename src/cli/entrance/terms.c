@@ -2,7 +2,7 @@
 
 #include "cli/confirm.h"
 #include "cli/entrance/entrance.h"
-#include "cli/files/files.h"
+#include "cli/files-request.h"
 #include "entrance/host.h"
 
 static bool has_public_host(const StringList *hosts) {

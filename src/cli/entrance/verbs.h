@@ -1,7 +1,7 @@
 #pragma once
 /* The verbs of `faering entrance`. Each gets a FleetGroup. */
 #include "cli/entrance/entrance.h"
-#include "cli/files/files.h"
+#include "cli/files-request.h"
 
 /* Like entrance_read(), but it says why it fails. 0 or the exit code. */
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret);

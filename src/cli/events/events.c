@@ -9,8 +9,8 @@
 
 #include "base/json.h"
 #include "base/moment.h"
-#include "cli/events/line.h"
-#include "cli/fleet/fleet.h"
+#include "cli/event-line.h"
+#include "cli/fleet-group.h"
 #include "cli/listing.h"
 #include "context/context.h"
 

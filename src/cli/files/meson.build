@@ -1,4 +1,3 @@
 cli_sources += files(
-  'files-request.c',
   'files.c',
 )

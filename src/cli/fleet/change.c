@@ -1,5 +1,4 @@
 /* load, start, stop, unload, restart, destroy: what is wanted changes, and is waited for. */
-#include <errno.h>
 
 #include "base/json.h"
 #include "cli/confirm.h"

@@ -1,5 +1,4 @@
 /* plan and whatif: what would be. */
-#include <errno.h>
 
 #include "base/json.h"
 #include "cli/fleet/volumes.h"

@@ -1,6 +1,5 @@
 /* list-machines, list-units, list-unit-files: tables with a choice of fields. */
 #include <ctype.h>
-#include <errno.h>
 #include <time.h>
 #include <unistd.h>
 

@@ -1,10 +1,8 @@
 cli_sources += files(
   'change.c',
-  'context.c',
   'drain-data.c',
   'dry-run-units.c',
   'dry-run.c',
-  'fleet.c',
   'forecast.c',
   'journal-follow.c',
   'journal.c',
@@ -15,7 +13,6 @@ cli_sources += files(
   'look.c',
   'orders.c',
   'programs.c',
-  'requests.c',
   'revive.c',
   'show.c',
   'ssh.c',
@@ -25,6 +22,7 @@ cli_sources += files(
   'transfers.c',
   'update-wait.c',
   'update.c',
+  'verbs.c',
   'volumes.c',
   'wait.c',
 )

@@ -1,5 +1,4 @@
 /* cordon, uncordon, drain, rebalance: what people order of machines. */
-#include <errno.h>
 #include <unistd.h>
 
 #include "base/json.h"

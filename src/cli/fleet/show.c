@@ -1,5 +1,4 @@
 /* cat, status, explain: one unit, looked at. */
-#include <errno.h>
 
 #include "base/json.h"
 #include "cli/fleet/log-tail.h"

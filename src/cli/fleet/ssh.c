@@ -10,7 +10,8 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "cli/fleet/ssh.h"
+#include "cli/fleet-ssh.h"
+#include "cli/fleet/fleet.h"
 
 #define USER_DEFAULT "core"
 #define TIMEOUT_DEFAULT "10"

@@ -2,7 +2,6 @@
  * Waiting until units are where they are wanted. The daemon says when (fleet_look_wait()), so one request is enough for what takes
  * its time; where it cannot (fleet 1.0's), or says so of one unit among many, it is looked at every 50 ms.
  */
-#include <errno.h>
 #include <unistd.h>
 
 #include "base/json.h"

@@ -1,10 +1,10 @@
 /* "faering machine" gathers the verbs about the cluster's machines. Their work is done by the groups that had them first. */
-#include "cli/context/verbs.h"
 #include "cli/cluster/cluster.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
 #include "cli/machine/machine.h"
+#include "cli/refuse-context.h"
 #include "cli/status/status.h"
 #include "status/console/console.h"
 

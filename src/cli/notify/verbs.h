@@ -1,6 +1,6 @@
 #pragma once
 /* The verbs of "faering notify". They get a FleetGroup. */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "notify/service/notify.h"
 
 extern const Verb notify_verbs[];

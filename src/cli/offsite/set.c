@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
-#include "cli/files/files.h"
+#include "cli/files-request.h"
 #include "cli/offsite/verbs.h"
 #include "cluster/rules/self.h"
 #include "context/saved.h"

@@ -1,6 +1,6 @@
 #pragma once
 /* The verbs of "faering offsite" (docs/offsite.md). They get a FleetGroup. */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "offsite/offsite.h"
 
 extern const Verb offsite_verbs[];

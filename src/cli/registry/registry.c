@@ -2,7 +2,7 @@
 #include "cli/registry/registry.h"
 #include "base/json.h"
 #include "cli/containers/login.h"
-#include "cli/files/files.h"
+#include "cli/files-request.h"
 #include "cli/listing.h"
 #include "dockerclient/docker-config.h"
 

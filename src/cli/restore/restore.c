@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "cli/backup/backup.h"
 #include "cli/cluster/cluster.h"
-#include "cli/context/verbs.h"
+#include "cli/refuse-context.h"
 #include "cli/restore/restore.h"
 #include "cli/store/new-member.h"
 #include "cluster/rules/founding.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "cli/events/line.h"
+#include "cli/event-line.h"
 #include "cli/listing.h"
 #include "cli/status/print.h"
 #include "status/amounts.h"

@@ -4,8 +4,6 @@
  */
 #include "cli/store/etcdctl.h"
 
-#include <errno.h>
-
 #include "base/version.h"
 
 #define OLD_PROGRAM "etcdctl"

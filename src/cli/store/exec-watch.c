@@ -2,7 +2,6 @@
  * exec-watch: a command at each change. Commands of events that come together run side by side, as etcdctl has it; how a command
  * ends is nobody's business, that it cannot be started ends the watch.
  */
-#include <errno.h>
 #include <inttypes.h>
 
 #include "base/list.h"

@@ -1,7 +1,5 @@
 #include "cli/store/store.h"
 
-#include <errno.h>
-
 #include "base/suggest.h"
 #include "base/version.h"
 #include "cli/store/etcdctl.h"

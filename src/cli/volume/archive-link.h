@@ -3,7 +3,7 @@
  * Streams an archive from or to a machine, through fleet's route copy-archive (docs/formats/copies.md). `machine` is an
  * ID, and `request` the body. `name` is what people call the file. All return 0, or the exit code after saying why.
  */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 
 /* For a request that has only an answer, which is the caller's. */
 int archive_ask(FleetGroup *group, const char *machine, const json_t *request, json_t **ret_result);

@@ -2,7 +2,6 @@
  * export and import. Both go by way of a stored copy: it is consistent while a slow reader takes its time, and the
  * volume is not touched before all of an archive has arrived. A copy that is left behind goes within a day.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>

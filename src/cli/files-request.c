@@ -1,6 +1,6 @@
 /* What the verbs about sealed files share: their command lines, their requests and their listings. */
+#include "cli/files-request.h"
 #include "base/json.h"
-#include "cli/files/files.h"
 #include "cli/listing.h"
 
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret) {

@@ -1,6 +1,6 @@
 /* The requests of fleetclient as verbs want them: a failure is printed, and becomes the exit code. */
 #include "base/json.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 #include "fleetclient/names.h"
 
 int fleet_check(FleetGroup *group, int r) {

@@ -1,9 +1,9 @@
 /* Points a FleetGroup at a voter of the selected context. */
-#include "cli/fleet/context.h"
+#include "cli/fleet-context.h"
 
 #include <errno.h>
 
-#include "cli/context/verbs.h"
+#include "cli/refuse-context.h"
 #include "context/saved.h"
 
 int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **argv) {

@@ -1,4 +1,4 @@
-#include "cli/cluster/this-machine.h"
+#include "cli/this-machine.h"
 
 #include <errno.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 #pragma once
 /* The tunnel's options, and commands on its host, for those who are not a verb of a FleetGroup. */
-#include "cli/fleet/fleet.h"
+#include "cli/fleet-group.h"
 
 // clang-format off
 #define FLEET_SSH_OPTIONS(ssh)                                                                                  \
@@ -21,3 +21,7 @@
  * connection. If that has broken, it makes a new one for all later calls, without asking anything. -ENOMEM.
  */
 int fleet_tunnel_login(const FleetGroup *group, StringList *command);
+
+/* Opens the tunnel that --tunnel asks for, and leads the endpoint through it. 0 or the exit code. */
+int fleet_tunnel_open(FleetGroup *group);
+void fleet_tunnel_close(FleetGroup *group);

@@ -1,5 +1,5 @@
 /* Keeps the commands about this machine from running while a context is selected. */
-#include "cli/context/verbs.h"
+#include "cli/refuse-context.h"
 
 #include "context/context-internal.h"
 
