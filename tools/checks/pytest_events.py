@@ -1,10 +1,32 @@
 """The pytest plugin of ./check. It prints one line of JSON for each test as soon as it has ended. suites.py reads them."""
+import contextlib
 import json
 import os
 import re
+from collections.abc import Callable, Generator, Sequence
 from typing import Any
 
+import pytest
+
+from .cpu import counting
 from .suites import EVENT
+
+
+class Meter:
+    """Adds to each report the processor time since the one before. So a file is charged for its fixtures, and for all that they keep running."""
+
+    def __init__(self, cpu: Callable[[], float]) -> None:
+        self.cpu = cpu
+        self.charged = 0.0
+
+    def pytest_collection_finish(self) -> None:
+        self.charged = self.cpu()
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_makereport(self) -> Generator[None, Any, None]:
+        report = (yield).get_result()
+        report.cpu = self.cpu() - self.charged
+        self.charged += report.cpu
 
 
 class Events:
@@ -12,8 +34,9 @@ class Events:
         self.total = self.ended = 0
         self.reports: dict[str, list[Any]] = {}
 
-    def send(self, test: str, outcome: str, text: str = "", repeat: str = "") -> None:
-        event = {"test": test, "outcome": outcome, "text": text, "repeat": repeat or test, "progress": f"{self.ended}/{self.total}"}
+    def send(self, test: str, outcome: str, text: str = "", repeat: str = "", *, reports: Sequence[Any] = ()) -> None:
+        event = {"test": test, "outcome": outcome, "text": text, "repeat": repeat or test, "progress": f"{self.ended}/{self.total}",
+                 "cpu": sum(getattr(one, "cpu", 0) for one in reports), "wall": sum(one.duration for one in reports)}
         print(EVENT + json.dumps(event), flush=True)
 
     def pytest_collection_finish(self, session: Any) -> None:
@@ -36,13 +59,16 @@ class Events:
         test = re.sub(r"@[^]]*$", "", report.nodeid)  # xdist adds the group
         if failed := [one for one in reports if one.failed]:
             texts = [one.longreprtext for one in failed] + [f"-- {title}\n{text}" for title, text in failed[-1].sections]
-            self.send(test, "failed", "\n".join(texts), test.partition("::")[0] if "in_order" in report.keywords else test)
+            self.send(test, "failed", "\n".join(texts), test.partition("::")[0] if "in_order" in report.keywords else test, reports=reports)
         elif skipped := [one for one in reports if one.skipped]:
-            self.send(test, "skipped", skipped[0].longrepr[2].removeprefix("Skipped: "))
+            self.send(test, "skipped", skipped[0].longrepr[2].removeprefix("Skipped: "), reports=reports)
         else:
-            self.send(test, "passed")
+            self.send(test, "passed", reports=reports)
 
 
 def pytest_configure(config: Any) -> None:
+    stack = contextlib.ExitStack()
+    config.add_cleanup(stack.close)
+    config.pluginmanager.register(Meter(stack.enter_context(counting())))
     if "PYTEST_XDIST_WORKER" not in os.environ:  # workers send their reports to the first process
         config.pluginmanager.register(Events())

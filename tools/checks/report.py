@@ -6,11 +6,15 @@ import shutil
 import sys
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterator
+
+from .cpu import counting
 
 LOG_SECONDS = 15  # between two lines of progress, where the output is not a terminal
 OUTPUT_MAX = 12000  # characters that are printed of one failure
 REASON_MAX = 600  # characters of its error that the summary repeats
+DEAREST = 10  # files whose cost is printed
 
 
 class Report:
@@ -18,6 +22,8 @@ class Report:
         self.passed = 0
         self.failures: list[str] = []
         self.skips: list[str] = []
+        self.cpu: dict[str, float] = defaultdict(float)  # seconds, by file of tests
+        self.wall: dict[str, float] = defaultdict(float)
         self.begin = self.logged = time.monotonic()
         self.running: dict[str, str] = {}  # step, and how far it is
         self.terminal = sys.stdout.isatty()
@@ -50,11 +56,13 @@ class Report:
         begin = time.monotonic()
         progress("")
         try:
-            yield progress
+            with counting() as cpu:
+                yield progress
+                cost = f" ({cpu():.0f} s of CPU)" if cpu() else ""
         finally:
             with self.lock:
                 del self.running[name]
-        self.say(f"{self.clock()} finished in {time.monotonic() - begin:.0f} s: {name}")
+        self.say(f"{self.clock()} finished in {time.monotonic() - begin:.0f} s{cost}: {name}")
 
     def succeed(self) -> None:
         with self.lock:
@@ -74,8 +82,21 @@ class Report:
         with self.lock:
             self.skips.append(f"skipped  {what}: {why}")
 
+    def charge(self, file: str, cpu: float, wall: float) -> None:
+        with self.lock:
+            self.cpu[file] += cpu
+            self.wall[file] += wall
+
+    def show_dearest(self) -> None:
+        """By wall time only where processor time cannot be measured."""
+        if self.wall:
+            self.say(f"{'CPU':>7} {'wall':>7}  the dearest files")
+        for file in sorted(self.wall, key=lambda name: (self.cpu[name], self.wall[name]), reverse=True)[:DEAREST]:
+            self.say(f"{self.cpu[file]:5.0f} s {self.wall[file]:5.0f} s  {file}")
+
     def finish(self) -> int:
         """Prints the totals, and returns the exit code."""
+        self.show_dearest()
         for note in [*self.skips, *self.failures]:
             self.say(note)
         self.say(f"took {time.monotonic() - self.begin:.0f} s")

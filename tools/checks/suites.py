@@ -76,13 +76,17 @@ def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers
     command, env = pytest_command(build)
     repeat = "sudo ./check" if build is RELEASE else f"sudo ./check --build {build.name}"
     failures = 0
-    with report.step(what) as progress, tempfile.TemporaryDirectory(prefix="check-") as folder:
+    logs = build.folder / "meson-logs" / re.sub(r"\W+", "-", what)
+    with (report.step(what) as progress, tempfile.TemporaryDirectory(prefix="check-") as folder,
+          logs.with_suffix(".costs").open("w", buffering=1) as costs):
         def take(line: str) -> bool:
             nonlocal failures
             if EVENT not in line:
                 return False
             event = json.loads(line.partition(EVENT)[2])
             progress(event["progress"])
+            report.charge(event["test"].partition("::")[0], event["cpu"], event["wall"])
+            costs.write(f"{event['cpu']:.2f}\t{event['wall']:.2f}\t{event['test']}\n")
             if event["outcome"] == "passed":
                 report.succeed()
             elif event["outcome"] == "skipped":
@@ -94,7 +98,7 @@ def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers
 
         side_by_side = ["--numprocesses", str(workers), "--dist", "loadgroup"] if workers > 1 else []
         code, output = run([*command, "-p", "checks.pytest_events", "-qq", "--no-summary", f"--basetemp={folder}", *side_by_side,
-                            f"--junitxml={build.folder}/meson-logs/{what.replace(' ', '-')}.xml", *arguments],
+                            f"--junitxml={logs}.xml", *arguments],
                            {**env, "PYTHONPATH": str(ROOT / "tools")}, take, workers)
     if code and not (code == 1 and failures):
         report.fail(f"running {what}", output, f"{repeat} {arguments[0]}")
