@@ -11,4 +11,5 @@ sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tools")]
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "full: marks a test that is imported from tests/integration; all run here")
+    for name in ("full", "variant"):
+        config.addinivalue_line("markers", f"{name}: marks a test that is imported from tests/integration; all run here")

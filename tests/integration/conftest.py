@@ -28,11 +28,13 @@ LOG_TAIL = 1500
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--full", action="store_true", help="also run the tests that are marked `full`")
+    parser.addoption("--full", action="store_true", help="also run the tests that are marked `variant` or `full`")
+    parser.addoption("--variants", action="store_true", help="also run the tests that are marked `variant`")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "full: repeats another test with more seeds, larger sizes or an older release")
+    config.addinivalue_line("markers", "variant: one more case of a feature that another test shows from end to end")
     config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
 
 
@@ -65,9 +67,10 @@ def group_of(item: pytest.Item) -> str:
 
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if not config.getoption("--full", False):
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("full")])
-        items[:] = [item for item in items if not item.get_closest_marker("full")]
+    left_out = set() if config.getoption("--full", False) else {"full"} if config.getoption("--variants", False) else {"full", "variant"}
+    wanted = {item: not any(mark.name in left_out for mark in item.iter_markers()) for item in items}
+    config.hook.pytest_deselected(items=[item for item in items if not wanted[item]])
+    items[:] = [item for item in items if wanted[item]]
     items.sort(key=lambda item: not LONG.match(item.path.name))
     for item in items:
         if not item.get_closest_marker("xdist_group"):
