@@ -20,6 +20,7 @@ DEAREST = 10  # files whose cost is printed
 class Report:
     def __init__(self) -> None:
         self.passed = 0
+        self.passed_before = 0  # steps of ./check full that need not run again
         self.failures: list[str] = []
         self.skips: list[str] = []
         self.cpu: dict[str, float] = defaultdict(float)  # seconds, by file of tests
@@ -101,4 +102,4 @@ class Report:
             self.say(note)
         self.say(f"took {time.monotonic() - self.begin:.0f} s")
         self.say(f"{self.passed} passed, {len(self.failures)} failed" + (f", {len(self.skips)} skipped" if self.skips else ""))
-        return 1 if self.failures or not self.passed else 0
+        return 1 if self.failures or not (self.passed or self.passed_before) else 0

@@ -72,6 +72,15 @@ def pytest_command(build: Build) -> tuple[list[str | Path], dict[str, str]]:
     return [sys.executable, "-m", "pytest", "-p", "no:cacheprovider"], {"FAERING_BUILD": str(build.folder), "FAERING_STOCK": str(STOCK)}
 
 
+def prepare_pytest(report: Report) -> bool:
+    with report.step("unpacking etcd and Docker's clients"):
+        command: list[str | Path] = [ROOT / "tools/stock-programs", STOCK]
+        code, output = run(command)
+    if code:
+        report.fail("unpacking etcd and Docker's clients", output, shown(command))
+    return not code
+
+
 def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers: int = WORKERS) -> None:
     command, env = pytest_command(build)
     repeat = "sudo ./check" if build is RELEASE else f"sudo ./check --build {build.name}"

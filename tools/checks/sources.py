@@ -1,0 +1,61 @@
+"""Says which files a step of ./check full uses. A file counts unless it is known to be unused, because a step that runs once too often
+costs only time."""
+import os
+import re
+import subprocess
+from collections.abc import Iterable
+from pathlib import Path
+
+from .commands import ROOT
+
+MANUAL = ("docs/", "README.md")
+PYTEST_FOLDERS = ("tests/integration/", "tests/full/", "tests/image/")
+# A module is imported, or its file is named in a string.
+NAMED = re.compile(r"^\s*(?:from|import) (\w+)|^[^#\n]*\b(\w+)\.py\b", re.M)
+READS_MANUAL = re.compile(r"""/ ["'](docs|README)""")
+DOCSTRING = re.compile(r'\A""".*?"""', re.S)
+
+
+def git(root: Path, *arguments: str) -> list[str]:
+    # With sudo the clone is somebody else's.
+    command = ["git", "-c", f"safe.directory={root}", *arguments]
+    return os.fsdecode(subprocess.run(command, cwd=root, stdout=subprocess.PIPE, check=True).stdout).split("\0")[:-1]
+
+
+def all_files(root: Path) -> list[str]:
+    """Also those that are not committed yet, unless git ignores them."""
+    return sorted(set(git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard")))
+
+
+def is_module(name: str) -> bool:
+    return name.startswith(PYTEST_FOLDERS) and name.endswith(".py")
+
+
+def of_programs(root: Path = ROOT) -> list[Path]:
+    """For builds, unit tests and simulations."""
+    return [root / name for name in all_files(root) if not is_module(name) and not name.startswith(MANUAL)]
+
+
+def modules_of(tests: Iterable[Path], root: Path) -> dict[Path, str]:
+    """The tests, their conftest.py, and all modules that these name; each with its code."""
+    modules = [root / name for name in all_files(root) if is_module(name)]
+    found: dict[Path, str] = {}
+    waiting = [file for test in tests for file in (test, test.with_name("conftest.py"))]
+    while waiting:
+        file = waiting.pop()
+        if file not in found and file.exists():
+            found[file] = DOCSTRING.sub("", file.read_text(encoding="utf-8"))
+            named = {imported or mentioned for imported, mentioned in NAMED.findall(found[file])}
+            waiting += [module for module in modules if module.stem in named]
+    return found
+
+
+def of_tests(tests: Iterable[Path], root: Path = ROOT) -> list[Path | str]:
+    """For these files of pytest."""
+    modules = modules_of(tests, root)
+    used: list[Path | str] = [*of_programs(root), *sorted(modules)]
+    if any(READS_MANUAL.search(code) for code in modules.values()):
+        used += [root / name for name in all_files(root) if name.startswith(MANUAL)]
+    if root / "tests/full/debs.py" in modules:  # packages are made of what is committed
+        used += [line for line in git(root, "ls-tree", "-z", "HEAD") if not line.endswith("\ttests")]
+    return used
