@@ -8,6 +8,7 @@
 ./check arm64         unit tests for arm64 under qemu-user; a step of ./check full
 ./check mutants       plants faults one at a time and shows that the simulations find each
 ./check TEST…         only these files, or single tests (FILE::NAME), of tests/integration, tests/full or tests/image
+./check stress TEST…  the same beside busy loops, 20 times or for ten minutes
 
 The last line is "N passed, N failed", followed by ", N skipped" if there were any. Each skipped test is printed with its reason, and
 each failed one with the command that repeats it.
@@ -25,6 +26,7 @@ from checks.commands import CORES, ROOT, interrupt
 from checks.full import NOTES, all_steps
 from checks.report import Report
 from checks.steps import run_step, run_steps, state_of
+from checks.stress import stress
 from checks.suites import prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
 
 
@@ -71,6 +73,11 @@ def with_all_marks(tests: list[str]) -> list[str]:
     return [*tests, "--full"] if tests[0].startswith("tests/integration") else tests
 
 
+def check_stress(report: Report, build: Build, tests: list[str]) -> None:
+    if make(report, build, unit_tests=False) and prepare_pytest(report):
+        stress(report, lambda number: run_pytest(report, f"stress, round {number}", build, *with_all_marks(tests), workers=1))
+
+
 def check_some(report: Report, build: Build, tests: list[str]) -> int:
     """pytest takes the place of this program, and prints the results itself."""
     if not make(report, build, unit_tests=False):
@@ -95,7 +102,7 @@ def check(report: Report, what: str) -> None:
 def main() -> int:
     builds = {build.name: build for build in (RELEASE, SANITIZERS)}
     parser = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|arm64|mutants|TEST")
+    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|arm64|mutants|stress|TEST")
     parser.add_argument("--build", choices=builds, help="the build that TEST runs on (default: release)")
     parser.add_argument("--list", action="store_true", help="with full: show the steps and which have passed, and run none")
     arguments = parser.parse_intermixed_args()
@@ -107,15 +114,19 @@ def main() -> int:
         parser.error("--list goes with full only, and without a step")
     if all(word.startswith("tests/") for word in arguments.what):
         return check_some(report, build, arguments.what)
-    if what != "full" and (more or what not in ("quick", "all", "arm64", "mutants")):
-        parser.error(f"give one of quick, full, arm64 and mutants, or paths that begin with tests/, not: {' '.join(arguments.what)}")
-    if arguments.build:
+    if what not in ("full", "stress") and (more or what not in ("quick", "all", "arm64", "mutants")):
+        parser.error(f"give one of quick, full, arm64, mutants and stress, or paths that begin with tests/, not: {' '.join(arguments.what)}")
+    if arguments.build and what != "stress":
         parser.error("--build goes with TEST only")
     if arguments.list:
         for step in all_steps():
             print(f"{step.name}: {state_of(step, NOTES)[1]}")
         return 0
-    if what == "full":
+    if what == "stress":
+        if not more or not all(word.startswith("tests/") and os.path.exists(word.partition("::")[0]) for word in more):
+            parser.error("stress needs files below tests/ that exist, or single tests (FILE::NAME) of them")
+        check_stress(report, build, more)
+    elif what == "full":
         check_full(report, more, parser.error)
     else:
         check(report, what)
