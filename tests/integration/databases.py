@@ -29,7 +29,7 @@ POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 def wait_for(server: subprocess.Popen, is_ready) -> None:
     while not is_ready():
         assert server.poll() is None, "the server has ended"
-        time.sleep(0.02)
+        time.sleep(0.02)  # this file runs alone in a machine, without waiting.py
 
 
 class Sqlite:

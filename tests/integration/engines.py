@@ -10,7 +10,6 @@ import socket
 import struct
 import subprocess
 import tarfile
-import time
 from pathlib import Path
 
 from hosts import wait_until
@@ -144,16 +143,14 @@ class Engine:
         env = {key: value for key, value in os.environ.items() if not key.startswith("FAERING_CONTAINERS_")}
         with self.log.open("a") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, env=env)
-        end = time.monotonic() + WAIT_SECONDS
-        while time.monotonic() < end:
+
+        def answers() -> bool:
             assert self.process.poll() is None, self.log.read_text()
-            try:
-                if self.request("GET", "/_ping")[0] == 200:
-                    return
-            except OSError:
-                pass
-            time.sleep(0.02)
-        raise AssertionError(f"the engine is not ready:\n{self.log.read_text()}")
+            with contextlib.suppress(OSError):
+                return self.request("GET", "/_ping")[0] == 200
+            return False
+
+        wait_until(lambda: f"the engine is ready:\n{self.log.read_text()}", answers, WAIT_SECONDS, 0.02)
 
     def kill(self) -> None:
         self.process.kill()

@@ -130,7 +130,7 @@ def avoid(address: str, host: str, seconds: str) -> None:
     while time.monotonic() - begun < float(seconds):
         visitors.append(threading.Thread(target=visitor))
         visitors[-1].start()
-        time.sleep(0.05)
+        time.sleep(0.05)  # visitors come at a fixed rate, whatever becomes of those before
     for one in visitors:
         one.join()
     print(json.dumps({"seconds": max(late), "lost": len(lost), "sent": len(visitors)}))

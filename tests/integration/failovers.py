@@ -45,7 +45,7 @@ def stall(host: Host, seconds: float) -> None:
     file, frozen, thawed = (old, "FROZEN", "THAWED") if old.exists() else (Path("/sys/fs/cgroup", host.group, "cgroup.freeze"), "1", "0")
     file.write_text(frozen)
     try:
-        time.sleep(seconds)
+        time.sleep(seconds)  # the length of the fault
     finally:
         file.write_text(thawed)
 

@@ -9,8 +9,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from hosts import group_folders, pause, remove_group
+from hosts import group_folders, remove_group
 from stores import BUILD, Cluster, free_ports
+from waiting import pause
 
 WAIT_SECONDS = 30
 # The default. With a shorter one, a busy machine lets daemons expire that no test has touched.

@@ -18,15 +18,15 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import ClassVar
 
 import pytest
 from sanitizers import IN_HOSTS, SANITIZED, findings
 from stores import BUILD
+from waiting import wait_until
 
 NET = "10.77.0"
 SWITCH_ADDRESS = f"{NET}.1"
@@ -79,22 +79,6 @@ def import_image(host: "Host") -> None:
     """The image "bb": this machine's busybox."""
     host.sh("""mkdir -p /tmp/image/bin && cp $(command -v busybox) /tmp/image/bin && for name in sh sleep echo wget; do ln -s busybox /tmp/image/bin/$name; done
         tar -C /tmp/image -c . | docker import - bb""")
-
-
-def pause(begun: float, step: float) -> None:
-    """Between two looks at a condition. Most looks start programs, so a long wait looks less often."""
-    time.sleep(max(step, min((time.monotonic() - begun) / 8, 1)))
-
-
-def wait_until(what: str, condition: Callable[[], object], seconds: float = RUN_SECONDS, step: float = 0.05) -> object:
-    """What `condition` says once it is true."""
-    end = time.monotonic() + seconds
-    while True:
-        found = condition()
-        if found:
-            return found
-        assert time.monotonic() < end, f"waited {seconds} s in vain: {what}"
-        pause(end - seconds, step)
 
 
 def run(*command: str, **more: object) -> subprocess.CompletedProcess:

@@ -1,5 +1,6 @@
 """Real faering-store processes on loopback, for the tests in this folder: ports of their own, data in a folder of the test."""
 import asyncio
+import contextlib
 import json
 import os
 import shutil
@@ -12,8 +13,10 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
+
+from waiting import wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("FAERING_BUILD", ROOT / "build"))
@@ -154,23 +157,21 @@ class Store:
 
     def wait_ready(self) -> None:
         """Until a quorum read is answered: there is a leader, and this member follows it."""
-        end = time.monotonic() + START_SECONDS
-        while time.monotonic() < end:
+        def answers() -> bool:
             assert self.process.poll() is None, f"{self.name} ended:\n{self.log.read_text()[-2000:]}"
-            try:
-                if self.request("GET", "/v2/keys/?quorum=true", timeout=2)[0] == 200:
-                    return
-            except (OSError, urllib.error.URLError):
-                pass
-            time.sleep(0.05)
-        raise AssertionError(f"{self.name} is not ready:\n{self.log.read_text()[-2000:]}")
+            with contextlib.suppress(OSError):
+                return self.request("GET", "/v2/keys/?quorum=true", timeout=2)[0] == 200
+            return False
+
+        self.wait("is ready", answers)
+
+    def wait(self, what: str, condition: Callable[[], object], step: float = 0.05) -> None:
+        wait_until(lambda: f"{self.name} {what}:\n{self.log.read_text()[-2000:]}", condition, START_SECONDS, step)
 
     def wait_published(self, members: list["Store"]) -> None:
         """A member answers reads before it has written its name and its client URLs, which etcdctl needs."""
-        end = time.monotonic() + START_SECONDS
-        while missing := {one.name for one in members} - {one["name"] for one in self.members()[1]["members"] if one["clientURLs"]}:
-            assert time.monotonic() < end, f"{self.name} lacks the URLs of {missing}:\n{self.log.read_text()[-2000:]}"
-            time.sleep(0.01)
+        names = {one.name for one in members}
+        self.wait(f"has the URLs of {names}", lambda: names <= {one["name"] for one in self.members()[1]["members"] if one["clientURLs"]}, 0.01)
 
     def is_leader(self) -> bool:
         return self.request("GET", "/v2/stats/self")[2]["state"] == "StateLeader"
@@ -236,10 +237,7 @@ class Cluster:
 
     @staticmethod
     def wait_voter(store: Store) -> None:
-        end = time.monotonic() + START_SECONDS
-        while not store.is_voter():
-            assert time.monotonic() < end, f"{store.name} does not become a voter:\n{store.log.read_text()[-2000:]}"
-            time.sleep(0.05)
+        store.wait("becomes a voter", store.is_voter)
 
     def remove(self, store: Store, at: Store, id: str | None = None) -> None:
         """Removes a member; it stays in `left`."""
@@ -249,13 +247,8 @@ class Cluster:
         self.left.append(store)
 
     def leader(self) -> Store:
-        end = time.monotonic() + START_SECONDS
-        while time.monotonic() < end:
-            for store in self.stores:
-                if store.process.poll() is None and store.is_leader():
-                    return store
-            time.sleep(0.05)
-        raise AssertionError("no leader")
+        return wait_until("one leads", lambda: next((store for store in self.stores if store.process.poll() is None and store.is_leader()), None),
+                          START_SECONDS)
 
     def assert_equal_trees(self) -> dict:
         trees = [store.tree() for store in self.stores]
@@ -265,11 +258,9 @@ class Cluster:
 
 
 def wait_answer(url: str) -> None:
-    end = time.monotonic() + START_SECONDS
-    while True:
-        try:
-            with urllib.request.urlopen(url, timeout=2):
-                return
-        except OSError:
-            assert time.monotonic() < end, f"{url} does not answer"
-            time.sleep(0.05)
+    def answers() -> bool:
+        with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=2):
+            return True
+        return False
+
+    wait_until(f"{url} answers", answers, START_SECONDS)

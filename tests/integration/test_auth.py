@@ -2,12 +2,12 @@
 import base64
 import json
 import re
-import time
 import urllib.error
 import urllib.request
 
 import pytest
 from stores import Cluster, Store
+from waiting import wait_until
 
 ROOT = ("root", "rpw")
 
@@ -28,13 +28,7 @@ def ask(store: Store, method: str, path: str, who: tuple[str, str] | None = None
 
 def wait_status(store: Store, wanted: int, method: str, path: str, who: tuple[str, str] | None) -> None:
     """A follower applies a moment later than the member that answered the change."""
-    end = time.monotonic() + 5
-    while True:
-        status, text = ask(store, method, path, who)
-        if status == wanted:
-            return
-        assert time.monotonic() < end, f"{store.name}: {status} {text} instead of {wanted}"
-        time.sleep(0.02)
+    wait_until(lambda: f"{store.name} answers {wanted}, not {ask(store, method, path, who)}", lambda: ask(store, method, path, who)[0] == wanted, 5, 0.02)
 
 
 def enable(cluster: Cluster) -> None:
@@ -159,16 +153,14 @@ def cpu_seconds(store: Store) -> float:
 
 
 def wait_up(store: Store) -> None:
-    end = time.monotonic() + 20
-    while time.monotonic() < end:
+    def answers() -> bool:
         assert store.process.poll() is None, store.log.read_text()[-2000:]
         try:
-            if ask(store, "GET", "/v2/keys/?quorum=true", ROOT, timeout=3)[0] == 200:
-                return
+            return ask(store, "GET", "/v2/keys/?quorum=true", ROOT, timeout=3)[0] == 200
         except OSError:
-            pass
-        time.sleep(0.05)
-    raise AssertionError(f"{store.name} is not up")
+            return False
+
+    store.wait("is up", answers)
 
 
 def test_origins_and_hosts_are_let_in_as_told(tmp_path):

@@ -18,6 +18,7 @@ from xml.etree import ElementTree
 import pytest
 from certificates import Authority, Pair
 from stores import BUILD
+from waiting import wait_until
 
 BOOT = BUILD / "src/boot/faering-boot"
 WAIT_SECONDS = 60
@@ -451,9 +452,7 @@ def test_the_search_does_not_disturb_a_source_that_is_writing(tmp_path: Path) ->
     with (folder / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         search = subprocess.Popen([BOOT, "-root", tmp_path / "root", "-find", "-find-facts", facts])
-        end = time.monotonic() + WAIT_SECONDS
-        while search.poll() is None and f" {search.pid} " not in Path("/proc/locks").read_text() and time.monotonic() < end:
-            time.sleep(0.01)
+        wait_until("it waits for the lock", lambda: search.poll() is not None or f" {search.pid} " in Path("/proc/locks").read_text(), WAIT_SECONDS)
         early = (folder / "search").exists()
     assert search.wait(WAIT_SECONDS) == 0
     assert not early and (folder / "search").exists()

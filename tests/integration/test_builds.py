@@ -6,7 +6,6 @@ import json
 import lzma
 import subprocess
 import tarfile
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from urllib.parse import urlencode
@@ -14,6 +13,7 @@ from urllib.parse import urlencode
 import pytest
 from engines import WAIT_SECONDS, Connection, Engine
 from stores import BUILD
+from waiting import wait_until
 
 
 @pytest.fixture(name="engine", scope="module")
@@ -184,17 +184,12 @@ def test_interrupted_build_leaves_nothing(engine: Engine):
         engine.request("DELETE", f"/containers/{row['Id']}?force=1")
     text = "FROM bb\nRUN echo be''gun && sleep 1000\n"
     begin(engine, text, b'"begun').close()
-    end = time.monotonic() + WAIT_SECONDS
-    while state(engine) != ([], set()) and time.monotonic() < end:
-        time.sleep(0.02)
-    assert state(engine) == ([], set()), "after the client has gone"
+    wait_until(lambda: f"nothing is left after the client has gone: {state(engine)}", lambda: state(engine) == ([], set()), WAIT_SECONDS)
     connection = begin(engine, text, b'"begun')
     engine.kill()
     connection.close()
     engine.start()
-    while state(engine) != ([], set()) and time.monotonic() < end:
-        time.sleep(0.02)
-    assert state(engine) == ([], set()), "after a kill of the engine"
+    wait_until(lambda: f"nothing is left after a kill of the engine: {state(engine)}", lambda: state(engine) == ([], set()), WAIT_SECONDS)
     assert engine.request("GET", "/images/half/json")[0] == 404
 
 

@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 
 from stores import BUILD, Cluster, Store
+from waiting import wait_for_line
 
 
 def key_file(folder: Path, name: str, key: str) -> Path:
@@ -15,10 +16,7 @@ def key_file(folder: Path, name: str, key: str) -> Path:
 
 
 def wait_log(store: Store, text: str) -> None:
-    end = time.monotonic() + 20
-    while text not in store.log.read_text():
-        assert time.monotonic() < end, store.log.read_text()[-2000:]
-        time.sleep(0.05)
+    wait_for_line(store.log, text, 20)
 
 
 def restart(store: Store, key: Path | None) -> None:
@@ -72,7 +70,7 @@ def test_the_key_comes_to_a_running_cluster(tmp_path: Path) -> None:
         put(cluster.stores[0], "before")
         for store in cluster.stores:
             restart(store, key)
-            time.sleep(0.2)
+            time.sleep(0.2)  # the fault: for this long, members with and without the key run side by side
         cluster.wait_ready()
         put(cluster.stores[0], "behind")
         cluster.assert_equal_trees()

@@ -1,11 +1,11 @@
 """What clients other than the docker command rely on, and options that make a container look at its host or at another one."""
 import json
 import socket
-import time
 from collections.abc import Iterator
 
 import pytest
 from engines import Engine, Raw
+from waiting import wait_until
 
 
 @pytest.fixture(name="engine", scope="module")
@@ -68,8 +68,7 @@ def test_disk_usage_is_measured(engine: Engine):
 def test_a_client_that_attaches_late_hears_what_was_said(engine: Engine):
     id = engine.start_container("sh", "-c", "echo past; read line; echo $line", OpenStdin=True)
     past = f"/containers/{id}/attach?logs=1&stdout=1"
-    while b"past" not in engine.logs(id)[0]:
-        time.sleep(0.01)
+    wait_until("it has spoken", lambda: b"past" in engine.logs(id)[0])
     assert Raw(engine.socket, past).streams()[0] == b"past\n"
     raw = Raw(engine.socket, past + "&stream=1&stdin=1")
     raw.socket.sendall(b"now\n")

@@ -2,7 +2,6 @@
 import json
 import os
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -37,8 +36,7 @@ def test_networks_and_volumes_are_made_shown_and_removed(docker: Docker):
     assert "active endpoints" in docker("network", "rm", "net").stderr
     assert docker("network", "create", "other").returncode == docker("network", "connect", "--alias", "tee", "other", "web").returncode == 0
     assert docker("network", "disconnect", "other", "web").returncode == 0
-    while "(healthy)" not in docker("ps").stdout:
-        time.sleep(0.05)
+    wait_until("it is healthy", lambda: "(healthy)" in docker("ps").stdout)
     assert docker("pause", "web").stdout == "web\n" and "(Paused)" in docker("ps").stdout
     assert docker("unpause", "web").returncode == docker("rm", "-f", "web").returncode == 0
     assert set(docker("network", "prune", "-f").stdout.split()) == {"Deleted", "Networks:", "net", "other"}

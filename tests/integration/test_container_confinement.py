@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from engines import Engine
+from waiting import wait_until
 
 
 @pytest.fixture(scope="module", name="engine")
@@ -18,12 +19,8 @@ def execute(engine: Engine, container: str, *command: str) -> int:
     """Runs it without any stream, and waits."""
     id = engine.json("POST", f"/containers/{container}/exec", {"Cmd": list(command)}, 201)["Id"]
     assert engine.request("POST", f"/exec/{id}/start", {"Detach": True})[0] == 200
-    for _ in range(500):
-        state = engine.json("GET", f"/exec/{id}/json")
-        if not state["Running"] and state["ExitCode"] is not None:
-            return state["ExitCode"]
-        time.sleep(0.02)
-    raise AssertionError("the command does not end")
+    wait_until("the command ends", lambda: not (state := engine.json("GET", f"/exec/{id}/json"))["Running"] and state["ExitCode"] is not None, step=0.02)
+    return engine.json("GET", f"/exec/{id}/json")["ExitCode"]
 
 
 @pytest.mark.parametrize("tty", [False, True])

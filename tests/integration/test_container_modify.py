@@ -32,7 +32,7 @@ def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
     assert (state["Status"], state["Paused"], state["Running"]) == ("paused", True, True)
     assert [row["Status"].endswith("(Paused)") for row in engine.json("GET", '/containers/json?filters={"status":["paused"]}')] == [True]
     before = work.stat().st_size
-    time.sleep(0.2)
+    time.sleep(0.2)  # no event shows that it does not write
     assert work.stat().st_size == before
     assert post(engine, "/containers/busy/pause") == (409, f"Container {id} is already paused")
     assert post(engine, "/containers/busy/exec", {"Cmd": ["true"]}) == (409, "Container busy is paused, unpause the container before exec")

@@ -2,12 +2,12 @@
 import json
 import os
 import signal
-import time
 from contextlib import contextmanager
 from pathlib import Path
 
 from engines import WAIT_SECONDS, Connection, Engine
 from hosts import group_folders
+from waiting import wait_until
 
 
 def connected(engine: Engine) -> Connection:
@@ -46,10 +46,7 @@ def test_a_removal_that_crosses_the_news_of_the_start_ends_the_container(tmp_pat
         with stopped(engine):
             remover.request("DELETE", f"/containers/{container}?force=1")
             go.write_text("\n")
-            end = time.monotonic() + WAIT_SECONDS
-            while os.path.exists(call):  # until the shim has heard that the container runs
-                assert time.monotonic() < end
-                time.sleep(0.01)
+            wait_until("the shim has heard that the container runs", lambda: not os.path.exists(call), WAIT_SECONDS, 0.01)
         assert remover.getresponse().status == 204
 
 

@@ -1,6 +1,7 @@
 """The container engine over its API: one engine for most tests, in namespaces of their own."""
 import json
 import os
+import select
 import signal
 import socket
 import time
@@ -61,7 +62,7 @@ def test_input_reaches_the_container_and_its_end_too(engine):
                 break
             got += piece
         except BlockingIOError:
-            time.sleep(0.001)
+            select.select([raw.socket], [raw.socket] if not ended else [], [], WAIT_SECONDS)
         if at < sent:
             try:
                 at += raw.socket.send(data[at:at + 65536])
@@ -150,7 +151,7 @@ def test_on_failure_restarts_as_often_as_it_says_and_always_until_it_is_stopped(
     wait_until("it ran twice", lambda: engine.logs(always)[0].count(b"run") >= 2)
     assert engine.request("POST", f"/containers/{always}/stop?t=1")[0] in (204, 304)
     count = engine.logs(always)[0].count(b"run")
-    time.sleep(0.5)
+    time.sleep(0.5)  # no event shows that it is not started again
     assert engine.logs(always)[0].count(b"run") == count
 
 

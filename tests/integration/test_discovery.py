@@ -10,6 +10,7 @@ import pytest
 from nameserver import run_with_names
 from stock import stock_etcd
 from stores import BUILD, START_SECONDS, Cluster, Store, free_ports
+from waiting import wait_for_line
 
 OURS = "faering-store"
 
@@ -38,10 +39,7 @@ def founder(folder: Path, name: str, *extra: str) -> Store:
 
 
 def wait_log(store: Store, text: str) -> None:
-    end = time.monotonic() + START_SECONDS
-    while text not in (store.log.read_text() if store.log.exists() else ""):
-        assert time.monotonic() < end, f"{store.name} does not say \"{text}\":\n{store.log.read_text()[-2000:]}"
-        time.sleep(0.05)
+    wait_for_line(store.log, text, START_SECONDS)
 
 
 @pytest.fixture
@@ -166,7 +164,7 @@ try:
                 break
         except OSError:
             assert time.monotonic() < end and running[0].poll() is None
-            time.sleep(0.05)
+            time.sleep(0.05)  # this script runs alone in a namespace, without waiting.py
     with urllib.request.urlopen("http://127.0.0.1:2001/v2/members", timeout=5) as answer:
         print(sorted(one["peerURLs"][0] for one in json.load(answer)["members"]))
 finally:

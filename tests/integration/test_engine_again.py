@@ -2,7 +2,6 @@
 import json
 import signal
 import socket
-import time
 from pathlib import Path
 
 import pytest
@@ -15,10 +14,8 @@ TALK = "while read line; do echo you said $line; done; exit 7"
 def execute_again(engine: Engine) -> None:
     lives = engine.log.read_text().count("serving at")
     engine.process.send_signal(signal.SIGHUP)
-    end = time.monotonic() + WAIT_SECONDS
-    while engine.log.read_text().count("serving at") == lives:
-        assert time.monotonic() < end and engine.process.poll() is None, engine.log.read_text()
-        time.sleep(0.02)
+    wait_until(engine.log.read_text, lambda: engine.log.read_text().count("serving at") != lives or engine.process.poll() is not None, WAIT_SECONDS, 0.02)
+    assert engine.process.poll() is None, engine.log.read_text()
 
 
 @pytest.mark.parametrize("remove", [False, True])

@@ -1,7 +1,6 @@
 """The engine over TCP with TLS: its API, and the images that machines fetch from each other."""
 import json
 import subprocess
-import time
 from pathlib import Path
 
 import pytest
@@ -76,10 +75,8 @@ def test_machines_fetch_images_from_each_other_by_tls(tmp_path: Path, authority:
 def wait_for_peer(engine: Engine, store: str) -> None:
     """Until the store knows where the engine serves its images."""
     key = "http://localhost/v2/keys/_faering/containers/images/first"
-    end = time.monotonic() + WAIT_SECONDS
-    while True:
-        done = engine.run("curl", "-s", "--unix-socket", store.removeprefix("unix://"), key)
-        if done.returncode == 0 and json.loads(done.stdout).get("node", {}).get("value") == IMAGES:
-            return
-        assert time.monotonic() < end, done.stdout + done.stderr
-        time.sleep(0.05)
+
+    def answer() -> str:
+        return engine.run("curl", "-s", "--unix-socket", store.removeprefix("unix://"), key).stdout
+
+    wait_until(answer, lambda: json.loads(answer() or "{}").get("node", {}).get("value") == IMAGES, WAIT_SECONDS)

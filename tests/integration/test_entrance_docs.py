@@ -70,7 +70,7 @@ def test_an_idle_entrance_reads_nothing(reader: HostsReader) -> None:
 
     def is_quiet() -> bool:
         before = reads()
-        time.sleep(2)
+        time.sleep(2)  # no event shows that nobody reads
         return reads() == before
 
     voter = reader.hosts[0]

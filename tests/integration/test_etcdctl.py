@@ -85,9 +85,7 @@ class Watch:
             yield line
 
     def wait(self, lines: list[str]) -> None:
-        end = time.monotonic() + SECONDS
-        while self.seen != lines and time.monotonic() < end and self.process.poll() is None:
-            time.sleep(0.02)
+        wait_until(lambda: f"it prints {lines}, not {self.seen}", lambda: self.seen == lines or self.process.poll() is not None, SECONDS, 0.02)
         assert self.seen == lines
 
     def end(self) -> tuple[int, str]:
@@ -104,17 +102,11 @@ class Watch:
 
 def put(store: Store, value: str) -> None:
     """Also while the cluster finds a new leader."""
-    end = time.monotonic() + SECONDS
-    while store.request("PUT", "/v2/keys/k", {"value": value})[0] not in (200, 201):
-        assert time.monotonic() < end, "nothing can be written"
-        time.sleep(0.05)
+    wait_until("it is written", lambda: store.request("PUT", "/v2/keys/k", {"value": value})[0] in (200, 201), SECONDS)
 
 
 def wait_watched(store: Store, count: int = 1) -> None:
-    end = time.monotonic() + SECONDS
-    while store.request("GET", "/v2/stats/store")[2]["watchers"] < count:
-        assert time.monotonic() < end, "nobody watches"
-        time.sleep(0.02)
+    wait_until("they watch", lambda: store.request("GET", "/v2/stats/store")[2]["watchers"] >= count, SECONDS, 0.02)
 
 
 @pytest.mark.parametrize("verb", ["watch", "exec-watch"])
@@ -164,10 +156,7 @@ def test_watch_goes_on_behind_events_that_the_store_forgot(old: bool, tmp_path: 
             first.start()
             first.wait_ready()
             watch.process.send_signal(signal.SIGCONT)
-            end = time.monotonic() + SECONDS
-            while not any(one.request("GET", "/v2/stats/store")[2]["watchers"] for one in cluster.stores):
-                assert time.monotonic() < end
-                time.sleep(0.02)
+            wait_until("it watches again", lambda: any(one.request("GET", "/v2/stats/store")[2]["watchers"] for one in cluster.stores), SECONDS, 0.02)
             put(second, "2")
             watch.wait(["1", "2"])
             code, text = watch.end()
@@ -255,8 +244,7 @@ def test_password_is_asked_for_without_echo(keys: bytes, ended: int, etcdctl: st
         while not shown.endswith(b"Password: "):
             shown += os.read(terminal, 1000)
         # the prompt stands there before the echo is off
-        while termios.tcgetattr(terminal)[3] & termios.ECHO:
-            time.sleep(0.01)
+        wait_until("the echo is off", lambda: not termios.tcgetattr(terminal)[3] & termios.ECHO, step=0.01)
         os.write(terminal, keys)
         while piece := os.read(terminal, 1000):
             shown += piece

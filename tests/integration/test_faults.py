@@ -54,7 +54,7 @@ def test_a_history_holds_while_members_are_stopped_and_go_on(tmp_path):
                     if what in ("leader", "follower"):
                         await history.wait_progress(30)  # a majority goes on meanwhile
                     else:
-                        await asyncio.sleep(1)
+                        await asyncio.sleep(1)  # the length of the fault
                 finally:
                     for store in victims:
                         store.process.send_signal(signal.SIGCONT)
@@ -193,7 +193,7 @@ def test_a_history_holds_over_partitions(tmp_path):
                     for one in range(3):
                         network.deaf(one, [i for i in range(3) if i != one])
                 if what == "everyone":
-                    await asyncio.sleep(1)
+                    await asyncio.sleep(1)  # the length of the fault
                 else:
                     await history.wait_progress(15)
                 network.heal()

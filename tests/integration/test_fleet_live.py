@@ -139,7 +139,7 @@ def test_nobody_asks_while_nothing_changes(tmp_path):
         assert time.monotonic() - begun > 1.5
         with subprocess.Popen(["curl", "-sS", "--unix-socket", str(one.socket), f"http://x/faering/v1/changes?since={number}"],
                               stdout=subprocess.PIPE, text=True) as waiter:
-            time.sleep(0.3)
+            time.sleep(0.3)  # nothing shows that the daemon has the question; the test also holds if it comes late
             one.ok("submit", write(tmp_path, "a.service", SLEEP))
             assert json.loads(waiter.communicate(timeout=5)[0])["number"] > number
         assert one.api("GET", "/faering/v1/changes?wait=61")[0] == 400

@@ -97,7 +97,7 @@ def test_machine_that_comes_back_takes_its_share_on_rebalance(clean, tmp_path):
     before = places(one)
     assert three.id not in before.values()
     assert one.ok("rebalance", "--dry-run").count("Moving unit") == 2
-    time.sleep(1)
+    time.sleep(1)  # no event shows that nothing moves
     assert places(one) == before
     assert one.ok("rebalance").count("Moving unit") == 2
     after = places(one)
@@ -179,7 +179,7 @@ def test_partition_stops_only_what_asked_for_it(tmp_path):
             wait_for("it is stopped", (tmp_path / "single.stopped").exists, seconds=TTL)
             ended = (tmp_path / "single.stopped").stat().st_mtime
             assert ended - stopped_at < TTL * 0.99
-            time.sleep(max(0.0, stopped_at + TTL + 2 - time.time()))
+            time.sleep(max(0.0, stopped_at + TTL + 2 - time.time()))  # the length of the fault: longer than a registration lasts
         finally:
             for store in fleet.store.stores:
                 store.process.send_signal(signal.SIGCONT)

@@ -305,7 +305,7 @@ def test_two_that_replace_each_other_let_each_other_be(nodes):
     assert active(nodes, ["left", "right"]) == {"left.service": nodes[1].id, "right.service": nodes[1].id}
     wait_for("both have told their start", lambda: nodes.events("left.service") + nodes.events("right.service"),
              lambda found: found == ["start"] * 2)
-    time.sleep(1)
+    time.sleep(1)  # no event shows that neither is driven away
     assert nodes.events("left.service") == nodes.events("right.service") == ["start"]
 
 

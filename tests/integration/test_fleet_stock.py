@@ -7,6 +7,7 @@ from urllib.parse import unquote
 
 from fleets import WAIT_SECONDS, Fleet, wait_for
 from test_fleet_api import METADATA, RECORDED_IDS, for_these
+from waiting import wait_until
 
 COMMANDS = json.loads((Path(__file__).resolve().parent.parent / "fleet-api" / "fleetctl.json").read_text())
 POLL_SECONDS = 0.05  # fleetctl asks every 0.25 s
@@ -84,7 +85,7 @@ def play(connection: Connection, step: dict) -> tuple[object, object]:
         expected = {"status": step["status"]} | ({"answer": anywhere(step["answer"])} if "answer" in step else {})
         if got == expected or step["method"] != "GET" or time.monotonic() > end:
             return got, expected
-        time.sleep(POLL_SECONDS)
+        time.sleep(POLL_SECONDS)  # it asks again as fleetctl does, and the caller compares the last answer
 
 
 def test_stock_fleetctl_is_answered_as_by_fleet(tmp_path):
@@ -103,10 +104,7 @@ def test_the_stock_clients_restart_ends(tmp_path):
     options = [{"section": "Service", "name": "ExecStart", "value": f"/bin/sh -c 'echo $$$$ >> {tmp_path}/pids; exec sleep 1000'"}]
     with Fleet(tmp_path, count=1) as fleet, Connection(fleet.machines[0].socket) as connection:
         def wait(state: str) -> None:
-            end = time.monotonic() + WAIT_SECONDS
-            while json.loads(connection.ask("GET", unit)[2])["currentState"] != state:
-                assert time.monotonic() < end, state
-                time.sleep(POLL_SECONDS)
+            wait_until(f"it is {state}", lambda: json.loads(connection.ask("GET", unit)[2])["currentState"] == state, WAIT_SECONDS, POLL_SECONDS)
 
         def pids() -> list[str]:
             return (tmp_path / "pids").read_text().split() if (tmp_path / "pids").exists() else []

@@ -75,7 +75,7 @@ class Storm:
 
     def crash(self, machine: Machine) -> None:
         machine.kill()
-        time.sleep(self.random.choice([0, 0, 0.1, 0.4]))
+        time.sleep(self.random.choice([0, 0, 0.1, 0.4]))  # the length of the fault
         machine.start()
 
     def hang_up(self, machine: Machine) -> None:
@@ -105,7 +105,7 @@ class Storm:
     def round(self) -> None:
         act = self.random.choice([self.crash, self.crash, self.hang_up, self.kill_spawner, self.kill_shims, self.kill_units, self.kill_all_at_once])
         act(self.random.choice(self.machines))
-        time.sleep(self.random.uniform(0, 0.4))
+        time.sleep(self.random.uniform(0, 0.4))  # the next fault hits a random moment of the recovery
 
 
 @pytest.mark.parametrize("seed", [1, 2])

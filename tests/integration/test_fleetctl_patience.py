@@ -55,7 +55,7 @@ def write_units(folder: Path, prefix: str, count: int) -> list[str]:
 
 
 def test_a_change_may_take_as_long_as_the_daemon_waits_for_the_store(one, tmp_path):
-    with delayed(one, tmp_path / "slow.sock", lambda: time.sleep(5)) as endpoint:
+    with delayed(one, tmp_path / "slow.sock", lambda: time.sleep(5)) as endpoint:  # the fault: a slow store
         done = one.fleetctl("submit", *write_units(tmp_path, "slow", 2), endpoint=endpoint)
     assert (done.returncode, done.stderr) == (0, "") and done.stdout.count(" inactive\n") == 2
 
@@ -66,7 +66,7 @@ def test_time_in_the_queue_does_not_count_while_answers_come(one, tmp_path):
 
     def queue() -> None:
         with turn:
-            time.sleep(0.3)
+            time.sleep(0.3)  # the fault: each change takes this long
 
     with delayed(one, tmp_path / "queue.sock", queue) as endpoint:
         done = one.fleetctl("--request-timeout=6s", "submit", *write_units(tmp_path, "queued", UNITS), endpoint=endpoint)

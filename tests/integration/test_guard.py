@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from stores import BUILD, Cluster, free_ports
+from waiting import wait_until
 
 KEY = "/v2/keys/_coreos.com/fleet/job/x"
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
@@ -65,9 +66,7 @@ def network(tmp_path: Path) -> Iterator[tuple[Space, Space, Space]]:
                    "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://10.0.0.1:2379"]
         with (tmp_path / "log").open("w") as log:
             store = subprocess.Popen(machine.inside(*command), stdout=log, stderr=log)
-        end = time.monotonic() + 20
-        while time.monotonic() < end and machine.ask("127.0.0.1", "/health")[0] != 200:
-            time.sleep(0.05)
+        wait_until("the store answers", lambda: machine.ask("127.0.0.1", "/health")[0] == 200)
         yield machine, container, other
     finally:
         if store:

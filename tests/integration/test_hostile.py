@@ -38,7 +38,7 @@ class Neighbour:
                         answer = one.recv(65536)
                         assert answer.startswith((b"HTTP/1.1 200", b"HTTP/1.1 201")), answer
                     times.append(own_time(self.store.process.pid) - begin)
-                    time.sleep(0.002)
+                    time.sleep(0.002)  # it samples, and is no load itself
             far.send((times, None))
         except Exception as failure:  # noqa: BLE001: told by the test
             far.send((times, repr(failure)))
@@ -158,7 +158,7 @@ def test_urls_that_are_bombs_get_an_answer(store, target):
             for _ in range(10):
                 answer = exchange(store, method + b" " + target + b" HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
                 assert answer.startswith(b"HTTP/1.1 "), answer[:100]
-        time.sleep(0.2)
+        time.sleep(0.2)  # the neighbour also measures what comes after the answers
 
 
 def test_random_bytes_and_half_closed_sockets(store):
@@ -207,7 +207,7 @@ def test_pipelined_requests_that_nobody_reads_take_no_memory(store):
             except BlockingIOError:
                 pass
             clients.append(one)
-        time.sleep(2)
+        time.sleep(2)  # no event shows that the memory does not grow
         grown = memory(store) - before
     for one in clients:
         one.close()

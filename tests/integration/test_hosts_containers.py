@@ -82,7 +82,7 @@ def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tm
         begin = time.monotonic()
         host.ok("systemctl", "stop", "brief")  # its `docker stop` has nobody to ask, and does not wait
         assert time.monotonic() - begin < 5
-        time.sleep(10)
+        time.sleep(10)  # the length of the fault
         host.ok("systemctl", "start", "faering-containers")
         wait_until("the one that was started meanwhile runs", lambda: "late" in host.ok("docker", "ps"))
         assert [host.show(unit, "ActiveState", "NRestarts") for unit in ("early", "late")] == [{"ActiveState": "active", "NRestarts": "0"}] * 2

@@ -268,7 +268,7 @@ def test_idle_cluster_reads_no_key(hosts: Hosts) -> None:
 
     def is_silent() -> bool:
         before = reads()
-        time.sleep(12)
+        time.sleep(12)  # no event shows that nobody reads
         return reads() == before
     wait_until("a whole round passes without a read", is_silent)
 

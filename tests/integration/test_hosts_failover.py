@@ -113,13 +113,13 @@ def test_syncs_of_three_seconds_move_nothing(untouched, role):
         began = time.monotonic()
         slow[0].run("etcdctl", "--timeout", "10s", "--total-timeout", "10s", "set", "/slow", "yes")
         assert time.monotonic() - began >= 3  # the disk is slow indeed
-        time.sleep(DISTURBED_SECONDS)
+        time.sleep(DISTURBED_SECONDS)  # the length of the fault
 
 
 @pytest.mark.full
 def test_busy_cores_move_nothing(untouched):
     with busy_cores(*untouched.voters):
-        time.sleep(DISTURBED_SECONDS)
+        time.sleep(DISTURBED_SECONDS)  # the length of the fault
 
 
 @pytest.mark.full

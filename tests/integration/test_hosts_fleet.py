@@ -143,7 +143,7 @@ def test_units_and_the_daemon_go_on_without_the_bus(nodes, here):
     wait_for("it is told", here.log, lambda text: "lost the connection to systemd" in text)
     before = cpu_ticks(here)
     here.host.ok("systemctl", "kill", "--signal=KILL", "own.service")
-    time.sleep(3)
+    time.sleep(3)  # the span over which its use of the processor is measured
     assert cpu_ticks(here) - before < 15, "of 300: it asks all the time"
     assert here.id in nodes[0].machines() and main_pid(here, "all.service") == pids["all.service"]
     here.host.ok("systemctl", "start", "dbus.socket", "dbus.service")

@@ -76,7 +76,7 @@ async def kill_under_load(cluster: Cluster, kills: int, wanted: int, seed: int) 
             await wait_for(lambda: len(load.acknowledged) >= target and load.in_flight >= IN_FLIGHT_MIN, 30,
                            lambda: f"seed {seed}: no progress after kill {kill}: {len(load.acknowledged)} of {target} acknowledged, "
                                    f"{load.in_flight} in flight, {sum(worker.done() for worker in workers)} writers have ended{describe_members(cluster)}")
-            await asyncio.sleep(chance.random() * 0.02)
+            await asyncio.sleep(chance.random() * 0.02)  # the kill hits a random moment
             await wait_for(lambda: load.in_flight >= IN_FLIGHT_MIN, 30, lambda: "too few writes in flight")
             victims = cluster.stores if chance.random() < 0.3 else [chance.choice(cluster.stores)]
             fewest = min(fewest, load.in_flight)
@@ -84,7 +84,7 @@ async def kill_under_load(cluster: Cluster, kills: int, wanted: int, seed: int) 
                 store.process.kill()
             for store in victims:
                 store.kill()
-            await asyncio.sleep(chance.random() * 0.3)
+            await asyncio.sleep(chance.random() * 0.3)  # the length of the fault
             for store in victims:
                 store.start()
     finally:

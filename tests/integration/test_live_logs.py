@@ -126,7 +126,7 @@ def test_a_template_stands_for_its_instances_and_nothing_is_polled(tmp_path: Pat
 
             def is_silent() -> bool:
                 before = relay.requests()
-                time.sleep(3)
+                time.sleep(3)  # no event shows that it does not ask
                 return relay.requests() == before
 
             wait_for("it asks nothing", is_silent)

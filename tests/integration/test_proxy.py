@@ -12,6 +12,7 @@ import pytest
 from certificates import Authority
 from stock import stock_etcd
 from stores import START_SECONDS, Cluster, Store, free_ports
+import waiting
 
 
 def proxy_for(folder: Path, peer_url: str, *extra: str, context: ssl.SSLContext | None = None) -> Store:
@@ -39,10 +40,7 @@ def begin(tmp_path: Path):
 
 
 def wait_until(happens, what: str) -> None:
-    end = time.monotonic() + START_SECONDS
-    while not happens():
-        assert time.monotonic() < end, what
-        time.sleep(0.05)
+    waiting.wait_until(what, happens, START_SECONDS)
 
 
 def watchers(store: Store) -> int:

@@ -309,7 +309,7 @@ def test_a_store_of_blobs_that_is_down_for_a_moment(engine: Engine, registry: Sc
 
 @pytest.mark.full
 def test_a_cache_that_fetches_the_layer_before_it_answers(engine: Engine, registry: ScriptedRegistry) -> None:
-    registry.script = lambda request: time.sleep(70) if registry.layer in request.path else None
+    registry.script = lambda request: time.sleep(70) if registry.layer in request.path else None  # the fault: a minute of silence
     arrives(engine, f"{registry.host}/app")
     assert len(registry.asked("GET", registry.layer)) == 1
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from hosts import wait_until
 from stores import Cluster
+from waiting import wait_until
 
 FAST = ["--heartbeat-interval", "20", "--election-timeout", "200"]
 
@@ -75,15 +76,16 @@ def test_a_member_that_was_away_for_long_gets_a_snapshot(tmp_path):
 
 def test_a_stop_under_load_is_clean(tmp_path):
     with Cluster(tmp_path, 3, FAST) as cluster:
-        stopping = threading.Event()
+        stopping, written = threading.Event(), []
 
         def write(worker: int) -> None:
             i = 0
             while not stopping.is_set():
                 try:
                     cluster.stores[worker % 3].request("PUT", f"/v2/keys/t/{worker}-{i}", {"value": "x"}, timeout=3)
+                    written.append(worker)
                 except OSError:
-                    time.sleep(0.02)
+                    time.sleep(0.02)  # its member is off, and a writer that spins would slow the start
                 i += 1
 
         threads = [threading.Thread(target=write, args=(worker,)) for worker in range(12)]
@@ -92,7 +94,8 @@ def test_a_stop_under_load_is_clean(tmp_path):
         try:
             for i in range(6):
                 store = cluster.stores[i % 3]
-                time.sleep(0.3)
+                before = len(written)
+                wait_until("writes are under way", lambda: len(written) >= before + 30)
                 assert store.terminate() == 0, store.log.read_text()[-3000:]
                 store.start()
                 store.wait_ready()

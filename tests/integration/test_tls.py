@@ -16,6 +16,7 @@ from certificates import Authority, Pair
 from fleets import Machine
 from hosts import wait_until
 from stores import BUILD, Cluster, Store, free_ports
+from waiting import wait_for_line
 
 WAIT_SECONDS = 20
 
@@ -62,14 +63,7 @@ def etcdctl(folder: Path, *words: str, env: dict | None = None) -> subprocess.Co
 
 
 def wait_log(log: Path, text: str) -> str:
-    """Until a line has it."""
-    end = time.monotonic() + WAIT_SECONDS
-    while time.monotonic() < end:
-        for line in log.read_text().splitlines():
-            if text in line:
-                return line
-        time.sleep(0.05)
-    raise AssertionError(f"\"{text}\" is not in:\n{log.read_text()[-3000:]}")
+    return wait_for_line(log, text, WAIT_SECONDS)
 
 
 # ---- clients ----

@@ -71,7 +71,7 @@ class Watch:
     def wait(self, count: int, seconds: float) -> list:
         end = time.monotonic() + seconds
         while time.monotonic() < end and len(self.events()) < self.seen + count:
-            time.sleep(0.01)
+            time.sleep(0.01)  # some recordings expect that no event comes in this time
         self.thread.join(0.05)  # a long poll ends with its event
         events = self.events()[self.seen:]
         self.seen += len(events)
@@ -135,7 +135,7 @@ class Player:
                 status, _, _ = self.send(words[2], [word.replace("{i}", str(i)) for word in words[3:]])
                 assert str(status) in wanted["statuses"]
         elif words[0] == "SLEEP":
-            time.sleep(float(words[1]))
+            time.sleep(float(words[1]))  # the recording lets keys expire
         elif words[0] == "WATCH":
             watch = self.watches[words[1]] = Watch(self.store, self.fill(words[2]))
             assert watch.answer.status == wanted["status"]
