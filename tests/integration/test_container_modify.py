@@ -87,7 +87,7 @@ def test_what_a_container_uses_is_told(engine: Engine):
     assert list(stats["networks"]) == ["eth0"]
     begin = own_time(engine.process.pid)
     engine.json("GET", f"/containers/{id}/stats?stream=0&one-shot=1")
-    assert own_time(engine.process.pid) - begin < 0.9
+    assert own_time(engine.process.pid) - begin < 0.9  # only the time shows that it has not waited a second for another sample
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 

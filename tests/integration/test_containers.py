@@ -125,7 +125,7 @@ def test_stop_sends_the_stop_signal_and_kills_only_after_the_time(engine):
     deaf = engine.start_container("sleep", "1000")
     before = time.monotonic()
     assert engine.request("POST", f"/containers/{deaf}/stop?t=1")[0] == 204
-    assert 0.8 < time.monotonic() - before < 5
+    assert 0.8 < time.monotonic() - before < 5  # the time is what is tested: one second as asked, not the default of ten
     assert engine.inspect(deaf)["State"]["ExitCode"] == 137
 
 

@@ -140,7 +140,7 @@ def test_it_ends_at_the_bound_while_its_owner_and_the_engine_are_stopped(host: H
         os.kill(engine, signal.SIGSTOP)
         try:
             await_writes(host)
-            assert time.monotonic() - began < 6
+            assert time.monotonic() - began < 6  # the time is what is tested: the bound is 2 s
         finally:
             os.kill(engine, signal.SIGCONT)
         assert pause.end() == "ETIMEDOUT the pause reached its bound of 2 s\n"

@@ -198,7 +198,7 @@ def test_endpoint_that_says_nothing_is_passed_over(tmp_path: Path, etcdctl: str)
         begin = time.monotonic()
         done = run(etcdctl, "--timeout", "300ms", "--no-sync", "--endpoints", f"{mute},{url}", "set", "/a", "1")
         assert (done.returncode, done.stdout) == (0, "1\n")
-        assert 0.3 <= time.monotonic() - begin < 3
+        assert 0.3 <= time.monotonic() - begin < 3  # the time is what is tested: --timeout is obeyed
         done = run(etcdctl, "--timeout", "300ms", "--no-sync", "--endpoints", mute, "set", "/a", "1")
         assert done.returncode == 4 and f"client: endpoint {mute} exceeded header timeout" in done.stderr
         done = run(etcdctl, "--timeout", "5s", "--total-timeout", "300ms", "--endpoints", mute, "set", "/a", "1")

@@ -27,7 +27,7 @@ def test_many_units_are_destroyed_in_one_pass(tmp_path, supervisor, units):
         wait_for("all are active", one.units, lambda found: len(found) == units and {state for _, state in found.values()} == {"active"})
         begun = time.monotonic()
         assert one.ok("destroy", *names).count("Destroyed") == units
-        assert time.monotonic() - begun < 15
+        assert time.monotonic() - begun < 15  # only the time shows that no unit has waited for another pass
         assert one.units() == {} and one.api("GET", "/fleet/v1/state") == (200, {})
 
 

@@ -51,7 +51,7 @@ def test_watched_units_are_told_as_they_change(one, tmp_path):
             one.ok("destroy", "a")
             while "is gone" not in (line := watcher.stdout.readline()):
                 assert line, watcher.stderr.read()
-            assert "a.service on " in line and time.monotonic() - begun < 5
+            assert "a.service on " in line and time.monotonic() - begun < 5  # only the time shows that the change has woken the watcher
         finally:
             watcher.send_signal(signal.SIGINT)
         assert watcher.wait(timeout=5) == 0 and watcher.stderr.read() == ""
@@ -170,7 +170,7 @@ def test_top_names_a_machine_that_does_not_answer(fleet, one, tmp_path):
         begun = time.monotonic()
         done = one.fleet("top")
         # it may have left the cluster in the meantime
-        assert time.monotonic() - begun < 20 and "a.service" in done.stdout
+        assert time.monotonic() - begun < 20 and "a.service" in done.stdout  # only the time shows that it gives the silent machine up
         assert done.returncode == 1 and f"no usage data from machine {two.id[:8]}..." in done.stderr
     finally:
         two.process.send_signal(signal.SIGCONT)

@@ -153,7 +153,7 @@ def test_a_machine_that_does_not_answer_is_named_and_nobody_hangs(fleet, tmp_pat
             two.process.send_signal(signal.SIGSTOP)  # as a machine whose plug was pulled: nothing comes, and nothing ends
             begun = time.monotonic()
             done = one.fleet("journal", "beta", "alpha")
-            assert done.returncode == 1 and time.monotonic() - begun < 12
+            assert done.returncode == 1 and time.monotonic() - begun < 12  # only the time shows that it gives the silent machine up
             assert [line.split("]: ")[1] for line in done.stdout.splitlines()] == ["alpha 1", "alpha 2", "alpha 3"]
             assert "cannot read the log of beta.service" in done.stderr and two.id in done.stderr
             assert "cannot read the log of beta.service" in follower.stderr.readline()

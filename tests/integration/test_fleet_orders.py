@@ -178,7 +178,7 @@ def test_partition_stops_only_what_asked_for_it(tmp_path):
         try:
             wait_for("it is stopped", (tmp_path / "single.stopped").exists, seconds=TTL)
             ended = (tmp_path / "single.stopped").stat().st_mtime
-            assert ended - stopped_at < TTL * 0.99
+            assert ended - stopped_at < TTL * 0.99  # the time is what is tested: afterwards another machine may start the unit
             time.sleep(max(0.0, stopped_at + TTL + 2 - time.time()))  # the length of the fault: longer than a registration lasts
         finally:
             for store in fleet.store.stores:

@@ -100,7 +100,7 @@ def test_waiting_has_an_end(one, tmp_path):
     nowhere = write(tmp_path, "nowhere.service", SLEEP + "[X-Fleet]\nMachineMetadata=disk=none\n")
     begun = time.monotonic()
     code, out, err = said(one.fleetctl("start", "--block-attempts=1", nowhere))
-    assert (code, out) == (1, "Unit nowhere.service inactive\n") and 1.5 < time.monotonic() - begun < 10
+    assert (code, out) == (1, "Unit nowhere.service inactive\n") and 1.5 < time.monotonic() - begun < 10  # the time is what is tested
     late = "timed out waiting for unit nowhere.service to report state launched"
     assert err == f"Error waiting for units: {late}\nError waiting for unit states, exit status: {late}\n"
     # what is wanted already is not asked for again; what no machine can take is stopped at once
@@ -274,7 +274,7 @@ def test_a_unit_that_no_machine_takes_is_waited_for_as_long_as_was_asked(one, tm
     begun = time.monotonic()
     done = one.fleetctl("start", "--block-attempts", "1", write(tmp_path, "nowhere.service", SLEEP + "[X-Fleet]\nMachineMetadata=no=where\n"))
     assert done.returncode == 1 and "timed out waiting for unit nowhere.service to report state launched" in done.stderr
-    assert 1.9 < time.monotonic() - begun < 10
+    assert 1.9 < time.monotonic() - begun < 10  # the time is what is tested
     assert one.fleetctl("destroy", "nowhere").returncode == 0
 
 
@@ -283,7 +283,7 @@ def test_people_are_told_what_a_start_waits_for(one, tmp_path):
     begun = time.monotonic()
     done = one.fleet("start", "--no-lint", "--block-attempts", "3", path)
     assert done.returncode == 1 and "nowhere.service is waiting: no machine can run it: 3 excluded by MachineMetadata" in done.stderr
-    assert time.monotonic() - begun < 15 and done.stderr.count("is waiting") == 1
+    assert time.monotonic() - begun < 15 and done.stderr.count("is waiting") == 1  # the time shows that --block-attempts is obeyed
     assert "is waiting" not in one.fleetctl("start", "--block-attempts", "2", path).stderr  # its texts are recorded
     assert one.fleetctl("destroy", "nowhere").returncode == 0
 

@@ -118,7 +118,7 @@ def test_bodies_too_large_are_refused_at_once_and_end(store):
         begin = time.monotonic()
         answer = exchange(store, b"PUT /v2/keys/a HTTP/1.1\r\nHost: localhost\r\n" + head + b"\r\n\r\n" + bytes(1 << 16), True)
         assert answer.startswith((b"HTTP/1.1 413 ", b"HTTP/1.1 400 ")), answer
-        assert time.monotonic() - begin < 2
+        assert time.monotonic() - begin < 2  # only the time shows that it has not waited for the body
     # who sends on regardless is cut off
     sent = 0
     with connect(store) as one, pytest.raises((ConnectionResetError, BrokenPipeError)):

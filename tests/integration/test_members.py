@@ -229,7 +229,7 @@ def test_stop_hands_leadership_over_without_a_pause(tmp_path):
                 thread.join()
         assert "handing leadership over" in leader.log.read_text()
         assert not failures
-        assert slowest[0] < 0.4, f"a write took {slowest[0]:.3f} s"
+        assert slowest[0] < 0.4, f"a write took {slowest[0]:.3f} s"  # only the time shows that no election has timed out
         print(f"{count[0]} writes, the slowest took {slowest[0] * 1000:.0f} ms")
 
 
