@@ -161,7 +161,7 @@ def make_etc(etc: Path, names: str) -> None:
     for name in MASKED:
         (units / name).symlink_to("/dev/null")
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")
-    (etc / "systemd/journald.conf").write_text("[Journal]\nStorage=volatile\nRateLimitBurst=0\n")
+    (etc / "systemd/journald.conf").write_text("[Journal]\nStorage=volatile\n")
     (etc / "systemd/system.conf").write_text(f"[Manager]\nDefaultEnvironment={' '.join(IN_HOSTS)}\n")
     (etc / "hosts").write_text(f"127.0.0.1 localhost\n{names}")
     for name in ("environment", "fstab", "resolv.conf"):
