@@ -65,7 +65,7 @@ def test_a_deploy_changes_only_what_changed_and_a_rollback_runs_no_migration(thr
         output += app.app("diff") + app.app("versions") + three.sh("m1", "faering files replace-key; faering fleet cat shop-web@1")
         assert "  web: variable PASSWORD\n" in output and SECRET not in output
         for name in three.names:
-            assert three.sh(name, grep_for(SECRET, "/var/lib/faering/store", "/run/faering/init/logs")) == ""
+            assert three.sh(name, grep_for(SECRET, "/var/lib/faering/store", "/run/faering/init/logs", "/run/log/journal")) == ""
             assert SECRET not in three.sh(name, "ps -e -ww -o args")
 
         app.app("rollback", "--yes", machine="m3")

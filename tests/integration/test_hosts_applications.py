@@ -1,0 +1,24 @@
+"""Tests of test_deploy.py on hosts with systemd, which is what users have. There they run on local machines."""
+from collections.abc import Iterator
+
+import pytest
+from applications import prepare
+from host_machines import HostMachines, host_machines
+from hosts import needs_hosts
+from test_deploy import (  # pylint: disable=unused-import
+    test_a_deploy_changes_only_what_changed_and_a_rollback_runs_no_migration,
+    test_a_version_that_fails_is_taken_back_with_all_that_came_before_it,
+    test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once,
+    test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
+    test_files_travel_and_what_the_service_wrote_stays,
+    test_the_verbs_for_services_that_run,
+    test_all_come_back_in_order_after_a_power_cut_of_all_machines,
+)
+
+pytestmark = [needs_hosts, pytest.mark.in_order]
+
+
+@pytest.fixture(scope="module", name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
+    with host_machines(tmp_path_factory.mktemp("applications")) as machines:
+        yield prepare(machines)
