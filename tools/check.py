@@ -27,7 +27,7 @@ from checks.full import NOTES, all_steps
 from checks.report import Report
 from checks.steps import run_step, run_steps, state_of
 from checks.stress import stress
-from checks.suites import prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
+from checks.suites import compile_tests, prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
 
 
 def side_by_side(*jobs: Callable[[], object]) -> list[object]:
@@ -50,7 +50,7 @@ def build_and_simulate(report: Report) -> bool:
 
 
 def check_all(report: Report) -> None:
-    side_by_side(lambda: make(report, RELEASE, unit_tests=False), lambda: prepare_pytest(report))
+    side_by_side(lambda: make(report, RELEASE, unit_tests=False), lambda: prepare_pytest(report) and compile_tests(report))
     if report.failures:
         return
     built, _ = side_by_side(lambda: build_and_simulate(report), lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration"))

@@ -81,6 +81,13 @@ def prepare_pytest(report: Report) -> bool:
     return not code
 
 
+def compile_tests(report: Report) -> None:
+    """Otherwise all workers do that at the same time, which takes most of their start. A fault of a file is reported when they collect it."""
+    command, env = pytest_command(RELEASE)
+    with report.step("compiling the integration tests"):
+        run([*command, "--collect-only", "-qq", "tests/integration"], {**env, "PYTHONDONTWRITEBYTECODE": ""})
+
+
 def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers: int = WORKERS) -> None:
     command, env = pytest_command(build)
     repeat = "sudo ./check" if build is RELEASE else f"sudo ./check --build {build.name}"
