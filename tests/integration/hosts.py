@@ -12,12 +12,14 @@ test does, also when that is killed; control groups are removed at the end, and 
 """
 import contextlib
 import ctypes
+import functools
 import json
 import os
 import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
@@ -57,6 +59,7 @@ exec /lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1
 """
 # Reaps what is left to it, and ends with whoever holds the other end of its standard input; its namespaces end with it.
 KEEPER = "import signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); print('ready', flush=True); sys.stdin.read()"
+QUICK_SSHD = "KexAlgorithms curve25519-sha256\n"  # the default key exchange takes a quarter of a second for each login
 OLD_PROGRAMS = ["etcdctl", "fleetctl", "docker", "coreos-cloudinit"]
 OLD_UNITS = {"etcd.service": "faering-store.service", "etcd2.service": "faering-store.service", "etcd.socket": "faering-store.socket",
              "etcd2.socket": "faering-store.socket", "fleet.service": "faering-fleet.service", "docker.service": "faering-containers.service"}
@@ -168,9 +171,17 @@ def make_etc(etc: Path, names: str) -> None:
         (etc / name).touch()
 
 
+@functools.cache
+def installed() -> tempfile.TemporaryDirectory:
+    """Once for each process, with whose end it goes: meson takes longer than a host's boot."""
+    folder = tempfile.TemporaryDirectory(prefix="faering-test-")
+    run("meson", "install", "-C", str(BUILD), "--no-rebuild", "--quiet", "--destdir", f"{folder.name}/files")
+    return folder
+
+
 def install_build(base: Path) -> None:
     """As `meson install` does it; with the old names, also where the build was configured without."""
-    run("meson", "install", "-C", str(BUILD), "--no-rebuild", "--quiet", "--destdir", str(base))
+    run("cp", "-a", f"{installed().name}/files/.", str(base))
     options = {one["name"]: one["value"] for one in json.loads((BUILD / "meson-info/intro-buildoptions.json").read_text())}
     prefix = base / options["prefix"].lstrip("/")
     if options["old_names"]:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from hosts import Host, Hosts, needs_hosts, wait_until
+from hosts import QUICK_SSHD, Host, Hosts, needs_hosts, wait_until
 from pages import HostsReader
 from test_hosts_cluster import roles
 
@@ -26,7 +26,7 @@ def prepare_ssh(machines: list[Host], laptop: Host) -> None:
     laptop.sh(f"useradd -m keyholder; mkdir -p -m 700 /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; chmod 755 {HOME}")
     known = ""
     for host in machines:
-        host.write("/etc/ssh/sshd_config", "HostKey /etc/ssh/host_key\nAuthorizedKeysFile /etc/ssh/keys\nUsePAM no\nStrictModes no\n")
+        host.write("/etc/ssh/sshd_config", "HostKey /etc/ssh/host_key\nAuthorizedKeysFile /etc/ssh/keys\nUsePAM no\nStrictModes no\n" + QUICK_SSHD)
         host.write("/etc/ssh/keys", laptop.read("/root/.ssh/id_ed25519.pub"))
         host.write("/etc/sudoers", "Defaults !fqdn\ncore ALL=(ALL) NOPASSWD: ALL\n", 0o440)
         host.write("/etc/systemd/system/test-sshd.service", SSHD)

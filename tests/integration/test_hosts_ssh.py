@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 from fleet_nodes import Nodes, SystemdNode, systemd_nodes
 from fleets import wait_for
-from hosts import needs_hosts
+from hosts import QUICK_SSHD, needs_hosts
 
 pytestmark = [needs_hosts, pytest.mark.skipif(not shutil.which("sshd"), reason="openssh-server is not installed")]
 KNOWN = "/root/known"
@@ -15,7 +15,7 @@ TRUST = ["--strict-host-key-checking=false"]
 
 def serve_ssh(node: SystemdNode) -> None:
     node.host.write("/etc/ssh/sshd_config", "HostKey /etc/ssh/host_key\nPermitRootLogin prohibit-password\nPasswordAuthentication no\n"
-                                            "UsePAM no\nPidFile none\n")
+                                            "UsePAM no\nPidFile none\n" + QUICK_SSHD)
     node.host.sh("mkdir -p /run/sshd; rm -f /etc/ssh/host_key*; ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/host_key")
     node.host.sh("systemctl stop test-sshd.service 2>/dev/null || true; systemd-run --quiet --unit=test-sshd /usr/sbin/sshd -D")
     wait_for("sshd listens", lambda: "SSH-2.0" in node.host.run("bash", "-c", f"head -c 7 </dev/tcp/{node.address}/22").stdout)

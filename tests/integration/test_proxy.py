@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+import waiting
 from certificates import Authority
 from stock import stock_etcd
 from stores import START_SECONDS, Cluster, Store, free_ports
-import waiting
 
 
 def proxy_for(folder: Path, peer_url: str, *extra: str, context: ssl.SSLContext | None = None) -> Store:
