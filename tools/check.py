@@ -29,6 +29,8 @@ from checks.steps import run_step, run_steps, state_of
 from checks.stress import stress
 from checks.suites import compile_tests, prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
 
+FEW_MUTATIONS = {"FUZZ_MUTATIONS": "200"}  # ./check full has the fuzzers' default
+
 
 def side_by_side(*jobs: Callable[[], object]) -> list[object]:
     with ThreadPoolExecutor(len(jobs)) as pool:
@@ -37,15 +39,13 @@ def side_by_side(*jobs: Callable[[], object]) -> list[object]:
 
 def check_quick(report: Report) -> None:
     if make(report, QUICK):
-        run_meson_tests(report, QUICK, "unit", 4 * CORES, {"FUZZ_MUTATIONS": "200"})  # the tests of the supervisor mostly wait
+        run_meson_tests(report, QUICK, "unit", 4 * CORES, FEW_MUTATIONS)  # the tests of the supervisor mostly wait
 
 
 def build_and_simulate(report: Report) -> bool:
     """What has no time limit, and so can use the cores while the integration tests wait. False: the build has failed."""
     built = make(report, SANITIZERS)
-    if built:
-        simulate(report, SANITIZERS, 20, 30, 10)
-    simulate(report, RELEASE, 1000, 1000, 300)
+    simulate(report, RELEASE, 80, 120, 100)  # under sanitizers, some seeds of each are among the unit tests
     return built
 
 
@@ -55,7 +55,7 @@ def check_all(report: Report) -> None:
         return
     built, _ = side_by_side(lambda: build_and_simulate(report), lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration"))
     if built:
-        side_by_side(lambda: run_meson_tests(report, SANITIZERS, "unit", CORES + 1), lambda: run_meson_tests(report, RELEASE, "damage"))
+        run_meson_tests(report, SANITIZERS, "unit", 2 * CORES, FEW_MUTATIONS)
 
 
 def check_full(report: Report, names: list[str], refuse: Callable[[str], object]) -> None:

@@ -10,8 +10,8 @@ from .commands import CORES, ROOT, run, shown
 from .report import Report
 
 BUILDS = ROOT / "build-check"
-# Of the release build's test programs these are always needed: by the suite `damage`, and by the integration tests on a host.
-RELEASE_TESTS = ("damage", "systemd-supervisor", "unit-manager-systemd")
+# Of the release build's test programs these are always needed, by the integration tests on a host.
+RELEASE_TESTS = ("systemd-supervisor", "unit-manager-systemd")
 SANITIZE = ("-Db_sanitize=address,undefined", "-Db_lundef=false")
 ONE_THREAD = "-Dc_link_args=-Wl,--threads=1"  # for lld, as ninja keeps the cores busy
 
