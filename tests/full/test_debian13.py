@@ -60,5 +60,5 @@ def test_fuzz_corpus_passes(debian13: Shell) -> None:
 
 @pytest.mark.parametrize("name", INTEGRATION_TESTS)
 def test_integration_tests_pass(debian13: Shell, name: str) -> None:
-    said = debian13(f"cd /source/tests/integration; python3 -m pytest -q -p no:cacheprovider --basetemp=/var/tmp/t {INTEGRATION_TESTS[name]}")
+    said = debian13(f"cd /source/tests/integration; python3 -m pytest --variants -q -p no:cacheprovider --basetemp=/var/tmp/t {INTEGRATION_TESTS[name]}")
     assert " skipped" not in said, said

@@ -179,6 +179,7 @@ def check_fleet(api: Daemon) -> None:
     assert api.send("PUT /fleet/v1/units/large.service", as_go_writes_it) == (201, "")
 
 
+@pytest.mark.variant
 def test_fleet_with_its_port_for_logs(tmp_path: Path) -> None:
     logs = free_ports(1)[0]
     with Cluster(tmp_path, 1) as cluster:
@@ -235,6 +236,7 @@ def grpc_refusal(api: Daemon, method: str, length: int) -> bytes:
                 return start[3:4] + payload
 
 
+@pytest.mark.variant
 @needs_root
 def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("MALLOC_ARENA_MAX", "1")  # each further arena reserves 64 MiB of the capped address space

@@ -33,7 +33,7 @@ def recorded_names() -> list[str]:
     return [*sorted(path.name for path in WRITTEN.iterdir()), *map(str, range(1, RECORDED_SEEDS + 1))]
 
 
-@pytest.mark.parametrize("name", recorded_names())
+@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.variant if name.isdigit() and int(name) > 2 else []) for name in recorded_names()])
 def test_machine_is_the_one_that_cloud_init_has_made(name: str):
     answers = {answer["name"]: answer for answer in map(json.loads, ANSWERS.read_text().splitlines())}
     case = case_of(name)

@@ -205,6 +205,7 @@ def test_place_of_what_is_wrong(root: Path, text: str, where: str) -> None:
     assert len(set(done.stdout.splitlines())) == len(done.stdout.splitlines())  # once, however often an alias leads there
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("text", [
     "".join(f"{name}: &{name} [{','.join(['*' + chr(ord(name) - 1)] * 9) if name > 'a' else 'x'}]\n" for name in "abcdefghij"),
     "[" * 5000 + "]" * 5000 + "\n",

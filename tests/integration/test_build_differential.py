@@ -1,6 +1,6 @@
 """Generated Dockerfiles give the image that Debian 13's dockerd gives, through buildx and through the classic route.
 
-./check compares with dockerd's recorded answers, and ./check full with dockerd itself, which also shows what differs.
+./check compares some with dockerd's recorded answers, and ./check full with dockerd itself, which also shows what differs.
 After a change to the generator, the second test records them again if FAERING_RECORD=1 is set.
 """
 import hashlib
@@ -66,7 +66,7 @@ def make_theirs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Builder]:
         yield Builder(engine)
 
 
-@pytest.mark.parametrize("route", RECORDED)
+@pytest.mark.parametrize("route", [pytest.param(route, marks=[] if route == "written" else pytest.mark.variant) for route in RECORDED])
 def test_images_are_those_that_dockerd_has_built(ours: Builder, route: str):
     lines = (ROOT / f"tests/containers/dockerfiles-{route}.txt").read_text().splitlines()[1:]
     assert len(lines) == RECORDED[route]

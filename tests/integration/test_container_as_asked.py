@@ -136,6 +136,7 @@ def test_a_volume_over_a_file_is_refused(docker: Docker, rich: str) -> None:
     assert "over-file" not in docker("ps", "-a")
 
 
+@pytest.mark.variant
 @pytest.mark.usefixtures("rich")
 @pytest.mark.parametrize(("volume", "place"), [("new", "/new"), ("./new/../other/", "/other"), ("/a/../b", "/b"), ("/link", "/real"),
                                                ("/dangling", "/nowhere/deep"), ("/dangling/more", "/nowhere/deep/more"), ("/work/up", "/gone")])
@@ -175,6 +176,7 @@ def test_compressed_parts_of_a_log_are_read_like_the_others(docker: Docker) -> N
     docker("rm", box)
 
 
+@pytest.mark.variant
 def test_a_log_may_have_many_parts(docker: Docker) -> None:
     box = docker("run", "-d", "--net", "none", *log_options(max_size="1", max_file=150), "bb", "seq", "140")
     docker("wait", box)

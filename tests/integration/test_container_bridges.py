@@ -122,6 +122,7 @@ def test_wrong_values_are_named(engine: Engine):
         assert status == 400 and f"failed to parse {BRIDGE}{key} value" in data.decode()
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize(("wish", "gateway", "address", "full"), [
     (subnets("10.20.0.0/30"), "10.20.0.1", "10.20.0.2", True), (subnets("10.21.0.0/31"), "10.21.0.0", "10.21.0.1", True),
     (subnets("fd01::/112"), "fd01::1", "fd01::2", False), (subnets("fd02::/126"), "fd02::1", "fd02::2", False),

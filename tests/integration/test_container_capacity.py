@@ -16,6 +16,7 @@ def one_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
         yield engine
 
 
+@pytest.mark.variant
 def test_many_execs_at_once_all_keep_their_exit_codes(engine: Engine) -> None:
     box = engine.start_container("sleep", "1000", host=NO_NETWORK)
     execs = [engine.json("POST", f"/containers/{box}/exec", {"Cmd": ["sh", "-c", f"exit {number}"], "AttachStdout": True}, 201)["Id"]

@@ -195,6 +195,7 @@ def test_a_container_reaches_itself_through_its_service(lab: Lab):
     assert ask(lab.pids["web2"], WEB) == "web2 from 10.210.2.1"
 
 
+@pytest.mark.variant
 def test_changes_lose_no_connection(lab: Lab):
     with connect(lab.pids["front"], WEB) as held, steady_requests(lab.pids["front"], WEB):
         for n in range(10):
@@ -327,6 +328,7 @@ def test_peers_come_go_and_move_without_disturbing_others(lab: Lab):
             lab.sh(lab.machine(3), "ip addr add 192.0.2.3/24 dev eth0")
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("deaf", [1, 2])
 def test_each_machine_begins_a_handshake_if_the_others_is_lost(tmp_path: Path, deaf: int):
     with Lab(tmp_path) as lab:
@@ -363,6 +365,7 @@ def wireguard_go(engine: Engine) -> list[int]:
     return [pid for pid in engine.left_on_host() if is_one(pid)]
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("end", [Engine.kill, Engine.stop])
 def test_traffic_goes_on_while_the_engine_is_away(lab: Lab, end):
     programs = wireguard_go(lab.engines[1])
@@ -417,6 +420,7 @@ def test_a_change_writes_only_what_differs(lab: Lab):
     assert generation(lab.engines[1]) == before + 3 and table() == rules
 
 
+@pytest.mark.variant
 def test_a_large_cluster(lab: Lab):
     for n in range(1000):
         lab.members[f"u{n}"] = Member(f"10.210.{1 + n % 5}.{20 + n // 5}", [f"n{n}", "all"])
@@ -467,6 +471,7 @@ def alone(start: str = "10.210", block: int = 1) -> dict:
             "members": [{"address": f"{start}.0.2", "networks": ["n"], "unit": "a.service"}], "services": []}
 
 
+@pytest.mark.variant
 def test_the_life_of_a_document(tmp_path: Path):
     def address() -> str:
         return engine.output("sh", "-c", "ip -o -4 addr show eth0", host={"NetworkMode": "cluster:a.service"}).split()[3]

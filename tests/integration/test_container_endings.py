@@ -108,6 +108,7 @@ def test_input_that_comes_too_late_costs_no_output(engine: Engine, kind: str):
     assert command.exit_code() == 6 and b"last" in command.client.bytes
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("kind, verb", [("exec", "resize?h=31&w=97"), ("containers", "resize?h=31&w=97"), ("containers", "kill"), ("containers", "stop")])
 def test_a_request_that_comes_too_late_leaves_the_exit_code(engine: Engine, kind: str, verb: str):
     command = Command(engine, kind, tty=True)
@@ -120,6 +121,7 @@ def test_a_request_that_comes_too_late_leaves_the_exit_code(engine: Engine, kind
     assert command.exit_code() == 6
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("verbs", [["restart"], ["stop", "start"], ["kill?signal=USR1"]], ids=["restart", "start", "policy"])
 def test_a_shim_that_ends_late_leaves_the_next_run_reachable(engine: Engine, verbs: list[str]):
     """The last output is more than a socket holds, so the shim of the first run stays until its client leaves."""

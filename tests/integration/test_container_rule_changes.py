@@ -18,6 +18,8 @@ from stores import BUILD
 from test_container_firewall import nft
 from test_container_networks import create
 
+pytestmark = pytest.mark.variant
+
 MACHINE, FRONT, WEB = "192.0.2.1", "10.210.1.2", "10.210.128.1"
 PORT = 81
 PUBLISHED = {"cluster:web.service": 8080, "bridge": 8081, "own": 8082}

@@ -15,7 +15,7 @@ from fleets import wait_for
 from machines import Machines
 from test_fleet_upgrade import released  # noqa: F401  pylint: disable=unused-import
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
 # A row goes into both volumes, and is then acknowledged outside of them. The files "start" and "stop" make it slow to do that.
 WRITER = """#!/bin/bash

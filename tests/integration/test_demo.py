@@ -87,6 +87,7 @@ def test_demo_shows_all_it_promises(host: int):
     assert left_behind(host) == []
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("line", ["== Three machines", "$ faering local up 3", "$ [m1] faering deploy", "== Change it"],
                          ids=["first", "up", "deploy", "running"])
 def test_interrupted_demo_leaves_nothing(host: int, line: str):

@@ -17,7 +17,7 @@ from stock import program
 from test_compose import comparable, compose, differences
 from test_sealed import grep_for
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
 
 SECRET = "correct-horse-battery-staple"
 AWKWARD = "100% %n %i $HOME ${X} \"it's\" \\n\nExecStart=/bin/false"

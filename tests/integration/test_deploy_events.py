@@ -9,7 +9,7 @@ from fleets import wait_for
 from machines import Machines
 from test_deploy_copies import CHECK, SECRET
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
 
 def test_the_life_of_an_application_and_its_volume(tmp_path: Path) -> None:

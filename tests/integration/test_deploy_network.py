@@ -60,6 +60,7 @@ def test_services_are_spread_as_planned_and_have_all_their_names(three: Machines
         assert app.app("run", "web", "--no-deps", "--", "sh", "-c", script).split() == ["db"] + ["web"] * 30
 
 
+@pytest.mark.variant
 def test_instances_with_a_fixed_port_need_a_machine_each(three: Machines) -> None:
     with Application(three, "ports", {"web": server("web", ports=["8080:80"])}) as app:
         done = app.try_deploy("--scale", "web=4")
@@ -68,6 +69,7 @@ def test_instances_with_a_fixed_port_need_a_machine_each(three: Machines) -> Non
         assert [(row["ports"], three.sh("m1", f"curl -s http://{row['address']}:8080/")) for row in app.ps().values()] == [(["8080->80/tcp"], "web\n")] * 3
 
 
+@pytest.mark.variant
 def test_an_application_on_bridges_changes_to_the_cluster_network_and_back(three: Machines) -> None:
     """Its units and records are those of a deploy from before the cluster network; test-draft.c holds them against recorded ones."""
     with Application(three, "old", {"db": server("db", volumes=["rows:/rows"], **ON_BRIDGES), "web": server("web")}, volumes={"rows": {}}) as app:
@@ -84,6 +86,7 @@ def test_an_application_on_bridges_changes_to_the_cluster_network_and_back(three
         assert app.home() == home and fetch(app, "web", "db") == ["db"]
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("order", [("bound", "free"), ("free", "bound")], ids="-".join)
 def test_applications_of_both_kinds_reach_each_other(three: Machines, order: tuple[str, str]) -> None:
     shared = {"networks": {"square": {"external": True}}}
@@ -94,6 +97,7 @@ def test_applications_of_both_kinds_reach_each_other(three: Machines, order: tup
         assert fetch(bound, "stall", "guest", "back") == ["guest", "none"] and fetch(free, "guest", "stall", "back") == ["stall", "back"]
 
 
+@pytest.mark.variant
 def test_a_name_is_published_remembered_guarded_and_taken_back(three: Machines) -> None:
     labels = {"traefik.http.routers.api.rule": "Host(`api.test`)", "traefik.http.services.api.loadbalancer.server.port": "80"}
     with Application(three, "site", {"web": server("web", ports=["80:80"]), "api": server("api", labels=labels)}) as app, \

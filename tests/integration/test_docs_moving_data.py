@@ -8,7 +8,7 @@ from applications import BUSYBOX, prepare
 from machines import Machines
 from pages import Command, Reader
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
 
 class MachinesReader(Reader):

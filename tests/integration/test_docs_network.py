@@ -7,7 +7,7 @@ from applications import BUSYBOX, prepare
 from machines import Machines
 from test_docs_moving_data import MachinesReader
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
 
 def test_network(tmp_path: Path) -> None:

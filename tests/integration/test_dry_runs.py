@@ -85,6 +85,7 @@ def test_units_start_stop_and_restart_as_planned(three: Machines) -> None:
     carry_out(three, "fleet restart side@1")
 
 
+@pytest.mark.variant
 def test_a_start_says_what_waits_and_what_gives_way(three: Machines) -> None:
     assert "would wait: no machine can run it" in carry_out(three, f"fleet start --no-block {write(three, 'far', 'MachineMetadata=zone=z')}")
     assert "no longer wait" in carry_out(three, "fleet stop far")
@@ -96,6 +97,7 @@ def test_a_start_says_what_waits_and_what_gives_way(three: Machines) -> None:
     assert "until somebody starts far.service" in plan(three, f"fleet start {write(three, 'late', 'Needs=far.service')}")
 
 
+@pytest.mark.variant
 def test_machines_are_drained_and_opened_as_planned(three: Machines) -> None:
     assert "m1 would get no new units.\n" in carry_out(three, "machine cordon m1 m3")
     assert carry_out(three, "machine cordon m1") == NOTHING
@@ -130,6 +132,7 @@ def test_refusals_are_those_of_the_real_command(three: Machines) -> None:
         assert done.returncode == 2 and command.split()[-1] in done.stderr
 
 
+@pytest.mark.variant
 def test_applications_change_as_planned(three: Machines) -> None:
     services = {"db": service(volumes=["rows:/rows"]), "job": {"image": "bb", "command": ["true"]},
                 "tick": {"image": "bb", "command": ["true"], "x-faering": {"schedule": "yearly"}},
@@ -158,6 +161,7 @@ def test_applications_change_as_planned(three: Machines) -> None:
         assert last == "shop would run version 1." and "removed" in table and app.app("rollback", "--yes").startswith(table)
 
 
+@pytest.mark.variant
 def test_usage_has_the_figures_of_the_machine(three: Machines) -> None:
     def total() -> int:
         return sum(map(int, Path("/proc/stat").read_text("ascii").split()[1:9])) * 10**6 // os.sysconf("SC_CLK_TCK")

@@ -36,6 +36,7 @@ def test_who_is_attached_and_who_waits_stay_connected(tmp_path: Path, remove: bo
         assert json.loads(body)["StatusCode"] == 7
 
 
+@pytest.mark.variant
 def test_output_under_way_is_neither_lost_nor_doubled(tmp_path: Path) -> None:
     """The client reads slowly, so that output waits everywhere on its way while the engine is replaced."""
     lines = 300000
@@ -50,6 +51,7 @@ def test_output_under_way_is_neither_lost_nor_doubled(tmp_path: Path) -> None:
         assert client.streams()[0] == b"".join(b"%d\n" % i for i in range(1, lines + 1))
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("remove", [False, True])
 @pytest.mark.parametrize("lines", [100000, 200000], ids=["in-the-engine", "also-in-the-shim"])
 def test_output_of_a_container_that_has_ended_still_arrives(tmp_path: Path, lines: int, remove: bool) -> None:

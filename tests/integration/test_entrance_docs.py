@@ -10,7 +10,7 @@ from pages import HostsReader
 from pebble import Pebble, needs_pebble
 from test_hosts_sealed import PASSPHRASE, ask, join
 
-pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order]
+pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant]
 
 
 @pytest.fixture(scope="module", name="reader")

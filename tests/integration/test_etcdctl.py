@@ -48,7 +48,7 @@ def agrees(said: object, wanted: object, elapsed: float) -> bool:
         0 <= int(whole) - int(left) <= elapsed + 5 for left, whole in zip(ttl.findall(said), ttl.findall(wanted)))
 
 
-@pytest.mark.parametrize("name", SESSIONS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.variant if name in ("help", "auth") else []) for name in SESSIONS])
 def test_says_what_etcdctl_says(name: str, tmp_path: Path, etcdctl: str):
     recorded = read(name)
     assert [step["step"] for step in recorded["steps"]] == SESSIONS[name], "tests/etcdctl/record.py has to record it anew"
@@ -109,6 +109,7 @@ def wait_watched(store: Store, count: int = 1) -> None:
     wait_until("they watch", lambda: store.request("GET", "/v2/stats/store")[2]["watchers"] >= count, SECONDS, 0.02)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("verb", ["watch", "exec-watch"])
 @pytest.mark.parametrize("old", [True, False])
 def test_watch_outlives_the_member_it_watches(verb: str, old: bool, tmp_path: Path, etcdctl: str):
@@ -138,6 +139,7 @@ def test_watch_outlives_the_member_it_watches(verb: str, old: bool, tmp_path: Pa
             watch.close()
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("old", [True, False])
 def test_watch_goes_on_behind_events_that_the_store_forgot(old: bool, tmp_path: Path, etcdctl: str):
     """The watch is stopped while more happens than the store remembers, and its connection is cut."""

@@ -40,6 +40,7 @@ def check_history(stores: list[Store], faults) -> History:
 
 # ---- processes that stand still ----
 
+@pytest.mark.variant
 def test_a_history_holds_while_members_are_stopped_and_go_on(tmp_path):
     with Cluster(tmp_path, 3, FAST) as cluster:
         async def faults(history: History) -> None:
@@ -215,8 +216,8 @@ def test_a_history_holds_over_a_slow_link(tmp_path):
 
 # ---- disks that fail ----
 
-@pytest.mark.parametrize("what", ["write", "sync"])
-@pytest.mark.parametrize("role", ["leader", "follower"])
+@pytest.mark.parametrize("what", [pytest.param("write", marks=pytest.mark.variant), "sync"])
+@pytest.mark.parametrize("role", ["leader", pytest.param("follower", marks=pytest.mark.variant)])
 def test_a_disk_that_fails_once_ends_its_member_and_harms_nobody(tmp_path, what, role):
     with Cluster(tmp_path, 3, FAST) as cluster:
         for store in cluster.stores:
@@ -247,6 +248,7 @@ def test_a_disk_that_fails_once_ends_its_member_and_harms_nobody(tmp_path, what,
         cluster.assert_equal_trees()
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("role", ["leader", "follower"])
 def test_a_full_disk_ends_its_member_which_comes_back_when_there_is_room(tmp_path, role):
     with Cluster(tmp_path, 3, [*FAST, "--snapshot-count", "200"]) as cluster:

@@ -2,6 +2,7 @@
 import re
 from collections import Counter
 
+import pytest
 from fleets import BUILD, EXPIRY_SECONDS, Fleet, wait_for
 
 SLEEP = "[Service]\nExecStart=/bin/sleep 1000\n"
@@ -22,6 +23,7 @@ def test_units_spread_over_the_least_loaded_machines(tmp_path):
         assert sorted(Counter(machine for machine, _ in units.values()).values()) == [2, 2, 2]
 
 
+@pytest.mark.variant
 def test_one_command_for_many_units(tmp_path):
     """Of so many the client asks for all at once; what it says of each, and in what order, is as of a few."""
     names = [f"m{number:02d}.service" for number in range(60)]
@@ -41,6 +43,7 @@ def test_one_command_for_many_units(tmp_path):
         assert one.units() == {}
 
 
+@pytest.mark.variant
 def test_conflicting_units_move_when_their_machine_dies_and_a_waiting_one_takes_its_place(tmp_path):
     web = write(tmp_path, "web@.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nConflicts=web@*.service\n")
     beside = write(tmp_path, "beside@.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineOf=web@%i.service\n")

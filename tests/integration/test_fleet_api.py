@@ -64,6 +64,7 @@ def token(limit: int, page: int) -> str:
     return base64.urlsafe_b64encode(struct.pack("<HH", limit, page)).decode()
 
 
+@pytest.mark.variant
 def test_units_come_in_pages_of_a_hundred(many):
     names, following, pages = [], "", []
     while following is not None:
@@ -116,6 +117,7 @@ def test_bodies_and_headers_are_as_by_fleet(many):
     assert without.startswith("HTTP/1.1 415 ") and "expected 1 Content-Type, got 0" in without
 
 
+@pytest.mark.variant
 def test_a_write_is_seen_by_the_next_reading(many):
     """Each answer comes when the daemon's own view has what was written."""
     for _ in range(30):

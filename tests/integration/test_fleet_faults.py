@@ -16,6 +16,7 @@ def texts(fleet) -> list[str]:
     return [node["key"].rpartition("/")[2] for node in body.get("node", {}).get("nodes", [])] if status == 200 else []
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("supervisor,units", [("fake", UNITS), ("embedded", 40)])
 def test_many_units_are_destroyed_in_one_pass(tmp_path, supervisor, units):
     """4: fleet 1.0 on systemd 252 gave its pass up at the first unit that had not failed: one unit in 5 s."""
@@ -68,6 +69,7 @@ def test_texts_that_no_unit_has_are_removed(tmp_path):
         assert one.api("GET", "/fleet/v1/units/t0.service")[1]["options"][0]["value"] == "/bin/sleep 0"
 
 
+@pytest.mark.variant
 def test_a_machine_that_comes_back_takes_nothing_by_surprise(tmp_path):
     """6: nothing moves by itself; test_fleet_orders.py has `rebalance`."""
     with Fleet(tmp_path, count=2, supervisor="fake") as fleet:

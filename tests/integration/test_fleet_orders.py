@@ -163,6 +163,7 @@ def pid_of(folder, name: str) -> int | None:
         return None
 
 
+@pytest.mark.variant
 def test_partition_stops_only_what_asked_for_it(tmp_path):
     """The whole store is stopped in its tracks (SIGSTOP) for longer than the machines' time to live."""
     with Fleet(tmp_path, count=2) as fleet:

@@ -60,7 +60,7 @@ from hosts import why_not
 CONFLICT = "Conflicts=c@*.service"
 
 
-@pytest.fixture(scope="module", params=["embedded", "systemd", "etcd"])
+@pytest.fixture(scope="module", params=[pytest.param("embedded", marks=pytest.mark.variant), "systemd", pytest.param("etcd", marks=pytest.mark.variant)])
 def running(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp(request.param)
     if request.param == "systemd" and why_not():
@@ -122,6 +122,7 @@ def test_unit_of_a_stopped_daemon_goes_to_the_free_machine_and_no_other_moves(no
     assert nodes.events("c@2.service") == nodes.events("c@3.service") == ["start"]
 
 
+@pytest.mark.variant
 def test_exactly_one_unit_moves_when_a_machine_is_made_anew(nodes):
     """5"""
     names = ["r1", "r2", "r3"]
@@ -137,6 +138,7 @@ def test_exactly_one_unit_moves_when_a_machine_is_made_anew(nodes):
     assert watch.active() == after and {name for name in before if before[name] != after[name]} == {"r1.service"}
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("all_of_them", [False, True])
 def test_nothing_changes_on_machines_that_lose_the_store(nodes, all_of_them):
     """6: a single and a global unit, submitted, loaded, started; for longer than the machine's time to live. What a machine
@@ -218,6 +220,7 @@ def test_instances_find_their_machine_by_metadata(nodes):
     assert done.returncode == 1 and "on@invalid.service" not in nodes[0].active()
 
 
+@pytest.mark.variant
 def test_second_daemon_with_one_machine_id_is_not_served(nodes):
     """11"""
     first, second = nodes[3], nodes[4]
@@ -238,6 +241,7 @@ def test_second_daemon_with_one_machine_id_is_not_served(nodes):
     wait_for("with an ID of its own it is served", lambda: second.api("GET", "/fleet/v1/machines")[0], lambda status: status == 200)
 
 
+@pytest.mark.variant
 def test_pairs_share_machines_and_move_together(nodes):
     """12"""
     nodes[0].ok("submit", nodes.unit("ping@.service", "Conflicts=ping@*.service"), nodes.unit("pong@.service", "MachineOf=ping@%i.service"))
@@ -347,6 +351,7 @@ def test_hangup_leaves_units_and_the_process(nodes):
     assert nodes.events("stays.service") == ["start"]
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("noticed", [False, True])
 def test_daemon_ends_in_order_also_when_the_store_is_lost(nodes, noticed):
     """22, 23: with its units. Once they have ended, it does not wait for the store to come back."""
@@ -391,6 +396,7 @@ def test_hello_becomes_active(nodes):
 CYCLES = [("submit", "destroy", 9, "inactive"), ("load", "unload", 6, "loaded"), ("start", "stop", 3, "launched")]
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("verb,undo,count,state", CYCLES)
 def test_many_units_there_and_back_and_again(nodes, verb, undo, count, state):
     """27, 28, 29"""
@@ -413,6 +419,7 @@ def test_many_units_there_and_back_and_again(nodes, verb, undo, count, state):
         assert nodes.events("m0.service") == ["start", "stop"] * 2
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("verb,undo,count,state", CYCLES)
 def test_units_are_replaced_by_others_of_their_name(nodes, verb, undo, count, state):
     """30, 31, 32"""

@@ -108,7 +108,7 @@ class Storm:
         time.sleep(self.random.uniform(0, 0.4))  # the next fault hits a random moment of the recovery
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.full)])
 def test_no_unit_runs_twice_or_is_forgotten(fleet, tmp_path, seed):
     names = [f"storm{number}.service" for number in range(UNITS)]
     first = fleet.machines[0]

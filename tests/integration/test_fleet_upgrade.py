@@ -12,6 +12,8 @@ from fleets import Fleet, Machine, wait_for
 from hosts import Hosts, needs_hosts
 from stores import BUILD, ROOT, Cluster
 
+pytestmark = pytest.mark.full
+
 NOW = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
 # Where the build of each release has the two programs.
 RELEASES = {"1e49889": NOW, "8773d4b": {**NOW, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
@@ -30,7 +32,7 @@ def build_released(commit: str, folder: Path) -> None:
         assert done.returncode == 0, (command, done.stdout[-4000:], done.stderr)
 
 
-@pytest.fixture(scope="module", params=["1e49889", pytest.param("8773d4b", marks=pytest.mark.full)])
+@pytest.fixture(scope="module", params=["1e49889", "8773d4b"])
 def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the programs of that version; they are built once for each build folder."""
     commit = request.param
@@ -210,7 +212,6 @@ def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path
         wait_for("it runs at home again", starts, lambda found: found == [home.id] * 3)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("released", ["1e49889"], indirect=True)
 def test_after_a_fall_back_units_of_applications_wait_and_no_job_runs_again(released: Path, tmp_path: Path) -> None:
     log = tmp_path / "log"

@@ -104,6 +104,7 @@ def test_the_store_is_not_an_empty_cluster(fleet: Fleet, tmp_path: Path) -> None
     assert (done.returncode, done.stdout) == (1, "") and "--tunnel" in done.stderr
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("answer", [(200, b"<html>Welcome</html>"), (200, b'{"status":"ok"}'), (200, b"[]"), (302, b""),
                                     (404, b'{"message":"page not found"}')])
 def test_no_other_server_is_either(answer: tuple[int, bytes], tmp_path: Path) -> None:

@@ -77,6 +77,7 @@ def test_usr_is_small_read_only_and_without_a_package_manager(host, out):
     assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 175 + (sizes["faering"] if SANITIZED else 0)
 
 
+@pytest.mark.variant
 def test_it_copies_a_volume(host):
     host.sh(r"""printf '[Service]\nExecStart=/bin/sh -c "echo row >/srv/rows/a; exec sleep infinity"\n[X-Fleet]\nVolume=/srv/rows\n' >rows.service
         faering fleet start --yes rows.service""")
@@ -85,6 +86,7 @@ def test_it_copies_a_volume(host):
     assert host.sh("sudo sh -c 'cat /var/lib/faering/fleet/copies/*/data/*/a'") == "row"
 
 
+@pytest.mark.variant
 def test_a_memory_limit_is_enforced_or_warned_of(host):
     """Beside control groups of version 1, the image's version 2 has no controllers, much as on a Raspberry Pi."""
     is_missing = "memory" not in host.sh("cat /sys/fs/cgroup/cgroup.controllers").split()
@@ -97,6 +99,7 @@ def test_it_has_all_update_keys(host, out):
     assert sorted(host.sh("cat /usr/share/faering/update-keys/*.pem").split()) == sorted("".join(map(Path.read_text, out.glob("*.pub.pem"))).split())
 
 
+@pytest.mark.variant
 def test_a_found_address_follows_the_lease_and_a_given_one_stays(host):
     find = "sudo /usr/libexec/faering/find-address 60 >&2; cat /etc/environment"
     assert host.sh(f"sudo tee /etc/environment >&2; {find}", b"A=b\nCOREOS_PRIVATE_IPV4=10.1.1.1\n") == "A=b\nCOREOS_PRIVATE_IPV4=10.1.1.1"
@@ -116,6 +119,7 @@ def test_the_documented_extension(host):
     assert host.ssh("sudo rm -r /var/lib/extensions/hello; sudo systemd-sysext refresh; hello").returncode == 127
 
 
+@pytest.mark.variant
 def test_a_restart_keeps_data_and_adds_missing_users_with_their_numbers(host):
     boot = host.sh("etcdctl set /kept yes >&2; cat /proc/sys/kernel/random/boot_id")
     host.ssh("sudo sed -i /^faering-store:/d /etc/passwd /etc/shadow; sudo systemctl reboot")
@@ -134,6 +138,7 @@ def console_shows(machine, *texts, command="sudo faering machine console"):
     return read()
 
 
+@pytest.mark.variant
 def test_the_console_follows_the_machine(host):
     host.sh("docker network create -o com.docker.network.bridge.name=lan1 mine; sudo ip address add 10.66.0.99/24 dev host0")
     fingerprint = host.sh("ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub").split()[1]
@@ -177,6 +182,7 @@ def test_the_console_says_why_a_machine_is_not_in_its_cluster(out, tmp_path_fact
         console_shows(two, "Cluster: no majority", "Start these machines: m1")
 
 
+@pytest.mark.variant
 def test_run_image_makes_a_cluster_and_removes_it(out):
     with run_image("--nspawn", out / "faering.img", 3) as ssh:
         assert sorted(subprocess.check_output([*ssh, "fleetctl list-machines --no-legend --fields ip"], text=True).split()) == [
@@ -184,6 +190,7 @@ def test_run_image_makes_a_cluster_and_removes_it(out):
     assert not Path(ssh[2]).parent.exists()
 
 
+@pytest.mark.variant
 def test_wrong_arguments_are_explained(tmp_path):
     private, public = make_update_key(tmp_path, "key")
     assert "is not a public Ed25519 key" in build_image(tmp_path, "--update-key", private, code=1)
@@ -193,6 +200,7 @@ def test_wrong_arguments_are_explained(tmp_path):
     assert "is not an image" in tool("run-image", tmp_path / "faering.img", code=1)
 
 
+@pytest.mark.variant
 def test_an_unattended_installer_is_checked_before_the_build(tmp_path):
     config = tmp_path / "user-data"
     config.write_text("#cloud-config\nssh_authorised_keys: []\n")
@@ -204,6 +212,7 @@ def test_an_unattended_installer_is_checked_before_the_build(tmp_path):
     assert list(tmp_path.iterdir()) == [config]
 
 
+@pytest.mark.variant
 def test_it_has_the_drivers_and_firmware_of_cards_that_qemu_lacks(host):
     named = host.sh("/usr/sbin/modinfo -k $(ls /usr/lib/modules) -F firmware igc ixgbe bnxt_en r8169 r8152 bnx2 tg3 ice").split()
     assert {name.split("/")[0] for name in named} == {"rtl_nic", "bnx2", "tigon", "intel"}
@@ -211,6 +220,7 @@ def test_it_has_the_drivers_and_firmware_of_cards_that_qemu_lacks(host):
     assert len(host.sh("ls /usr/share/doc/firmware-*/copyright").split()) == 4
 
 
+@pytest.mark.variant
 def test_package_upgrades_are_skipped_and_packages_fail(host):
     host.ssh("cat >packages.yml; sudo faering boot apply packages.yml", b"#cloud-config\npackage_upgrade: true\npackages: [htop]\n")
     host.wait_for("journalctl | grep 'cannot install the package htop'")
@@ -218,6 +228,7 @@ def test_package_upgrades_are_skipped_and_packages_fail(host):
     assert "Not run: apt dist-upgrade. The host image has no apt" in said and "cannot upgrade" not in said
 
 
+@pytest.mark.variant
 def test_a_kept_package_that_has_changed_is_refused(out):
     kept = out / "packages_7"
     changed = next(kept.glob("host/bash_*"))

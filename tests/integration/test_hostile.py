@@ -92,6 +92,7 @@ def store(tmp_path_factory):
         assert cluster.stores[0].process.poll() is None
 
 
+@pytest.mark.variant
 def test_slow_heads_and_bodies_are_ended_and_hold_up_nobody(store):
     """A thousand of each kind; a head has 10 seconds, a body 30 for each 4 KiB."""
     with Neighbour(store):
@@ -215,6 +216,7 @@ def test_pipelined_requests_that_nobody_reads_take_no_memory(store):
     assert grown < 100 << 20
 
 
+@pytest.mark.variant
 def test_who_watches_and_does_not_read_is_let_go(store):
     """Values of 100 kB for a stream whose client sleeps: the queue fills, and the watch ends; those who read get all."""
     before = memory(store)
@@ -244,6 +246,7 @@ def test_who_watches_and_does_not_read_is_let_go(store):
     assert grown < 200 << 20
 
 
+@pytest.mark.variant
 def test_listings_of_a_hundred_thousand_keys_do_not_hold_up_writes(store):
     lines = [b"PUT /v2/keys/list/%d/%d HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 15\r\n\r\n"
              b"value=123456789" % (i % 100, i) for i in range(100000)]
@@ -273,6 +276,7 @@ def test_listings_of_a_hundred_thousand_keys_do_not_hold_up_writes(store):
     store.request("DELETE", "/v2/keys/list?recursive=true")
 
 
+@pytest.mark.variant
 def test_fifteen_thousand_watchers_each_get_their_event(tmp_path):
     with Cluster(tmp_path, 1, FAST) as cluster:
         check_many_watchers(cluster.stores[0])

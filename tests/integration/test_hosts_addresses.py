@@ -43,6 +43,7 @@ def test_cluster_of_one_goes_on_and_its_worker_follows(hosts: Hosts) -> None:
     wait_until("the worker follows", lambda: worker.run("etcdctl", "get", "/kept").returncode == 0 and is_healthy(one))
 
 
+@pytest.mark.variant
 def test_copy_of_a_disk_cannot_pose_as_its_original(hosts: Hosts) -> None:
     one, two, three, _, copy = hosts
     for host in (two, three):
@@ -60,6 +61,7 @@ def test_copy_of_a_disk_cannot_pose_as_its_original(hosts: Hosts) -> None:
     assert is_healthy(one) and "h3" in one.ok("faering", "cluster", "status")
 
 
+@pytest.mark.variant
 def test_whole_cluster_moves_to_another_network(hosts: Hosts) -> None:
     one, two, three, worker, _ = hosts
     for host in (one, two, three, worker):

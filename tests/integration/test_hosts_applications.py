@@ -8,7 +8,6 @@ from hosts import needs_hosts
 from test_deploy import (  # pylint: disable=unused-import
     test_a_deploy_changes_only_what_changed_and_a_rollback_runs_no_migration,
     test_a_version_that_fails_is_taken_back_with_all_that_came_before_it,
-    test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once,
     test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
     test_files_travel_and_what_the_service_wrote_stays,
     test_the_verbs_for_services_that_run,
@@ -16,6 +15,9 @@ from test_deploy import (  # pylint: disable=unused-import
 )
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
+for further in (test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
+                test_all_come_back_in_order_after_a_power_cut_of_all_machines):
+    pytest.mark.variant(further)
 
 
 @pytest.fixture(scope="module", name="three")

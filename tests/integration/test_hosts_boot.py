@@ -122,6 +122,7 @@ def assert_applied(host: Host, source: str, changed: bool) -> None:
     assert changed or "changed  nothing; " in host.ok("faering", "boot", "status")
 
 
+@pytest.mark.variant
 def test_static_cluster_that_grows_and_a_reboot(tmp_path: Path) -> None:
     with Hosts(tmp_path, MEMBERS) as hosts:
         founders = list(hosts)
@@ -195,6 +196,7 @@ def three(tmp_path: Path) -> Iterator[Hosts]:
         yield hosts
 
 
+@pytest.mark.variant
 def test_cluster_by_discovery_url_of_our_own_store(three: Hosts, tmp_path: Path) -> None:
     """The store that knows who founds the cluster is on the switch."""
     url = f"http://{SWITCH_ADDRESS}:2379"

@@ -2,6 +2,7 @@
 import uuid
 from pathlib import Path
 
+import pytest
 from hosts import Hosts, needs_hosts, wait_until
 
 pytestmark = needs_hosts
@@ -27,6 +28,7 @@ coreos:
         assert len(host.read("/var/started").split()) == 1
 
 
+@pytest.mark.variant
 def test_user_data_that_only_cloud_init_finds(tmp_path: Path) -> None:
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
@@ -42,6 +44,7 @@ coreos:
         assert host.is_active("ours.service") and not host.path("/etc/theirs").exists()
 
 
+@pytest.mark.variant
 def test_store_of_a_copied_disk_waits_for_a_decision(tmp_path: Path) -> None:
     drive = tmp_path / "drive"
     drive.mkdir()

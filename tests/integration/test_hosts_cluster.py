@@ -142,6 +142,7 @@ def test_client_certificate_opens_the_store_and_not_the_port_of_members(hosts):
     wait_until("the member has logged it", lambda: "only voter.faering is allowed" in two.journal("faering-store"))
 
 
+@pytest.mark.variant
 def test_stores_that_are_upgraded_at_the_same_time_restart_in_turn(hosts):
     """As packages do it: one machine begins while the two others work."""
     with ThreadPoolExecutor() as pool:
@@ -162,6 +163,7 @@ def test_machine_that_leaves_can_join_again(hosts):
     assert status_of(one).count("answers") == 3
 
 
+@pytest.mark.variant
 def test_join_says_why_not_and_leaves_nothing_behind(hosts):
     one, two, three = hosts
     token = new_token(one)
@@ -187,6 +189,7 @@ def test_join_says_why_not_and_leaves_nothing_behind(hosts):
     assert status_of(one).count("\n") == 4
 
 
+@pytest.mark.variant
 def test_token_of_another_cluster_is_not_sent(hosts):
     one, _, three = hosts
     make_fresh(three)
@@ -200,6 +203,7 @@ def test_token_of_another_cluster_is_not_sent(hosts):
     assert is_fresh(three)
 
 
+@pytest.mark.variant
 def test_join_whose_daemons_do_not_start_is_taken_back_and_can_be_repeated(hosts):
     one, _, three = hosts
     make_fresh(three)
@@ -215,6 +219,7 @@ def test_join_whose_daemons_do_not_start_is_taken_back_and_can_be_repeated(hosts
     assert status_of(one).count("answers") == 3
 
 
+@pytest.mark.variant
 def test_removed_machine_makes_room_for_a_new_one(hosts):
     one, two, three = hosts
     if is_fresh(three):
@@ -234,6 +239,7 @@ def test_removed_machine_makes_room_for_a_new_one(hosts):
     assert status_of(one).count("answers") == 3
 
 
+@pytest.mark.variant
 def test_member_that_was_removed_while_it_runs_ends_and_says_why(hosts):
     one, _, three = hosts
     if is_fresh(three):
@@ -245,6 +251,7 @@ def test_member_that_was_removed_while_it_runs_ends_and_says_why(hosts):
     assert is_fresh(three)
 
 
+@pytest.mark.variant
 def test_worker_runs_units_and_writes_only_its_own_state(hosts):
     one, two, three = hosts
     make_fresh(three)
@@ -290,6 +297,7 @@ def test_worker_runs_units_and_writes_only_its_own_state(hosts):
     assert is_fresh(three) and "h3" not in status_of(one)
 
 
+@pytest.mark.variant
 def test_worker_cannot_pose_as_a_voter_to_newcomers(hosts):
     one, _, three = hosts
     make_fresh(three)
@@ -304,6 +312,7 @@ def test_worker_cannot_pose_as_a_voter_to_newcomers(hosts):
     three.ok("systemctl", "stop", "impostor")
 
 
+@pytest.mark.variant
 def test_renewal_survives_a_look_between_key_and_certificate(hosts):
     """The leader writes the sealed key first; only the certificate that follows opens it."""
     one, _, _ = hosts
@@ -345,6 +354,7 @@ def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     three.ok("faering", "cluster", "join", two.address, new_token(two))
 
 
+@pytest.mark.variant
 def test_cluster_goes_on_from_one_machine_when_the_others_are_lost(hosts):
     one, two, three = hosts
     make_fresh(three)

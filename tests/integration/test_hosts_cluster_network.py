@@ -132,6 +132,7 @@ def test_a_name_leads_to_its_instances_on_other_machines(hosts: Hosts) -> None:
     wait_for("the entrance reaches both", lambda: visit(one), {"web2", "web3"}.__eq__)
 
 
+@pytest.mark.variant
 def test_networks_isolate(hosts: Hosts) -> None:
     one, two, _ = hosts
     write_unit(one, "stranger", "Network=blog web", "MachineName=h2")
@@ -145,6 +146,7 @@ def test_networks_isolate(hosts: Hosts) -> None:
     fleet(one, "destroy stranger vault")
 
 
+@pytest.mark.variant
 def test_an_unhealthy_instance_gets_no_connections(hosts: Hosts) -> None:
     one, two, _ = hosts
     two.ok("docker", "exec", "web2", "mv", "/www/cgi-bin/who", "/www/who")
@@ -153,6 +155,7 @@ def test_an_unhealthy_instance_gets_no_connections(hosts: Hosts) -> None:
     wait_until("both answer", lambda: answering(one, "caller", "web") == {"web2", "web3"})
 
 
+@pytest.mark.variant
 def test_stops_and_restarts_of_daemons_lose_no_request(hosts: Hosts) -> None:
     one, two, _ = hosts
     with no_request_is_lost(one):
@@ -167,6 +170,7 @@ def test_stops_and_restarts_of_daemons_lose_no_request(hosts: Hosts) -> None:
     assert two.ok("docker", "inspect", "-f", "{{.State.StartedAt}}", "web2") == started
 
 
+@pytest.mark.variant
 def test_traffic_goes_on_without_a_majority(hosts: Hosts) -> None:
     one, two, three = hosts
     address = address_of(two, "web2")
@@ -184,6 +188,7 @@ def test_traffic_goes_on_without_a_majority(hosts: Hosts) -> None:
         wait_for("all is well", lambda: problems(one), lambda found: not found)
 
 
+@pytest.mark.variant
 def test_status_does_not_take_a_short_silence_for_a_blocked_port(hosts: Hosts) -> None:
     one, _, three = hosts
     three.ok("nft", "table inet pause { set ports { type inet_service; timeout 3s; elements = { 2372 }; }; "
@@ -191,6 +196,7 @@ def test_status_does_not_take_a_short_silence_for_a_blocked_port(hosts: Hosts) -
     assert not problems(one, "tunnel")
 
 
+@pytest.mark.variant
 def test_status_reports_a_blocked_port(hosts: Hosts) -> None:
     one, _, three = hosts
     three.ok("nft", "table inet wall { chain in { type filter hook input priority 0; udp dport 2372 drop; }; }")
@@ -200,6 +206,7 @@ def test_status_reports_a_blocked_port(hosts: Hosts) -> None:
     wait_until("the other port is open", lambda: not problems(one, "tunnel") and answering(one, "caller", "web") == {"web2", "web3"})
 
 
+@pytest.mark.variant
 def test_a_new_range_restarts_the_units_in_it(hosts: Hosts) -> None:
     one = hosts[0]
     one.ok("faering", "cluster", "network", "--range", "10.212.0.0/20", "--yes")
@@ -226,6 +233,7 @@ def test_a_machine_falls_back_and_returns(hosts: Hosts, released: Path) -> None:
     wait_until("both answer", lambda: answering(one, "caller", "web") == {"web2", "web3"})
 
 
+@pytest.mark.variant
 def test_the_name_leaves_a_dead_machine_and_follows_it_to_a_new_address(hosts: Hosts) -> None:
     one, _, three = hosts
     address = resolve(one, "caller", "web")
@@ -239,6 +247,7 @@ def test_the_name_leaves_a_dead_machine_and_follows_it_to_a_new_address(hosts: H
     wait_until("both answer", lambda: answering(one, "caller", address) == {"web2", "web3"})
 
 
+@pytest.mark.variant
 def test_a_removed_machine_loses_the_tunnel(hosts: Hosts) -> None:
     """It runs on, cut off from all but the tunnel."""
     one, _, three = hosts

@@ -46,6 +46,7 @@ ExecStop=docker stop -t 1 {name}
 """
 
 
+@pytest.mark.variant
 def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tmp_path):
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
@@ -92,6 +93,7 @@ def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tm
         assert "early" not in host.ok("docker", "ps")
 
 
+@pytest.mark.variant
 def test_the_engine_starts_again_the_units_that_its_stop_took_along_and_no_others(tmp_path):
     """None of them is enabled and all end well, so systemd forgets each as soon as it has stopped."""
     needs = "Requires=docker.service\nAfter=docker.service"
@@ -124,6 +126,7 @@ def test_the_engine_starts_again_the_units_that_its_stop_took_along_and_no_other
         assert running() == set(taken_along) - {"further"}
 
 
+@pytest.mark.variant
 def test_the_engine_says_when_the_journal_cannot_name_the_units_that_its_stop_took_along(tmp_path):
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
@@ -134,6 +137,7 @@ def test_the_engine_says_when_the_journal_cannot_name_the_units_that_its_stop_to
         wait_until("it says so", lambda: "start them by hand: the journal does not keep systemd's messages" in host.journal("faering-containers"))
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("socket_unit", [False, True], ids=["own-socket", "docker.socket"])
 def test_a_container_follows_events_through_the_mounted_socket_while_the_engine_is_replaced(tmp_path, socket_unit):
     with Hosts(tmp_path, 1) as hosts:

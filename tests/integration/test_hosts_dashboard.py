@@ -74,6 +74,7 @@ def test_the_files_are_small() -> None:
     assert sum(path.stat().st_size for path in (ROOT / "data/dashboard").iterdir()) < 150_000
 
 
+@pytest.mark.variant
 def test_it_says_why_it_cannot_start(hosts: Hosts) -> None:
     assert "faering context add" in keyholder(hosts[3], "dashboard", code=1)
     assert "up to 65535" in keyholder(hosts[3], "dashboard", "--port", "70000", code=2)
@@ -82,6 +83,7 @@ def test_it_says_why_it_cannot_start(hosts: Hosts) -> None:
     assert "in the group faering" in hosts[0].run("setpriv", "--reuid=guest", "--regid=guest", "--clear-groups", "faering", "dashboard").stderr
 
 
+@pytest.mark.variant
 def test_other_users_and_other_pages_get_nothing(hosts: Hosts) -> None:
     host = hosts[0]
     with opened(host, "faering", "dashboard") as (server, page), dashboard(host.command("faering", "dashboard")) as other:
@@ -108,6 +110,7 @@ def test_other_users_and_other_pages_get_nothing(hosts: Hosts) -> None:
         assert host.is_active("web.service")
 
 
+@pytest.mark.variant
 def test_a_user_of_the_group_sees_that_fleet_is_down_and_back(hosts: Hosts) -> None:
     host = hosts[0]
     with opened(host, "setpriv", "--reuid=core", "--regid=core", "--groups=faering", "env", "HOME=/home/core", "faering", "dashboard") as (_, page):
@@ -121,6 +124,7 @@ def test_a_user_of_the_group_sees_that_fleet_is_down_and_back(hosts: Hosts) -> N
         assert page.errors == []
 
 
+@pytest.mark.variant
 def test_an_action_outlives_its_page_and_the_first_interrupt(hosts: Hosts) -> None:
     host = hosts[0]
     host.write("/root/slow.service", f"[Service]\nExecStart=/bin/sleep 1d\nExecStop=/bin/cat /run/gate\n[X-Fleet]\nMachineID={host.id}\n")
@@ -140,6 +144,7 @@ def test_an_action_outlives_its_page_and_the_first_interrupt(hosts: Hosts) -> No
     host.ok("faering", "fleet", "destroy", "slow.service")
 
 
+@pytest.mark.variant
 def test_through_a_tunnel_that_breaks(hosts: Hosts) -> None:
     host, laptop = hosts[0], hosts[3]
     with opened(laptop, *as_keyholder("faering", "dashboard", "--tunnel", f"root@{host.address}")) as (server, page):
@@ -154,6 +159,7 @@ def test_through_a_tunnel_that_breaks(hosts: Hosts) -> None:
     wait_until("nothing is left", lambda: not processes(host, "--feed=") and not has_tunnel(laptop))
 
 
+@pytest.mark.variant
 def test_a_command_that_a_signal_ends_leaves_no_tunnel(hosts: Hosts) -> None:
     laptop = hosts[3]
     with dashboard(laptop.command("faering", "events", "-f", "--tunnel", f"root@{hosts[0].address}")) as events:
@@ -161,6 +167,7 @@ def test_a_command_that_a_signal_ends_leaves_no_tunnel(hosts: Hosts) -> None:
     wait_until("nothing is left", lambda: not has_tunnel(laptop))
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("context, options", [(["prod"], ["--read-only"]), (["viewer", "--read-only"], [])])
 def test_read_only_has_no_actions_in_the_page_or_in_the_server(hosts: Hosts, context: list[str], options: list[str]) -> None:
     laptop = hosts[3]
@@ -174,6 +181,7 @@ def test_read_only_has_no_actions_in_the_page_or_in_the_server(hosts: Hosts, con
         assert page.errors == []
 
 
+@pytest.mark.variant
 def test_a_context_goes_on_with_another_voter(hosts: Hosts) -> None:
     laptop = hosts[3]
     with opened(laptop, *as_keyholder("faering", "dashboard")) as (_, page):

@@ -160,6 +160,7 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReade
     assert "It lacks users and roles" in three.ok("faering", "restore", "--check", *SECRET, "/root/worker.backup")
 
 
+@pytest.mark.variant
 def test_backups_that_cannot_be_read_are_refused_by_name(restored: Host) -> None:
     four = restored
     assert "belongs to a cluster already" in refused(four, "restore", "/srv/monday.backup")

@@ -13,7 +13,7 @@ sys.path.insert(0, str(ROOT / "tools"))
 
 import demo_images  # pylint: disable=wrong-import-position,wrong-import-order
 
-pytestmark = [*needs_ssh, pytest.mark.in_order]
+pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 # The hosts have no way out, so these stand in for Docker Hub's images.
 IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
           demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"), ("WORKDIR /data",)))

@@ -103,6 +103,7 @@ def test_page(reader: HostsReader) -> None:
     reader.follow("laptop")
 
 
+@pytest.mark.variant
 def test_commands_about_the_cluster_work(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     assert voters(laptop) == ["m1", "m2", "m3"]
@@ -157,6 +158,7 @@ def test_bad_input_changes_nothing(hosts: Hosts) -> None:
     assert keyholder(laptop, "context", "list") == before and laptop.sh(f"ls -A {PROD}/..") == "prod\n"
 
 
+@pytest.mark.variant
 def test_units_ignore_the_context_of_root(hosts: Hosts) -> None:
     one = hosts[0]
     one.sh("mkdir -p /root/.config/faering; echo elsewhere >/root/.config/faering/current-context")
@@ -179,6 +181,7 @@ def test_only_clients_get_the_api_and_only_from_voters(hosts: Hosts) -> None:
             assert done.returncode == 1 and done.stderr and not done.stdout, (port, verb, done)
 
 
+@pytest.mark.variant
 def test_read_only_certificate_looks_and_changes_nothing(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     keyholder(laptop, "cluster", "client-cert", "lost")
@@ -213,6 +216,7 @@ def stream(laptop: Host, command: list[str]) -> Iterator[subprocess.Popen]:
         yield process
 
 
+@pytest.mark.variant
 def test_revocation_ends_open_connections_on_all_machines(hosts: Hosts) -> None:
     one, two, _, worker, laptop = hosts
     folder = f"{HOME}/lost"
@@ -228,6 +232,7 @@ def test_revocation_ends_open_connections_on_all_machines(hosts: Hosts) -> None:
     assert (states(laptop)["lost"], states(laptop)["metrics"]) == ("revoked", "valid")
 
 
+@pytest.mark.variant
 def test_context_renews_itself_unless_it_was_revoked(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     one.write("/root/cert.pem", laptop.read(f"{PROD}/cert.pem"))
@@ -273,6 +278,7 @@ def test_idle_cluster_reads_no_key(hosts: Hosts) -> None:
     wait_until("a whole round passes without a read", is_silent)
 
 
+@pytest.mark.variant
 def test_commands_work_while_the_first_voter_is_silent(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     keyholder(laptop, "cert", "create", "late")

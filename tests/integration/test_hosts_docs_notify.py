@@ -19,7 +19,7 @@ from test_hosts_fall_back import boot
 from test_hosts_notify import FLEET, SLEEPER, start
 from test_hosts_safety import invitation
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
 NTFY = "127.0.0.1:2586"
 HOMELESS = f"{SLEEPER}MachineMetadata=rack=none\n"

@@ -107,6 +107,7 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
     assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
 
 
+@pytest.mark.variant
 def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts) -> None:
     host, repository = hosts[3], hosts.binds["/mnt/offsite"] / "shop"
     host.write("/root/wrong.env", "RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD=guessed\n")
@@ -123,6 +124,7 @@ def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts)
     assert problems(host) == []
 
 
+@pytest.mark.variant
 def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) -> None:
     host, locks = hosts[3], hosts.binds["/mnt/offsite"] / "shop/locks"
     host.write("/usr/sbin/restic", STALLING, 0o755)
@@ -138,6 +140,7 @@ def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) 
     assert problems(host) == []
 
 
+@pytest.mark.variant
 def test_a_restore_reads_the_repository_although_the_cluster_has_the_copy(hosts: Hosts) -> None:
     """m3 runs restic in a container."""
     for host in hosts.hosts[2:4]:
@@ -207,6 +210,7 @@ def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: H
     assert worker.run("grep", "-r", "open sesame", "/run/faering/files").returncode == 1
 
 
+@pytest.mark.variant
 def test_off_leaves_only_the_repository(hosts: Hosts) -> None:
     host = hosts[3]
     assert host.run("faering", "offsite", "off").returncode == 1

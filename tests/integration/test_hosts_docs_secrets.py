@@ -1,11 +1,12 @@
 """The page about secrets does what it says; pages.py tells how it is read."""
 from pathlib import Path
 
+import pytest
 from hosts import Hosts, needs_hosts
 from pages import HostsReader
 from test_hosts_sealed import join
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 
 def test_secrets(tmp_path: Path) -> None:

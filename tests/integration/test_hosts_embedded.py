@@ -7,7 +7,7 @@ import pytest
 from fleets import wait_for
 from hosts import Host, Hosts, needs_hosts
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 SERVICE = "faering-fleet.service"
 UNIT = """[Service]
 ExecStart=/bin/sh -c 'echo $$$$ >>/run/runs.pids; exec sleep 1000'

@@ -7,7 +7,7 @@ import pytest
 from applications import BUSYBOX, IDLE, service
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 ENGINE = "faering-containers.service"
 DEPLOY_SECONDS = 180

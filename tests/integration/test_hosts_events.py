@@ -15,7 +15,7 @@ from test_hosts_safety import WITH_PASSPHRASE
 from test_hosts_sealed import join
 from test_hosts_status import report, start
 
-pytestmark = [*needs_ssh, pytest.mark.in_order]
+pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 PREFIX = "/_coreos.com/fleet"
 FAILING = "[Service]\nExecStart=/bin/sh -c 'exit 4'\n[X-Fleet]\nMachineID={}\n"
 

@@ -147,6 +147,7 @@ def test_a_machine_that_is_cut_off_loses_ordinary_units_first_and_runs_nothing_t
     cluster.wait_whole()
 
 
+@pytest.mark.variant
 def test_agent_ttl_of_a_cloud_config_counts_and_a_machine_that_joins_takes_it(hosts, cluster):
     voter, newcomer = cluster.voters[0], hosts[3]
     set_fleet(voter, "/run/systemd/system/faering-fleet.service.d/20-cloudinit.conf", "[Service]\nEnvironment=FLEET_AGENT_TTL=45s\n")

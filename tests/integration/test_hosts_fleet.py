@@ -10,7 +10,7 @@ from fleet_nodes import Nodes, SystemdNode, systemd_nodes
 from fleets import wait_for
 from hosts import needs_hosts
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 SERVICE = "faering-fleet.service"
 
 

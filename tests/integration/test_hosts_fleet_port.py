@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
 # It connects from fleet's port. When its input ends it resets the connection, which frees the port at once.
 HOLDER = """import socket, struct, sys

@@ -43,7 +43,7 @@ def hosts(cluster) -> Iterator[Hosts]:
         host.sh("docker ps -aq | xargs -r docker rm -f")
 
 
-@pytest.fixture(params=["systemd", "embedded"])
+@pytest.fixture(params=["systemd", pytest.param("embedded", marks=pytest.mark.variant)])
 def host(request, hosts) -> Host:
     return hosts[request.param == "embedded"]
 
@@ -201,6 +201,7 @@ def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
     assert runs(host) and host.ok("docker", "ps", "-q", "-f", "name=app")
 
 
+@pytest.mark.variant
 def test_pauses_grow_when_a_script_calls_docker(host, image):
     """The agent finds no client while the script does other things. That must not pass for a start that has worked."""
     host.write("/opt/app.sh", f"#!/bin/sh\nsleep 0.3\nexec docker run --rm --net none {image}\n", 0o755)
@@ -243,6 +244,7 @@ def test_start_names_the_reason_that_reaches_the_journal_late(hosts, service, wo
 HELD = "while [ -e /run/hold ]; do sleep 0.05; done; exit 125"
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize(("failures", "last"), [(1, f"exec docker run {NOWHERE}"), (1, HELD), (2, HELD)],
                          ids=["has-failed", "is-under-way", "is-the-third"])
 def test_late_reason_is_found_after_a_restart(hosts, failures, last):
@@ -287,6 +289,7 @@ def read_until(process: subprocess.Popen, words: str) -> None:
     assert any(words in line for line in process.stderr), words
 
 
+@pytest.mark.variant
 def test_start_shows_what_it_waits_for_until_the_container_runs(host):
     """The registry holds its answers back while it is stopped."""
     host.write("/opt/registry.py", Path(__file__).with_name("registries.py").read_text())
@@ -339,6 +342,7 @@ def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
 
 # ---- what commands show ----
 
+@pytest.mark.variant
 @pytest.mark.parametrize("service", ["ExecStart=docker run --name %p {}\nKillSignal=SIGKILL", "ExecStart=docker run {}\nKillSignal=SIGKILL",
                                      pytest.param("Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run -d --name %p {}", marks=pytest.mark.full)],
                          ids=["named", "unnamed", "detached"])

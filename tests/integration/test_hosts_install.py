@@ -84,6 +84,7 @@ def test_one_starts_a_cluster_and_another_joins(tmp_path: Path, has_drive: bool)
             assert host.failed_units() == ""
 
 
+@pytest.mark.variant
 def test_machines_with_one_cloud_config_join_under_names_of_their_own(tmp_path: Path) -> None:
     """An unattended installer gives all machines the same name, or none. The last one also gets its network late."""
     with Hosts(tmp_path, 3) as hosts:

@@ -140,6 +140,7 @@ def test_fleet_finds_its_address_without_settings(hosts: Hosts) -> None:
     assert two.address in one.ok("fleetctl", "list-machines")
 
 
+@pytest.mark.variant
 def test_all_come_back_after_a_power_cut(hosts: Hosts) -> None:
     for host in hosts:
         host.pull_plug()

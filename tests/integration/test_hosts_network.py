@@ -26,7 +26,8 @@ USER_DATA = {
 }
 
 
-@pytest.mark.parametrize("form", [pytest.param(form, marks=[] if form in {"script", "refused"} else pytest.mark.full) for form in USER_DATA])
+@pytest.mark.parametrize("form", [pytest.param(form, marks={"script": [], "refused": pytest.mark.variant}.get(form, pytest.mark.full))
+                                  for form in USER_DATA])
 def test_network_is_set_up_at_each_boot(tmp_path: Path, form: str) -> None:
     """The card is up under another name, and has the address of a default unit, when the configuration arrives."""
     drive = tmp_path / "drive"
@@ -54,6 +55,7 @@ def test_network_is_set_up_at_each_boot(tmp_path: Path, form: str) -> None:
                 host.reboot()
 
 
+@pytest.mark.variant
 def test_network_is_there_for_what_is_fetched_first(tmp_path: Path) -> None:
     """The host's own server can be reached only at the address that the network configuration gives."""
     drive = tmp_path / "drive"

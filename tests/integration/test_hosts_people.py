@@ -8,7 +8,7 @@ from certificates import Authority
 from fleets import wait_for
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 FLEET = """[Service]
 Environment=FLEET_PUBLIC_IP={address} FLEET_METADATA=number={number} FLEET_ETCD_SERVERS=http://{store}:2379
 Environment=FLEET_CERT_FILE=/etc/pki/{name}.pem FLEET_KEY_FILE=/etc/pki/{name}-key.pem FLEET_CA_FILE=/etc/pki/ca.pem

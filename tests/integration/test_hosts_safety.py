@@ -7,7 +7,7 @@ import pytest
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 from test_hosts_cluster import is_fresh, refused, roles
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 SLEEPER = "[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\n"
 CA = "/etc/faering/cluster/ca.pem"
 WITH_PASSPHRASE = "cd /root; echo secret >pw; faering {} --passphrase-file pw {}"

@@ -49,6 +49,7 @@ def boot_again(host: Host) -> None:
     settle(host)
 
 
+@pytest.mark.variant
 def test_lasting_problem_repeats_nothing_else(tmp_path: Path) -> None:
     with Hosts(tmp_path, 1, binds=drive_with(tmp_path, WITH_A_PROBLEM)) as hosts:
         host = hosts[0]
@@ -67,6 +68,7 @@ def test_lasting_problem_repeats_nothing_else(tmp_path: Path) -> None:
         assert host.read("/srv/log") == "append\nscript\nruncmd\n" * 2
 
 
+@pytest.mark.variant
 def test_packages_wait_for_the_lock_and_come_at_a_later_boot(tmp_path: Path) -> None:
     user_data = f"""#cloud-config
 bootcmd:
@@ -112,6 +114,7 @@ def test_commands_of_two_sources_both_run(tmp_path: Path) -> None:
         assert host.read("/srv/log") == "first\nsecond\n" and "ended with status 1" in host.read(RESULT)
 
 
+@pytest.mark.variant
 def test_what_a_script_starts_goes_on(tmp_path: Path) -> None:
     with Hosts(tmp_path, 1, binds=drive_with(tmp_path, "#!/bin/sh\nsleep infinity &\necho $! >>/srv/pid\n")) as hosts:
         host = hosts[0]

@@ -2,9 +2,10 @@
 import subprocess
 from pathlib import Path
 
+import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 # As on CoreOS: the names of the members are addresses, which no certificate can have as a name.
 USER_DATA = """#cloud-config

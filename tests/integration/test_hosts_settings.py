@@ -4,7 +4,7 @@ from collections.abc import Iterator
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 MARK = "\ufeff"
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 NAMES = ("ash", "birch", "cedar")
 SLEEPER = "[Service]\nExecStart=/bin/sleep 100000\n"
 

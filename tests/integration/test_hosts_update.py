@@ -163,6 +163,7 @@ def test_a_single_machine_updates_in_its_window_and_falls_back(site):
     assert host.read("/boot/installed").split() == ["2", "3", "4"] and outcomes(host) == {3: "bad"}
 
 
+@pytest.mark.variant
 def test_a_voter_a_copy_and_a_worker_drain_and_reboot_in_turn(site):
     voter, copy, worker = hosts = start_hosts(site, "", "", "")
     voter.ok("faering", "cluster", "init")
@@ -222,6 +223,7 @@ def etcd2(number: int) -> str:
 """
 
 
+@pytest.mark.variant
 def test_three_voters_keep_their_majority_and_learn_from_a_failure(site):
     one, two, three = hosts = start_hosts(site, etcd2(1), etcd2(2), etcd2(3))
     for host in hosts:

@@ -12,7 +12,7 @@ from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, prepare_ssh
 from test_hosts_sealed import join
 from test_live_logs import following
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
 SECRET = "hunter2"
 WEB = {"image": "bb", "environment": {"WORD": "${WORD}"}, "labels": {"word": "${WORD}"}, "secrets": ["key"], "volumes": ["rows:/rows"],

@@ -103,7 +103,7 @@ def kill_at(engine: Engine, step: int, target: str, body: bytes, method: str = "
     return True
 
 
-@pytest.mark.parametrize("action", ["build", "pull", "push", "commit", "prune"])
+@pytest.mark.parametrize("action", ["pull", *(pytest.param(more, marks=pytest.mark.variant) for more in ("build", "push", "commit", "prune"))])
 def test_a_kill_after_each_step_of(engine: Engine, action: str):
     step = 1
     while kill_at(engine, step, *prepare(engine, action)):
@@ -157,7 +157,7 @@ def test_a_name_that_could_not_be_removed_stays(engine: Engine):
     assert engine.json("DELETE", "/images/second") == [{"Untagged": "second:latest"}]
 
 
-@pytest.mark.parametrize("action", ["build", "pull", "commit", "import"])
+@pytest.mark.parametrize("action", ["pull", *(pytest.param(more, marks=pytest.mark.variant) for more in ("build", "commit", "import"))])
 def test_a_full_disk_during(engine: Engine, action: str):
     request, filler = prepare(engine, action), Path(f"/proc/{engine.holder.pid}/root{engine.state}/filler")
     failures = 0

@@ -76,6 +76,7 @@ def test_an_image_of_192_layers_runs_and_leaves_nothing(engine: Engine) -> None:
     wait_until("only the lists are left", lambda: files_and_links(engine.state / "images") == ["images.json"] * 2)
 
 
+@pytest.mark.variant
 def test_long_labels_many_ports_and_many_tags(engine: Engine) -> None:
     ports = {f"{port}/{protocol}": {} for port in range(1, 65536) for protocol in ("tcp", "udp")}
     assert "Loaded image" in load(engine, "wide", 1, ExposedPorts=ports, Labels={"long": "x" * 200_000})

@@ -87,6 +87,7 @@ def test_an_answered_request_survives_a_power_cut(engine: Engine, action: str):
     check_images(engine)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("action", ["build", "commit", "load", "tag", "rmi", "prune"])
 def test_a_power_cut_after_each_step_of(engine: Engine, action: str):
     for step in range(1, 40):

@@ -110,7 +110,7 @@ def check(cluster: Cluster, load: Load, wanted: int) -> None:
     assert len(load.acknowledged) >= wanted
 
 
-@pytest.mark.parametrize("forget,kills,wanted,seed", [(False, 50, 10000, 1), (True, 15, 3000, 2)],
+@pytest.mark.parametrize("forget,kills,wanted,seed", [pytest.param(False, 50, 10000, 1, marks=pytest.mark.variant), (True, 15, 3000, 2)],
                          ids=["process", "forgetful-disk"])
 def test_no_acknowledged_write_is_lost_when_members_are_killed(tmp_path, forget, kills, wanted, seed):
     with Cluster(tmp_path, 3, OPTIONS, forget) as cluster:

@@ -73,6 +73,7 @@ def test_any_bytes_come_as_json(fleet: Fleet, tmp_path: Path) -> None:
         output.complaint("none.service")
 
 
+@pytest.mark.variant
 def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_path: Path) -> None:
     one = fleet.machines[0]
     one.ok("submit", write(tmp_path, "flood.service", "head -c 8000000 /dev/zero; echo; echo end"))
@@ -133,6 +134,7 @@ def test_a_template_stands_for_its_instances_and_nothing_is_polled(tmp_path: Pat
         assert one.ok("journal", "-o", "cat", "web@", "web@1") == "hello 1\nhello 2\n"
 
 
+@pytest.mark.variant
 def test_logs_beyond_the_limit_are_named_and_wait_their_turn(tmp_path: Path) -> None:
     with Fleet(tmp_path, count=1, supervisor="fake") as large:
         one = large.machines[0]
@@ -146,6 +148,7 @@ def test_logs_beyond_the_limit_are_named_and_wait_their_turn(tmp_path: Path) -> 
             wait_for("the last is read", lambda: any("/logs/" in line and "258.service" in line for line in relay.requests()))
 
 
+@pytest.mark.variant
 @pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 def test_an_application_is_followed_through_scale_deploy_and_a_pulled_plug(tmp_path: Path) -> None:
     with Machines(tmp_path) as three:

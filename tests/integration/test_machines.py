@@ -203,6 +203,7 @@ def test_store_of_three_survives_a_pulled_plug(three):
     wait_for("m2 has caught up", lambda: three.run("m2", "etcdctl", "get", "/meanwhile").stdout.strip(), lambda value: value == "2")
 
 
+@pytest.mark.variant
 def test_store_runs_as_its_own_user_and_is_ended_when_it_hangs(tmp_path):
     """Also with data elsewhere that a run as root has left there, as an oar of a cloud-config may have it."""
     def main_pid() -> int:
@@ -273,6 +274,7 @@ def kill_daemon(machines: Machines) -> None:
     os.close(daemon)
 
 
+@pytest.mark.variant
 def test_killed_daemon_takes_its_machines_along_and_down_clears_the_rest(tmp_path):
     before = host_network()
     with Machines(tmp_path, 2) as machines:
@@ -286,6 +288,7 @@ def test_killed_daemon_takes_its_machines_along_and_down_clears_the_rest(tmp_pat
     assert host_network() == before
 
 
+@pytest.mark.variant
 def test_up_after_a_killed_daemon_finds_the_disks(tmp_path):
     with Machines(tmp_path, 1) as machines:
         machines.sh("m1", "echo kept > /var/mark; cat /etc/machine-id > /var/id")
@@ -334,6 +337,7 @@ def test_kept_disks_are_there_at_the_next_up(tmp_path):
         assert machines.sh("m1", "cat /var/mark").strip() == "kept"
 
 
+@pytest.mark.variant
 def test_interrupted_up_leaves_nothing(tmp_path, slow_programs):
     machines = Machines(tmp_path, programs=slow_programs)
     up = subprocess.Popen(machines.command("up", *machines.options, "3"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
@@ -350,6 +354,7 @@ def test_interrupted_up_leaves_nothing(tmp_path, slow_programs):
         machines.faering("down")
 
 
+@pytest.mark.variant
 def test_killed_up_leaves_nothing(tmp_path, slow_programs):
     machines = Machines(tmp_path, programs=slow_programs)
     up = subprocess.Popen(machines.command("up", *machines.options, "2"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -367,6 +372,7 @@ def test_killed_up_leaves_nothing(tmp_path, slow_programs):
         machines.faering("down")
 
 
+@pytest.mark.variant
 def test_interrupted_up_of_more_leaves_those_that_were_there(tmp_path, slow_programs):
     with Machines(tmp_path, 1) as machines:
         slow = "usr/lib/systemd/system/slow.service"

@@ -173,6 +173,7 @@ def test_hostile_names_values_and_log_lines_stay_text(page: Browser, machines: M
     page.sees(r"\?0 .* red \ufffd \ufffd end .* 0{1000}", ".log")
 
 
+@pytest.mark.variant
 def test_each_page_has_contrast_and_names_and_fits_a_phone(page: Browser, machines: Machines) -> None:
     for route in ROUTES:
         page.visit(route)
@@ -194,6 +195,7 @@ def test_a_unit_is_stopped_started_and_restarted_only_after_its_plan(page: Brows
         page.sees(state, ".title")
 
 
+@pytest.mark.variant
 def test_an_application_is_scaled_stopped_started_restarted_and_rolled_back(page: Browser, machines: Machines) -> None:
     page.visit("applications/shop")
     page.use("Scale web")
@@ -213,6 +215,7 @@ def test_an_application_is_scaled_stopped_started_restarted_and_rolled_back(page
     assert machines.sh("m1", "faering app exec shop web -- sh -c 'echo $PASSWORD'").strip() == PASSWORDS[0]
 
 
+@pytest.mark.variant
 def test_a_machine_is_drained_and_uncordoned(page: Browser) -> None:
     page.visit("machines/m3")
     page.use("Drain m3")
@@ -224,6 +227,7 @@ def test_a_machine_is_drained_and_uncordoned(page: Browser) -> None:
     page.sees("m3 up", ".title")
 
 
+@pytest.mark.variant
 def test_the_page_outlives_the_machine_that_it_asks(page: Browser, machines: Machines) -> None:
     machines.pull_plug("m1")
     page.sees(r"^Overview 2 of 3 machines up.*m1 \(10.66.0.11\) is down.*Switch it on.*If m2 is lost The cluster would have no majority", "main")
@@ -232,6 +236,7 @@ def test_the_page_outlives_the_machine_that_it_asks(page: Browser, machines: Mac
     page.sees("m1 .*lost", ".events li")
 
 
+@pytest.mark.variant
 def test_without_a_majority_it_shows_what_it_knows_and_then_recovers(page: Browser, machines: Machines) -> None:
     machines.pull_plug("m3")
     page.sees("The cluster has no majority", ".banner")

@@ -340,6 +340,7 @@ def test_the_first_name_server_is_down(engine: Engine, authority: Authority, pai
 
 # ---- many at once ----
 
+@pytest.mark.variant
 def test_seventy_pulls_at_once_fetch_their_common_layer_once(engine: Engine, registry: ScriptedRegistry) -> None:
     release = threading.Event()
     registry.tags = {str(i): registry.add_image(registry.layer, registry.add_layer())["digest"] for i in range(70)}
@@ -357,6 +358,7 @@ def test_seventy_pulls_at_once_fetch_their_common_layer_once(engine: Engine, reg
 
 # ---- settings ----
 
+@pytest.mark.variant
 @pytest.mark.parametrize("name, port, is_insecure", [
     ("url.test", 5000, True), ("port.test", 5001, True), ("port.test", 5002, False), ("in-network.test", 0, True), ("10.2.0.1", 0, True),
     ("near.test", 0, True), ("localhost", 0, True), ("secure.test", 0, False), ("127.test", 0, False)])
@@ -385,6 +387,7 @@ def test_a_mirror_keeps_its_path_and_resumes(engine: Engine) -> None:
         assert mirror.asked("GET", "/below/v2/library/mirrored/manifests/")
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("source", ["upper", "lower", "both", "file", "flags"])
 def test_forms_of_proxy_settings(kind: type[Engine], tmp_path: Path, source: str) -> None:

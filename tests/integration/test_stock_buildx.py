@@ -58,6 +58,7 @@ CMD ["sh", "-c", "echo $(cat made) $MODE $(id -u); [ ! -e /left-behind ]"]
     assert docker("run", "--rm", "maker", "cat", "/made", "/left-behind") == "default default"
 
 
+@pytest.mark.variant
 def test_steps_are_cached_until_their_files_change(docker: Docker):
     step = "RUN cat /proc/sys/kernel/random/uuid >>/runs\n"
     docker.write({"app/Dockerfile": f"FROM bb\n{step}COPY note /\n{step}", "app/note": "one"})
@@ -134,6 +135,7 @@ def test_every_line_of_a_long_dockerignore_counts(docker: Docker):
     assert [path.name for path in (docker.folder / "out").iterdir()] == ["kept"]
 
 
+@pytest.mark.variant
 def test_the_cache_outlasts_images_and_a_restart_but_not_its_own_prune(docker: Docker):
     docker("builder", "prune", "--all", "--force")
     text = "FROM bb AS maker\nRUN cat /proc/sys/kernel/random/uuid >/id\nFROM bb\nCOPY --from=maker /id /\nCMD cat /id\n"
@@ -188,6 +190,7 @@ CMD find /a /real /context -exec stat -c %n:%a {} +
                                                                "/real:755"]
 
 
+@pytest.mark.variant
 def test_builds_at_once_keep_their_secrets_and_wait_for_a_locked_cache(docker: Docker):
     text = """FROM bb
 ARG N

@@ -99,6 +99,7 @@ def test_an_application_from_up_to_down(docker: Docker):
     assert docker("volume", "ls", "-q") == docker("images", "-q", "shop-web") == ""
 
 
+@pytest.mark.variant
 def test_a_service_is_scaled_and_its_name_leads_to_all(docker: Docker):
     docker.write({"compose.yaml": "name: many\nservices:\n  worker: {image: bb, command: sleep 1000, stop_signal: SIGKILL}\n"})
     docker("compose", "up", "-d", "--scale", "worker=3")

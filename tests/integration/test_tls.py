@@ -181,6 +181,7 @@ def test_three_members_over_tls(tmp_path, ca, server, alice):
         assert len(urls) == 8 and all(url.startswith("https://") for url in urls)
 
 
+@pytest.mark.variant
 def test_a_snapshot_comes_over_tls(tmp_path, ca, server):
     with tls_cluster(tmp_path, 3, ca, server, None, ["--snapshot-count", "50", "--snapshot-catchup-entries", "20"]) as cluster:
         away = next(store for store in cluster.stores if not store.is_leader())
@@ -269,6 +270,7 @@ def shows(store: Store, pair: Pair) -> bool:
     return ssl.get_server_certificate(("127.0.0.1", store.client)).strip() in pair.cert.read_text()
 
 
+@pytest.mark.variant
 def test_certificates_are_renewed_under_load(tmp_path, ca):
     live, fresh = ca.issue("live"), [ca.issue("live", file=f"live{i}") for i in range(4)]
     bogus = Authority(tmp_path / "other", "other").issue("bogus")
