@@ -102,6 +102,7 @@ NOWHERE = "127.0.0.1:9/app"
 @pytest.fixture
 def image(host) -> Iterator[str]:
     """The name of an image that the host lacks, in a registry that refuses connections."""
+    assert NOWHERE not in host.ok("docker", "images"), "an earlier test has left the image"
     yield NOWHERE
     host.run("docker", "rmi", "-f", NOWHERE)
 
@@ -197,7 +198,8 @@ def test_unit_moves_off_a_machine_that_cannot_pull(hosts, host):
 def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
     host.ok(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "Restart=always\nRestartSec=5"))
     done = host.run(*FLEET, "update", "app", "--file", unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
-    assert done.returncode == 1 and "could not be pulled" in done.stderr and "rolled back" in done.stderr, done.stderr
+    assert done.returncode == 1 and "could not be pulled" in done.stderr and "rolled back" in done.stderr, (
+        f"{done.stderr}{state(host, 'app')}\n{host.sh('docker ps -a; faering fleet journal app')}")
     assert runs(host) and host.ok("docker", "ps", "-q", "-f", "name=app")
 
 
