@@ -12,15 +12,17 @@ from .steps import Step
 from .suites import WORKERS, prepare_pytest, run_meson_tests, run_pytest, simulate
 
 NOTES = BUILDS / "passed"
-# The integration tests in pieces of 20 minutes or less on two cores. A file belongs to the first piece that matches its name after "test_".
+# The integration tests in pieces that should take 20 minutes or less on two cores. A file belongs to the first piece that matches its name after "test_".
 PIECES = {
     "manual": r"(hosts_)?docs|entrance_docs|demo|manual",
     "host-image": r"host_|hosts_(update|install|assemble)",
-    "hosts-fleet": r"hosts_(fleet|healing|failover|endings|embedded|events|volumes|copies|deploy|sealed)",
+    "hosts-fleet": r"hosts_(fleet|healing|failover|endings|embedded|events|volumes|copies|deploy|applications|sealed)",
     "hosts-cluster": r"hosts_(cluster|clients|addresses|ipv6|network|secure|safety|people|settings)",
     "hosts-other": r"hosts_",
+    "copies-faults": r"copies_faults",
     "copies": r"copies|volume",
-    "applications": r"deploy|entrance|sealed|machines",
+    "applications": r"deploy|dry_runs",
+    "local-machines": r"entrance|sealed|machines",
     "fleet": r"fleet",
     "containers": r"container|engine",
     "images": r"image|build|registr|stock_(?!etcd)|compose",
