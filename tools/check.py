@@ -55,7 +55,7 @@ def check_all(report: Report) -> None:
         return
     built, _ = side_by_side(lambda: build_and_simulate(report), lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration"))
     if built:
-        run_meson_tests(report, SANITIZERS, "unit", 2 * CORES, FEW_MUTATIONS)
+        run_meson_tests(report, SANITIZERS, "unit", CORES + 1, FEW_MUTATIONS)
 
 
 def check_full(report: Report, names: list[str], refuse: Callable[[str], object]) -> None:
