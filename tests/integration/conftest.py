@@ -19,7 +19,7 @@ import sanitizers
 
 HANGS_SECONDS = 600  # four times what the longest takes beside the others
 # These take minutes, so they start first.
-LONG = re.compile(r"test_(host|fleet_scenarios|fleet_upgrade|upgrade|kill|demo|faults)")
+LONG = re.compile(r"test_(host|entrance|machines_dashboard|fleet_scenarios|fleet_upgrade|upgrade|kill|demo|faults)")
 # These run daemons that must sync within a time limit. Their files are in memory, because a sync on a disk also waits for what the builds
 # and the other tests write there. The others, among them test_store.py and those of containers and images, use a real disk.
 IN_MEMORY = re.compile(r"test_(auth|cluster_key|copies_faults|demo|discovery|docs_local|etcdctl|faults|fleet|guard|hostile|hosts|"
