@@ -3,8 +3,8 @@
  * A machine's part of copies. It makes the scheduled copies of the volumes that are at home here, does its jobs in
  * transfers, thins out the copies that it holds, and tells the store of all that. A Copier does the work on files.
  */
-#include "fleet/registry/cluster.h"
 #include "fleet/copy/copier.h"
+#include "fleet/registry/cluster.h"
 
 typedef struct Copying Copying;
 
