@@ -81,7 +81,7 @@ def test_data_without_a_copy_is_named_but_is_no_problem(shop: Shop) -> None:
 
 
 def test_refusals_change_nothing(shop: Shop) -> None:
-    for words, code, text in [("volume move shop_rows", 2, "needs VOLUME MACHINE"),
+    for words, code, text in [("volume move shop_rows", 2, "missing MACHINE"),
                               ("volume move nothing m2", 1, "there is no volume nothing"),
                               ("volume move shop_rows m9", 1, 'no machine with ID, name or address "m9"'),
                               ("volume move shop_rows m2", 1, "add --yes"),
