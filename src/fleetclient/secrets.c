@@ -25,8 +25,9 @@ int fleet_client_send_secret(FleetClient *client, const FilesRequest *request, J
         r = fleet_client_send(client, &whole, answer, error);
         if (r < 0 || answer->status < 400)
                 return r;
-        if (*fleet_answer_message(answer))
-                return fleet_error_refused(client, NULL, answer, error);
+        if (*fleet_answer_message(answer)) /* the commands about secrets have always passed the daemon's sentence on */
+                return error_set(error, fleet_error_refused(client, NULL, answer, NULL), "%s",
+                                 fleet_answer_message(answer));
         if (strchr(request->name ?: "", '/'))
                 return error_set(error, FLEET_REFUSED, "%s: a name cannot contain a slash", request->name);
         return error_set(error, FLEET_TOO_OLD, "this machine's fleet does not know %s: upgrade it",
