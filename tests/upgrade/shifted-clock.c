@@ -9,6 +9,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#ifndef OFFSET /* the test gives it to the compiler */
+#define OFFSET 0
+#endif
+
 static time_t offset;
 
 /* curl is among them because it checks the dates of Faering's certificates. */
