@@ -2,47 +2,36 @@
 #include "fleetclient/machines.h"
 
 #include "base/json.h"
+#include "net/json-request.h"
 
 #define ANSWER_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
 
-typedef struct MachineCall {
-        const char *id;
-        json_t *answers;
-        size_t *pending;
-} MachineCall;
+static void begin(FleetClient *client, const char *resource, const char *machine, JsonRequest *request) {
+        HttpCallSpec spec = {.url = &client->endpoint, .head_timeout = ANSWER_TIMEOUT, .idle_timeout = ANSWER_TIMEOUT};
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
-static void on_answer(HttpCall *call, int r, const Error *error) {
-        const MachineCall *asked = http_call_userdata(call);
-        const Slice body = http_call_body(call);
-
-        (void)error; /* the machine then has no answer, which says enough */
-        (*asked->pending)--;
-        if (r >= 0 && http_call_status(call) == 200)
-                (void)json_object_set_new(asked->answers, asked->id, json_loadb(body.data ?: "", body.length, 0, NULL));
+        (void)buffer_printf(&target, "/faering/v1/%s%cmachine=", resource, strchr(resource, '?') ? '&' : '?');
+        (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
+        spec.target = buffer_string(&target);
+        if (spec.target)
+                json_request_begin(request, client->http, &spec);
 }
 
 json_t *fleet_ask_machines(FleetClient *client, const char *resource, const json_t *machines) {
-        static const HttpCallOps ops = {.done = on_answer};
-        _cleanup_free_ MachineCall *calls = calloc(json_array_size(machines) + 1, sizeof(*calls));
+        _cleanup_free_ JsonRequest *requests = calloc(json_array_size(machines) + 1, sizeof(*requests));
         json_t *answers = json_object();
         const json_t *machine;
-        size_t pending = 0, i;
+        size_t i;
 
+        if (!requests)
+                return answers;
+        json_array_foreach (machines, i, machine)
+                if (json_flag(machine, "present"))
+                        begin(client, resource, json_text(machine, "id"), &requests[i]);
         json_array_foreach (machines, i, machine) {
-                _cleanup_buffer_ Buffer target = BUFFER_INIT;
-                HttpCallSpec spec = {
-                        .url = &client->endpoint, .head_timeout = ANSWER_TIMEOUT, .idle_timeout = ANSWER_TIMEOUT};
-                HttpCall *call;
-
-                (void)buffer_printf(&target, "/faering/v1/%s%cmachine=", resource, strchr(resource, '?') ? '&' : '?');
-                (void)url_encode(&target, URL_SEGMENT, slice_from(json_text(machine, "id")));
-                spec.target = buffer_string(&target);
-                if (!calls || !spec.target || !json_flag(machine, "present"))
-                        continue;
-                calls[i] = (MachineCall){json_text(machine, "id"), answers, &pending};
-                pending += http_client_call(client->http, &spec, &ops, &calls[i], &call) >= 0;
+                if (json_request_await(&requests[i], &client->loop) == 0 && requests[i].status == 200)
+                        (void)json_object_set(answers, json_text(machine, "id"), requests[i].json);
+                json_request_deinit(&requests[i]);
         }
-        while (pending > 0)
-                (void)uv_run(&client->loop, UV_RUN_ONCE);
         return answers;
 }

@@ -21,6 +21,7 @@ net_sources = files(
   'http-wait.c',
   'http.c',
   'json-call.c',
+  'json-request.c',
   'own-address.c',
   'relay.c',
   'splice.c',

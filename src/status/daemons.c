@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "net/http-client.h"
+#include "net/json-request.h"
 
 #define BUSY_TIMEOUT (10 * USEC_PER_SEC) /* a daemon on a busy machine must not pass for one that is down */
 
@@ -27,31 +27,7 @@ static bool is_enabled(const char *name) {
         return link && access(link, F_OK) == 0;
 }
 
-typedef struct Probe {
-        size_t *pending;
-        int r;
-        Error error;
-} Probe;
-
-static void on_answer(HttpCall *call, int r, const Error *error) {
-        const Slice body = http_call_body(call);
-        json_auto_t *answer = json_loadb(body.data ?: "", body.length, 0, NULL);
-        const char *message = json_text(json_object_get(answer, "error"), "message");
-        Probe *probe = http_call_userdata(call);
-
-        (*probe->pending)--;
-        if (r < 0)
-                probe->r = error_set(&probe->error, r, "%s", error->text);
-        else if (http_call_status(call) >= 400 && *message)
-                probe->r = error_set(&probe->error, -EREMOTEIO, "%s", message);
-        else if (http_call_status(call) >= 400)
-                probe->r = error_set(&probe->error, -EREMOTEIO, "HTTP status %u", http_call_status(call));
-}
-
-static void probe_all(uv_loop_t *loop, HttpClient *http, Probe *probes) {
-        static const HttpCallOps ops = {.done = on_answer};
-        size_t pending = 0;
-
+static void probe_all(uv_loop_t *loop, HttpClient *http, JsonRequest *probes) {
         for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
                 const Usec timeout = daemons[i].socket ? PROBE_TIMEOUT : BUSY_TIMEOUT;
                 Url url = daemons[i].url;
@@ -65,15 +41,15 @@ static void probe_all(uv_loop_t *loop, HttpClient *http, Probe *probes) {
                         url = (Url){.scheme = URL_UNIX};
                         (void)snprintf(url.host, sizeof(url.host), "%s", daemons[i].socket);
                 }
-                probes[i].pending = &pending;
-                probes[i].r = http_client_call(http, &spec, &ops, &probes[i], NULL);
-                pending += probes[i].r >= 0;
+                json_request_begin(&probes[i], http, &spec);
         }
-        while (pending > 0)
-                (void)uv_run(loop, UV_RUN_ONCE);
+        for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
+                (void)json_request_await(&probes[i], loop);
+                json_decref(take_ptr(probes[i].json));
+        }
 }
 
-static json_t *describe(const Probe *probes) {
+static json_t *describe(const JsonRequest *probes) {
         json_t *all = json_object();
 
         for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
@@ -91,7 +67,7 @@ static json_t *describe(const Probe *probes) {
 }
 
 json_t *daemons_look(void) {
-        Probe probes[ARRAY_SIZE(daemons)] = {{0}};
+        JsonRequest probes[ARRAY_SIZE(daemons)] = {{0}};
         HttpClient *http;
         uv_loop_t loop;
 

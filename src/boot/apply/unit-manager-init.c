@@ -4,8 +4,9 @@
 #include <jansson.h>
 #include <uv.h>
 
+#include "base/json.h"
 #include "boot/apply/unit-manager.h"
-#include "net/http-client.h"
+#include "net/json-call.h"
 
 enum {
         ANSWER_SECONDS = 30, /* nothing that is asked for takes long */
@@ -20,51 +21,18 @@ typedef struct InitUnitManager {
         Url url;
 } InitUnitManager;
 
-typedef struct Answer {
-        bool done;
-        int r;
-        unsigned status;
-        json_t *json; /* NULL: none */
-        Error *error;
-} Answer;
-
-static void on_done(HttpCall *call, int r, const Error *error) {
-        Answer *answer = http_call_userdata(call);
-        Slice body = http_call_body(call);
-
-        answer->done = true;
-        answer->r = r;
-        if (r < 0 && answer->error)
-                *answer->error = *error;
-        if (r < 0)
-                return;
-        answer->status = http_call_status(call);
-        answer->json = body.length ? json_loadb(body.data, body.length, 0, NULL) : NULL;
-}
-
-static int ask(InitUnitManager *manager, const char *method, const char *target, Answer *answer, Error *error) {
-        static const HttpCallOps ops = {.done = on_done};
+static int ask(InitUnitManager *manager, const char *method, const char *target, JsonAnswer *answer, Error *error) {
         const HttpCallSpec spec = {.url = &manager->url,
                                    .method = method,
                                    .target = target,
                                    .body = {"", 0},
                                    .head_timeout = ANSWER_SECONDS * USEC_PER_SEC};
-        int r;
+        const int r = json_call(&manager->loop, manager->http, &spec, answer, error);
 
-        *answer = (Answer){.error = error};
-        r = http_client_call(manager->http, &spec, &ops, answer, NULL);
-        while (r >= 0 && !answer->done)
-                (void)uv_run(&manager->loop, UV_RUN_ONCE);
-        if (r >= 0)
-                r = answer->r;
         return r < 0 ? error_prefix(error, r, "cannot reach faering-init") : 0;
 }
 
-static const char *answer_text(const Answer *answer, const char *key) {
-        return json_string_value(json_object_get(answer->json, key)) ?: "";
-}
-
-static const char *answer_message(const Answer *answer) {
+static const char *answer_message(const JsonAnswer *answer) {
         return json_string_value(json_object_get(json_object_get(answer->json, "error"), "message"))
                        ?: "no reason given";
 }
@@ -74,16 +42,15 @@ static int init_enable(UnitManager *base, const char *unit, bool runtime, Error 
 }
 
 static int init_reload(UnitManager *base, Error *error) {
-        Answer answer;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = ask(container_of(base, InitUnitManager, base), "POST", "/faering/v1/reload", &answer, error);
 
         if (r >= 0 && answer.status != 200)
                 r = error_set(error, -EIO, "faering-init answered %u: %s", answer.status, answer_message(&answer));
-        json_decref(answer.json);
         return r;
 }
 
-static int judge(const Answer *answer, const char *unit, Buffer *result, Error *error) {
+static int judge(const JsonAnswer *answer, const char *unit, Buffer *result, Error *error) {
         switch (answer->status) {
         case 200:
                 return 0;
@@ -109,7 +76,7 @@ static const char *unit_target(Buffer *target, const char *unit, const char *res
 static int init_command(UnitManager *base, const char *unit, const char *action, Buffer *result, Error *error) {
         _cleanup_free_ char *rest = str_printf("/%s?wait=0", action);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        Answer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r;
 
         if (!rest || !unit_target(&target, unit, rest))
@@ -117,13 +84,12 @@ static int init_command(UnitManager *base, const char *unit, const char *action,
         r = ask(container_of(base, InitUnitManager, base), "POST", buffer_string(&target), &answer, error);
         if (r >= 0)
                 r = judge(&answer, unit, result, error);
-        json_decref(answer.json);
         return r;
 }
 
 /* Below zero: not settled yet, or (with `error`) no sense in asking again. */
-static int judge_state(const Answer *answer, const char *unit, Buffer *result, Error *error) {
-        const char *active = answer_text(answer, "active");
+static int judge_state(const JsonAnswer *answer, const char *unit, Buffer *result, Error *error) {
+        const char *active = json_text(answer->json, "active");
         int r = judge(answer, unit, result, error);
 
         if (r != 0)
@@ -131,7 +97,7 @@ static int judge_state(const Answer *answer, const char *unit, Buffer *result, E
         if (str_equals(active, "activating") || str_equals(active, "deactivating") || str_equals(active, "reloading"))
                 return UNIT_COMMAND_PENDING;
         if (str_equals(active, "failed")) {
-                (void)buffer_printf(result, "failed: %s", answer_text(answer, "result"));
+                (void)buffer_printf(result, "failed: %s", json_text(answer->json, "result"));
                 return UNIT_COMMAND_FAILED;
         }
         (void)buffer_append_string(result, "done");
@@ -165,12 +131,11 @@ static int init_await(UnitManager *base, const char *unit, Usec *left, Buffer *r
         if (!unit_target(&target, unit, ""))
                 return -ENOMEM;
         for (;;) {
-                Answer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 r = ask(manager, "GET", buffer_string(&target), &answer, error);
                 if (r >= 0)
                         r = judge_state(&answer, unit, result, error);
-                json_decref(answer.json);
                 spent = clock_monotonic() - begin;
                 if (r != UNIT_COMMAND_PENDING || spent >= *left)
                         break;

@@ -15,7 +15,7 @@ static bool has_tunnel(const Place *place) {
 
 static int ask_local_machines(const Place *place, json_t **ret, Error *error) {
         MachineGroup group = {.program = place->group->program};
-        MachineCall call = {0};
+        JsonRequest call = {0};
         int r = uv_loop_init(&group.loop);
 
         if (r < 0)
@@ -27,7 +27,7 @@ static int ask_local_machines(const Place *place, json_t **ret, Error *error) {
         if (r < 0)
                 (void)error_set(error, r, "the local machines do not answer: %s", call.error.text);
         *ret = take_ptr(call.json);
-        machine_call_deinit(&call);
+        json_request_deinit(&call);
         machine_group_deinit(&group);
         return r;
 }

@@ -6,6 +6,7 @@
 #include "cli/fleet/live.h"
 #include "fleet/unit/resources.h"
 #include "fleetclient/names.h"
+#include "net/json-request.h"
 
 enum {
         INTERVAL_SEC = 2,
@@ -24,17 +25,11 @@ typedef struct TopRow {
         json_int_t memory, tasks; /* negative: not known */
 } TopRow;
 
-/* What one machine has answered. */
-typedef struct TopLook {
-        json_t *answer; /* NULL: nothing */
-        char *why;      /* nothing, and why */
-} TopLook;
-
 typedef struct TopMachine {
         struct Top *top;
         const char *id; /* borrowed from top->machines */
-        TopLook before, now;
-        bool asked; /* an answer is awaited */
+        json_t *before; /* its answer of the round before, or NULL */
+        JsonRequest now;
         bool complained;
 } TopMachine;
 
@@ -53,74 +48,40 @@ typedef struct Top {
 
 /* ---- asking all machines at once ---- */
 
-static void look_deinit(TopLook *look) {
-        json_decref(look->answer);
-        free(look->why);
-        *look = (TopLook){0};
-}
-
-static void on_done(HttpCall *call, int r, const Error *error) {
-        TopMachine *machine = http_call_userdata(call);
-        Slice body = http_call_body(call);
-        json_t *answer = r < 0 ? NULL : json_loadb(body.length ? body.data : "", body.length, 0, NULL);
-
-        machine->asked = false;
-        if (r >= 0 && http_call_status(call) == 200 && json_is_object(answer)) {
-                machine->now.answer = answer;
-                return;
-        }
-        machine->now.why = strdup(r < 0 ? error->text : json_text(json_object_get(answer, "error"), "message"));
-        json_decref(answer);
-}
-
-static const HttpCallOps top_ops = {.done = on_done};
-
-static bool is_awaited(const Top *top) {
-        for (size_t i = 0; i < top->n_machines; i++)
-                if (top->machines[i].asked)
-                        return true;
-        return false;
-}
-
 static void ask_machine(TopMachine *machine) {
         FleetGroup *group = machine->top->group;
         _cleanup_free_ char *target = str_printf("/faering/v1/usage?machine=%s", machine->id);
         const HttpCallSpec spec = {
                 .url = &group->client.endpoint,
-                .target = target,
+                .target = target ?: "/",
                 .connect_timeout = CONNECT_MSEC * USEC_PER_MSEC,
                 .head_timeout = ANSWER_MSEC * USEC_PER_MSEC,
                 .idle_timeout = ANSWER_MSEC * USEC_PER_MSEC,
         };
 
-        look_deinit(&machine->before);
-        machine->before = machine->now;
-        machine->now = (TopLook){0};
-        machine->asked = target && http_client_call(group->client.http, &spec, &top_ops, machine, NULL) >= 0;
-        if (!machine->asked)
-                machine->now.why = strdup("it cannot be reached");
+        json_decref(machine->before);
+        machine->before = take_ptr(machine->now.json);
+        json_request_begin(&machine->now, group->client.http, &spec);
 }
 
 static void ask_all(Top *top) {
         for (size_t i = 0; i < top->n_machines; i++)
                 ask_machine(&top->machines[i]);
-        while (is_awaited(top))
-                (void)uv_run(&top->group->client.loop, UV_RUN_ONCE);
         for (size_t i = 0; i < top->n_machines; i++) {
                 TopMachine *machine = &top->machines[i];
+                const bool told = json_request_await(&machine->now, &top->group->client.loop) == 0 && json_is_object(machine->now.json);
 
-                if (machine->now.why && !machine->complained)
-                        fleet_complain(top->group, "no usage data from machine %.8s...: "
-                                                   "%s", machine->id, machine->now.why);
-                machine->complained = machine->now.why;
+                if (!told && !machine->complained)
+                        fleet_complain(top->group, "no usage data from machine %.8s...: %s", machine->id, machine->now.error.text);
+                machine->complained = !told;
                 top->failed = top->failed || machine->complained;
         }
 }
 
 static void forget_machines(TopMachine *machines, size_t count) {
         for (size_t i = 0; i < count; i++) {
-                look_deinit(&machines[i].before);
-                look_deinit(&machines[i].now);
+                json_decref(machines[i].before);
+                json_request_deinit(&machines[i].now);
         }
         free(machines);
 }
@@ -131,7 +92,7 @@ static TopMachine take_machine(Top *top, const char *id) {
                 if (str_equals(top->machines[i].id, id)) {
                         TopMachine known = top->machines[i];
 
-                        top->machines[i].before = top->machines[i].now = (TopLook){0};
+                        top->machines[i].before = top->machines[i].now.json = NULL;
                         return known;
                 }
         return (TopMachine){.top = top};
@@ -182,7 +143,7 @@ static json_t *find_unit(json_t *answer, const char *name) {
 /* A unit that was started anew in between begins to count from 0. */
 static double cpu_of(const TopMachine *machine, json_t *unit, json_t *before) {
         json_int_t used = number_of(unit, "cpuUsec"), used_before = number_of(before, "cpuUsec");
-        json_int_t time = number_of(machine->now.answer, "time") - number_of(machine->before.answer, "time");
+        json_int_t time = number_of(machine->now.json, "time") - number_of(machine->before, "time");
 
         return used < 0 || used_before < 0 || used < used_before || time <= 0
                        ? -1
@@ -190,15 +151,15 @@ static double cpu_of(const TopMachine *machine, json_t *unit, json_t *before) {
 }
 
 static void add_rows(Top *top, const TopMachine *machine) {
-        json_t *units = json_object_get(machine->now.answer, "units"),
-               *units_before = json_object_get(machine->before.answer, "units"), *unit;
+        json_t *units = json_object_get(machine->now.json, "units"),
+               *units_before = json_object_get(machine->before, "units"), *unit;
         size_t i;
 
         json_array_foreach (units, i, unit) {
                 json_t *before = json_array_get(units_before, i); /* in the same place, if nothing has come or gone */
 
                 if (!str_equals(json_text(before, "unit"), json_text(unit, "unit")))
-                        before = find_unit(machine->before.answer, json_text(unit, "unit"));
+                        before = find_unit(machine->before, json_text(unit, "unit"));
                 top->rows[top->n_rows++] = (TopRow){
                         .unit = json_text(unit, "unit"),
                         .machine = machine->id,
@@ -237,7 +198,7 @@ static int make_rows(Top *top) {
         size_t count = 0;
 
         for (size_t i = 0; i < top->n_machines; i++)
-                count += json_array_size(json_object_get(top->machines[i].now.answer, "units"));
+                count += json_array_size(json_object_get(top->machines[i].now.json, "units"));
         free(top->rows);
         top->n_rows = 0;
         top->rows = calloc(count + 1, sizeof(*top->rows));

@@ -37,7 +37,7 @@ static int clear(const MachineGroup *group, bool keep_disks) {
 }
 
 static int down_all(MachineGroup *group, bool keep_disks) {
-        _cleanup_machine_call_ MachineCall machines = {0}, down = {0};
+        _cleanup_json_request_ JsonRequest machines = {0}, down = {0};
         _cleanup_close_ int pidfd = -1;
         pid_t pid;
         int r = machine_ask(group, "GET", "machines", (Slice){NULL, 0}, &machines);
@@ -59,7 +59,7 @@ static int down_all(MachineGroup *group, bool keep_disks) {
 /* ---- some ---- */
 
 static int down_named(MachineGroup *group, const StringList *names, bool plug) {
-        MachineCall calls[PLAN_MACHINES_MAX] = {{0}};
+        JsonRequest calls[PLAN_MACHINES_MAX] = {{0}};
         int code = CLI_OK;
 
         for (size_t i = 0; i < names->length; i++) {
@@ -76,7 +76,7 @@ static int down_named(MachineGroup *group, const StringList *names, bool plug) {
                                              : calls[i].error.text);
                         code = CLI_FAILED;
                 }
-                machine_call_deinit(&calls[i]);
+                json_request_deinit(&calls[i]);
         }
         return code;
 }

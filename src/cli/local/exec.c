@@ -209,7 +209,7 @@ static int enter(Exec *exec, const json_t *machine) {
 
 static int find_and_enter(MachineGroup *group, Exec *exec) {
         _cleanup_free_ char *target = str_printf("machines/%s", exec->machine);
-        _cleanup_machine_call_ MachineCall call = {0};
+        _cleanup_json_request_ JsonRequest call = {0};
         int r = target ? machine_ask(group, "GET", target, (Slice){NULL, 0}, &call) : -ENOMEM;
 
         if (r >= 0)

@@ -78,64 +78,24 @@ int machine_open(MachineGroup *group, bool change) {
 
 /* ---- calls ---- */
 
-void machine_call_deinit(MachineCall *call) {
-        if (call->http)
-                http_call_cancel(call->http);
-        json_decref(call->json);
-        *call = (MachineCall){0};
-}
-
-static void on_done(HttpCall *http, int r, const Error *error) {
-        MachineCall *call = http_call_userdata(http);
-        Slice body = http_call_body(http);
-        const char *message;
-
-        call->http = NULL;
-        call->done = true;
-        call->r = r;
-        call->error = *error;
-        call->status = http_call_status(http);
-        if (r < 0)
-                return;
-        call->json = json_loadb(body.data ?: "", body.length, 0, NULL);
-        if (call->status < 400)
-                return;
-        message = json_text(json_object_get(call->json, "error"), "message");
-        call->r = *message ? error_set(&call->error, -EREMOTEIO, "%s", message)
-                           : error_set(&call->error, -EREMOTEIO, "HTTP status %u", call->status);
-}
-
-static const HttpCallOps ops = {.done = on_done};
-
-static void begin(MachineGroup *group, const HttpCallSpec *spec, MachineCall *call) {
-        int r;
-
-        *call = (MachineCall){0};
-        r = http_client_call(group->http, spec, &ops, call, &call->http);
-        if (r < 0) {
-                call->done = true;
-                call->r = error_set_errno(&call->error, r, "cannot send the request");
-        }
-}
-
-void machine_call(MachineGroup *group, const char *method, const char *target, Slice body, MachineCall *call) {
+void machine_call(MachineGroup *group, const char *method, const char *target, Slice body, JsonRequest *call) {
         _cleanup_free_ char *path = str_printf("/faering/v1/%s", target);
         const HttpCallSpec spec = {.url = &group->control, .method = method, .target = path ?: "/", .body = body};
 
-        begin(group, &spec, call);
+        json_request_begin(call, group->http, &spec);
 }
 
-void machine_call_url(MachineGroup *group, const Url *url, const char *target, Usec timeout, MachineCall *call) {
+void machine_call_url(MachineGroup *group, const Url *url, const char *target, Usec timeout, JsonRequest *call) {
         const HttpCallSpec spec = {.url = url,
                                    .target = target,
                                    .connect_timeout = timeout,
                                    .head_timeout = timeout,
                                    .idle_timeout = timeout};
 
-        begin(group, &spec, call);
+        json_request_begin(call, group->http, &spec);
 }
 
-void machine_await(MachineGroup *group, const MachineCall *calls, size_t count) {
+void machine_await(MachineGroup *group, const JsonRequest *calls, size_t count) {
         bool waiting = true;
 
         while (waiting && !group->interrupted) {
@@ -147,11 +107,9 @@ void machine_await(MachineGroup *group, const MachineCall *calls, size_t count) 
         }
 }
 
-int machine_ask(MachineGroup *group, const char *method, const char *target, Slice body, MachineCall *call) {
+int machine_ask(MachineGroup *group, const char *method, const char *target, Slice body, JsonRequest *call) {
         machine_call(group, method, target, body, call);
-        while (!call->done)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
-        return call->r;
+        return json_request_await(call, &group->loop);
 }
 
 bool machine_is_nobody_there(int r) {

@@ -3,8 +3,8 @@
 #include "cli/table.h"
 #include "cli/verb.h"
 #include "machine/machines.h"
-#include "net/http-client.h"
 #include "net/json-call.h"
+#include "net/json-request.h"
 
 /* Exit codes beside those that all verbs share. */
 enum {
@@ -47,30 +47,17 @@ void machine_group_deinit(MachineGroup *group);
  * root. */
 int machine_open(MachineGroup *group, bool change);
 
-typedef struct MachineCall {
-        HttpCall *http; /* NULL: over, or never begun */
-        bool done;
-        int r; /* < 0: no answer; `error` says why */
-        unsigned status;
-        json_t *json; /* NULL: the answer is none */
-        Error error;  /* also what the daemon said with a status that is no success: r is then -EREMOTEIO */
-} MachineCall;
-
-/* Ends a call that is not over. */
-void machine_call_deinit(MachineCall *call);
-#define _cleanup_machine_call_ _cleanup_(machine_call_deinit)
-
 /* Begins a call to the daemon, which answers when it has done it. */
-void machine_call(MachineGroup *group, const char *method, const char *target, Slice body, MachineCall *call);
+void machine_call(MachineGroup *group, const char *method, const char *target, Slice body, JsonRequest *call);
 
 /* The same to anyone, with a limit of time. */
-void machine_call_url(MachineGroup *group, const Url *url, const char *target, Usec timeout, MachineCall *call);
+void machine_call_url(MachineGroup *group, const Url *url, const char *target, Usec timeout, JsonRequest *call);
 
 /* Until all calls are done, or group->interrupted. */
-void machine_await(MachineGroup *group, const MachineCall *calls, size_t count);
+void machine_await(MachineGroup *group, const JsonRequest *calls, size_t count);
 
 /* One call, waited for. Gives call->r. */
-int machine_ask(MachineGroup *group, const char *method, const char *target, Slice body, MachineCall *call);
+int machine_ask(MachineGroup *group, const char *method, const char *target, Slice body, JsonRequest *call);
 
 /* Whether the answer (of machine_ask()) means that no daemon has this directory. */
 bool machine_is_nobody_there(int r);

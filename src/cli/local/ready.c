@@ -38,7 +38,7 @@ static bool units_have_settled(const json_t *units, bool *ret_fleet, Buffer *why
 
 bool machine_is_ready(MachineGroup *group, pid_t pid, Buffer *why) {
         Url init = url_in(pid, "/run/faering/init.sock"), fleet = url_in(pid, "/run/faering/fleet.sock");
-        _cleanup_machine_call_ MachineCall units = {0}, machines = {0};
+        _cleanup_json_request_ JsonRequest units = {0}, machines = {0};
         bool has_fleet = false;
 
         buffer_clear(why);

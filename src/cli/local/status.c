@@ -17,7 +17,7 @@ typedef struct Status {
 
 /* What is asked of one machine. */
 typedef struct Probe {
-        MachineCall store, fleet;
+        JsonRequest store, fleet;
         char id[64]; /* of the machine in fleet */
 } Probe;
 
@@ -66,17 +66,14 @@ static void probe_machine(MachineGroup *group, const json_t *machine, Probe *pro
 
 static void await_probes(MachineGroup *group, const Probe *probes, size_t count) {
         for (size_t i = 0; i < count; i++) {
-                const MachineCall *calls[] = {&probes[i].store, &probes[i].fleet};
-
-                for (size_t k = 0; k < ARRAY_SIZE(calls); k++)
-                        while (calls[k]->http)
-                                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)json_request_await(&probes[i].store, &group->loop);
+                (void)json_request_await(&probes[i].fleet, &group->loop);
         }
 }
 
 /* ---- what it means ---- */
 
-static const char *store_word(const MachineCall *call) {
+static const char *store_word(const JsonRequest *call) {
         const json_t *health = json_object_get(call->json, "health");
         const char *word = json_string_value(health);
 
@@ -177,8 +174,8 @@ static int print_machines(Status *status, const json_t *answer) {
                 (void)listing_print(&(Listing){.columns = columns, .no_legend = status->no_legend}, machines);
         for (i = 0; i < json_array_size(machines); i++) {
                 all_work = all_work && str_equals(store_word(&probes[i].store), "healthy") && fleet_units(&probes[i]) >= 0;
-                machine_call_deinit(&probes[i].store);
-                machine_call_deinit(&probes[i].fleet);
+                json_request_deinit(&probes[i].store);
+                json_request_deinit(&probes[i].fleet);
         }
         free(probes);
         return status->check && !all_work ? CLI_FAILED : CLI_OK;
@@ -210,7 +207,7 @@ static int print_host(const Status *status) {
 int machine_verb_status(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_free_ char *output = NULL;
-        _cleanup_machine_call_ MachineCall machines = {0};
+        _cleanup_json_request_ JsonRequest machines = {0};
         Status status = {.group = group};
         bool all = false;
         const Option options[] = {

@@ -133,13 +133,13 @@ static int read_cloud_config(Up *up) {
 /* ---- the daemon ---- */
 
 /* Fills `machines` with what is there. */
-static int reach_daemon(Up *up, MachineCall *machines) {
+static int reach_daemon(Up *up, JsonRequest *machines) {
         MachineGroup *group = up->group;
         Error error = ERROR_NONE;
         int r = machine_ask(group, "GET", "machines", (Slice){NULL, 0}, machines);
 
         if (machine_is_nobody_there(r)) {
-                machine_call_deinit(machines);
+                json_request_deinit(machines);
                 r = machine_daemon_start(group->directory, up->programs, &up->starter, &error);
                 if (r < 0)
                         return cli_fail(group->program, "up: %s", error.text);
@@ -165,7 +165,7 @@ static int make_one(Up *up, size_t i, const json_t *machines) {
         _cleanup_free_ char *make = str_printf("machines/%s", up->names.items[i]),
                             *on = str_printf("machines/%s/on", up->names.items[i]);
         const json_t *known = machine_in(machines, up->names.items[i]);
-        _cleanup_machine_call_ MachineCall made = {0}, powered = {0};
+        _cleanup_json_request_ JsonRequest made = {0}, powered = {0};
         Slice user_data = buffer_slice(&up->user_data);
 
         if (!make || !on)
@@ -184,7 +184,7 @@ static int make_one(Up *up, size_t i, const json_t *machines) {
 static int add_forwards(Up *up) {
         for (size_t i = 0; i < up->forwards.length; i++) {
                 _cleanup_free_ char *target = str_printf("forwards?spec=%s", up->forwards.items[i]);
-                _cleanup_machine_call_ MachineCall call = {0};
+                _cleanup_json_request_ JsonRequest call = {0};
 
                 if (!target || machine_ask(up->group, "POST", target, (Slice){NULL, 0}, &call) < 0)
                         return cli_fail(up->group->program, "up: %s", call.error.text);
@@ -195,7 +195,7 @@ static int add_forwards(Up *up) {
 /* ---- waiting ---- */
 
 /* `waits`: for what, if its services do not answer; or "". */
-static void print_outcome(const MachineCall *call, const char *name, const char *waits) {
+static void print_outcome(const JsonRequest *call, const char *name, const char *waits) {
         const char *why = json_text(call->json, "why"), *power = json_text(call->json, "power");
 
         if (!*why)
@@ -209,7 +209,7 @@ static void print_outcome(const MachineCall *call, const char *name, const char 
                 printf("%-4s %-12s %s: %s\n", name, json_text(call->json, "address"), power, why);
 }
 
-static void print_progress(const Up *up, const MachineCall *calls) {
+static void print_progress(const Up *up, const JsonRequest *calls) {
         size_t count = 0;
 
         for (size_t i = 0; i < up->names.length; i++)
@@ -218,19 +218,19 @@ static void print_progress(const Up *up, const MachineCall *calls) {
         (void)fflush(stdout);
 }
 
-static bool all_done(const MachineCall *calls, size_t count) {
+static bool all_done(const JsonRequest *calls, size_t count) {
         for (size_t i = 0; i < count; i++)
                 if (!calls[i].done)
                         return false;
         return true;
 }
 
-static bool is_well(const MachineCall *call) {
+static bool is_well(const JsonRequest *call) {
         return call->r >= 0 && str_equals(json_text(call->json, "power"), "on") && !*json_text(call->json, "why");
 }
 
 /* Until their services answer; those of a cluster need each other. Whoever is not ready in time says what it waits for. */
-static void wait_until_ready(Up *up, const MachineCall *calls, Buffer *waits) {
+static void wait_until_ready(Up *up, const JsonRequest *calls, Buffer *waits) {
         Usec end = clock_monotonic() + READY_SEC * USEC_PER_SEC;
         bool all = false;
 
@@ -248,7 +248,7 @@ static void wait_until_ready(Up *up, const MachineCall *calls, Buffer *waits) {
         }
 }
 
-static int wait_for_all(Up *up, MachineCall *calls, Buffer *waits) {
+static int wait_for_all(Up *up, JsonRequest *calls, Buffer *waits) {
         bool terminal = isatty(STDOUT_FILENO);
         MachineGroup *group = up->group;
         int code = CLI_OK;
@@ -277,7 +277,7 @@ static int wait_for_all(Up *up, MachineCall *calls, Buffer *waits) {
 }
 
 static int make_all(Up *up, const json_t *machines) {
-        MachineCall calls[PLAN_MACHINES_MAX] = {{0}};
+        JsonRequest calls[PLAN_MACHINES_MAX] = {{0}};
         Buffer waits[PLAN_MACHINES_MAX] = {{0}};
         int code = 0;
 
@@ -290,7 +290,7 @@ static int make_all(Up *up, const json_t *machines) {
         if (code == 0)
                 code = up->group->interrupted ? MACHINE_EXIT_INTERRUPTED : wait_for_all(up, calls, waits);
         for (size_t i = 0; i < up->names.length; i++) {
-                machine_call_deinit(&calls[i]);
+                json_request_deinit(&calls[i]);
                 buffer_deinit(&waits[i]);
         }
         return code;
@@ -321,7 +321,7 @@ static void undo(Up *up) {
         for (size_t i = 0; i < up->names.length; i++) {
                 _cleanup_free_ char *off = str_printf("machines/%s/off?plug=1", up->names.items[i]);
                 _cleanup_free_ char *gone = str_printf("machines/%s", up->names.items[i]);
-                _cleanup_machine_call_ MachineCall first = {0}, second = {0};
+                _cleanup_json_request_ JsonRequest first = {0}, second = {0};
 
                 if (off && up->powered[i])
                         (void)machine_ask(up->group, "POST", off, (Slice){NULL, 0}, &first);
@@ -342,7 +342,7 @@ static void give_up(Up *up) {
 }
 
 static int run(Up *up) {
-        _cleanup_machine_call_ MachineCall machines = {0};
+        _cleanup_json_request_ JsonRequest machines = {0};
         int code = read_cloud_config(up);
 
         if (code == 0)
