@@ -9,6 +9,7 @@
 
 #include "base/json-write.h"
 #include "base/random.h"
+#include "base/time-text.h"
 #include "boot/apply/unit-manager.h"
 #include "boot/config/parts.h"
 #include "boot/include.h"
@@ -491,15 +492,10 @@ typedef struct Outcome {
 static int write_locked_state(BootSession *session, Outcome *outcome, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
-        time_t now = time(NULL);
-        char when[32] = "";
-        struct tm parts;
 
-        if (gmtime_r(&now, &parts))
-                (void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &parts);
         json_begin_object(&json);
         json_field_u64(&json, "version", 1);
-        json_field_string(&json, "when", when);
+        json_field_string(&json, "when", time_text_utc(time(NULL), "%FT%TZ").text);
         json_field_string(&json, "source", session->source ?: "");
         json_field_string(&json, "outcome", outcome->text);
         json_field_string(&json, "unitManager", outcome->manager);

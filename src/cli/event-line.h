@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/time-text.h"
 #include "fleet/event/text.h"
 
 enum { EVENT_LINE_MAX = 4 * EVENT_TEXT_MAX };
@@ -13,14 +14,11 @@ typedef struct EventLine {
 } EventLine;
 
 static inline EventLine event_line(const json_t *event) {
-        const time_t time = (time_t)json_int(event, "time");
-        char stamp[64] = "", by[EVENT_TEXT_MAX];
-        struct tm parts;
+        const TimeText stamp = time_text_local(json_int(event, "time"), "%F %T");
+        char by[EVENT_TEXT_MAX];
         EventLine line;
 
-        if (localtime_r(&time, &parts))
-                (void)strftime(stamp, sizeof(stamp), "%F %T", &parts);
-        (void)snprintf(line.lead, sizeof(line.lead), "%s  %-5s  ", stamp,
+        (void)snprintf(line.lead, sizeof(line.lead), "%s  %-5s  ", stamp.text,
                        event_text_clean(json_text(event, "by"), by, sizeof(by)));
         (void)event_text_clean(json_text(event, "text"), line.text, sizeof(line.text));
         return line;

@@ -23,14 +23,8 @@ const char *client_state_name(ClientState state) {
         return names[state];
 }
 
-ClientExpiry client_format_expiry(const Client *client) {
-        const time_t end = (time_t)client->expires;
-        ClientExpiry expiry = {""};
-        struct tm parts;
-
-        if (!gmtime_r(&end, &parts) || strftime(expiry.text, sizeof(expiry.text), "%Y-%m-%dT%H:%M:%SZ", &parts) == 0)
-                *expiry.text = '\0';
-        return expiry;
+TimeText client_format_expiry(const Client *client) {
+        return time_text_utc(client->expires, "%FT%TZ");
 }
 
 int client_check_lifetime(Usec lifetime, Error *error) {

@@ -4,6 +4,7 @@
  * known by its key, which stays the same when its certificate is renewed. So a revocation also holds for later
  * certificates of that key.
  */
+#include "base/time-text.h"
 #include "cluster/rules/self.h"
 
 #define CLIENT_DAY ((Usec)24 * 3600 * USEC_PER_SEC)
@@ -32,11 +33,7 @@ typedef struct Client {
 } Client;
 
 /* Its end as in RFC 3339, for use within one expression. */
-typedef struct ClientExpiry {
-        char text[sizeof("2000-01-01T00:00:00Z")];
-} ClientExpiry;
-
-ClientExpiry client_format_expiry(const Client *client);
+TimeText client_format_expiry(const Client *client);
 
 /* The options of the commands that ask for a certificate, for a table of base/options.h. */
 #define CLIENT_OPTIONS(read_only, lifetime)                                                                            \

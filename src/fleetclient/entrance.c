@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/json.h"
+#include "base/time-text.h"
 
 json_t *entrance_read(FleetClient *client) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -19,13 +20,7 @@ json_t *entrance_certificate(const json_t *entrance, const char *host) {
 }
 
 void entrance_format_day(const json_t *seconds, Buffer *to) {
-        const time_t when = (time_t)json_integer_value(seconds);
-        char text[32] = "";
-        struct tm day;
-
-        if (gmtime_r(&when, &day))
-                (void)strftime(text, sizeof(text), "%Y-%m-%d", &day);
-        (void)buffer_append_string(to, text);
+        (void)buffer_append_string(to, time_text_utc(json_integer_value(seconds), "%F").text);
 }
 
 void entrance_describe_certificate(const json_t *certificate, Buffer *to) {

@@ -47,14 +47,8 @@ json_t *notify_clean_text(const char *text) {
         return json_sprintf("%s%s", line, at < total ? "…" : "");
 }
 
-NotifyTime notify_time(int64_t seconds) {
-        const time_t when = (time_t)seconds;
-        NotifyTime result = {""};
-        struct tm parts;
-
-        if (gmtime_r(&when, &parts))
-                (void)strftime(result.text, sizeof(result.text), "%Y-%m-%d %H:%M UTC", &parts);
-        return result;
+TimeText notify_time(int64_t seconds) {
+        return time_text_utc(seconds, "%F %R UTC");
 }
 
 /* ---- the words ---- */
@@ -79,7 +73,7 @@ static json_t *make_title(const json_t *message) {
 
 static void write_item(const json_t *item, bool advises, Buffer *to) {
         const char *text = json_text(item, "text"), *next = advises ? json_text(item, "next") : "";
-        const NotifyTime since = notify_time(notify_number(item, "since"));
+        const TimeText since = notify_time(notify_number(item, "since"));
 
         if (json_object_get(item, "until"))
                 (void)buffer_printf(to, "Over: %s from %s to %s.%s%s\n", json_text(item, "title"), since.text,

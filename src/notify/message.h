@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/buffer.h"
+#include "base/time-text.h"
 
 /* ntfy makes an attachment of more than 4,096 bytes. Slack takes longer texts. */
 enum { NOTIFY_TEXT_MAX = 2800 };
@@ -26,9 +27,5 @@ const char *notify_explain_refusal(long status, Slice body);
 /* Makes one line of valid UTF-8 and of limited length. NULL without memory. */
 json_t *notify_clean_text(const char *text);
 
-typedef struct NotifyTime {
-        char text[32];
-} NotifyTime;
-
 /* "2026-03-01 03:12 UTC" */
-NotifyTime notify_time(int64_t seconds);
+TimeText notify_time(int64_t seconds);

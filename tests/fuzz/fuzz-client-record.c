@@ -12,6 +12,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                 return 0;
         assert(machine_name_check(client.name, NULL) == 0);
         assert(client.state == CLIENT_STATE_REPLACED && client.lifetime <= CLIENT_LIFETIME_MAX);
-        assert(strlen(client_format_expiry(&client).text) < sizeof(ClientExpiry));
+        assert(strlen(client_format_expiry(&client).text) <= strlen("2000-01-01T00:00:00Z"));
         return 0;
 }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/time-text.h"
 #include "cli/backup/target.h"
 
 #define PREFIX "faering-"
@@ -15,13 +16,11 @@
 enum { TIME_LENGTH = 16 /* 20261222T173106Z */, BESIDE_LENGTH = 8 /* ".XXXXXX~" */ };
 
 char *backup_regular_name(const char *folder, const char *cluster, int64_t seconds) {
-        time_t time = (time_t)seconds;
-        char text[TIME_LENGTH + 1];
-        struct tm utc;
+        const TimeText time = time_text_utc(seconds, TIME_FORMAT);
 
-        if (!gmtime_r(&time, &utc) || strftime(text, sizeof(text), TIME_FORMAT, &utc) != TIME_LENGTH)
+        if (strlen(time.text) != TIME_LENGTH)
                 return NULL;
-        return str_printf("%s/" PREFIX "%s-%s" SUFFIX, folder, cluster, text);
+        return str_printf("%s/" PREFIX "%s-%s" SUFFIX, folder, cluster, time.text);
 }
 
 static bool is_time(const char *text) {

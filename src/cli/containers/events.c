@@ -4,10 +4,11 @@
 #include <time.h>
 
 #include "base/json.h"
+#include "base/time-text.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/show.h"
 
-enum { LINE_MAX_BYTES = 1 << 20, TIME_TEXT = 64 };
+enum { LINE_MAX_BYTES = 1 << 20 };
 
 typedef struct Events {
         const ContainersGroup *group;
@@ -24,23 +25,16 @@ typedef struct Events {
 static void print_event(const json_t *event) {
         const json_t *actor = json_object_get(event, "Actor");
         const int64_t at = json_int(event, "timeNano");
-        const time_t seconds = (time_t)(at / 1000000000);
+        const TimeText offset = time_text_local(at / 1000000000, "%z"); /* "+0100" */
         json_auto_t *attributes = containers_sort(json_object_get(actor, "Attributes"));
         const char *key, *separator = " (";
-        char text[TIME_TEXT] = "", zone[TIME_TEXT] = "";
+        char zone[sizeof("+01:00")] = "Z";
         json_t *value;
-        struct tm tm = {0};
 
-        if (localtime_r(&seconds, &tm)) {
-                (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &tm);
-                (void)strftime(zone, sizeof(zone), "%z", &tm);
-        }
-        if (str_equals(zone, "+0000"))
-                (void)snprintf(zone, sizeof(zone), "Z");
-        else if (strlen(zone) == 5) /* "+0100" */
-                (void)snprintf(zone + 3, sizeof(zone) - 3, ":%02ld", labs(tm.tm_gmtoff) / 60 % 60);
-        printf("%s.%09lld%s %s %s %s", text, (long long)(at % 1000000000), zone, json_text(event, "Type"),
-               json_text(event, "Action"), json_text(actor, "ID"));
+        if (!str_equals(offset.text, "+0000"))
+                (void)snprintf(zone, sizeof(zone), "%.3s:%.2s", offset.text, offset.text + 3);
+        printf("%s.%09lld%s %s %s %s", time_text_local(at / 1000000000, "%FT%T").text, (long long)(at % 1000000000),
+               zone, json_text(event, "Type"), json_text(event, "Action"), json_text(actor, "ID"));
         json_object_foreach (attributes, key, value) {
                 printf("%s%s=%s", separator, key, json_as_text(value));
                 separator = ", ";

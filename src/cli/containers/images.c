@@ -4,6 +4,7 @@
 
 #include "base/human.h"
 #include "base/json.h"
+#include "base/time-text.h"
 #include "base/version.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/show.h"
@@ -20,12 +21,8 @@ static json_t *fields(const json_t *image, const char *name, bool whole) {
         const char *id = json_text(image, "Id"), *colon = strrchr(name, ':'),
                    *digest = json_string_value(json_array_get(json_object_get(image, "RepoDigests"), 0)) ?: "";
         const WallUsec at = (WallUsec)json_integer_value(json_object_get(image, "Created")) * (WallUsec)USEC_PER_SEC, now = clock_wall();
-        const time_t seconds = (time_t)(at / (WallUsec)USEC_PER_SEC);
-        char text[64] = "";
-        struct tm tm;
+        const TimeText time = time_text_local(json_int(image, "Created"), "%F %T %z %Z");
 
-        if (localtime_r(&seconds, &tm))
-                (void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S %z %Z", &tm);
         human_duration(now > at ? (Usec)(now - at) : 0, &created);
         (void)buffer_append_string(&created, " ago");
         human_size((uint64_t)json_integer_value(json_object_get(image, "Size")), &size);
@@ -33,7 +30,7 @@ static json_t *fields(const json_t *image, const char *name, bool whole) {
                 id += strlen("sha256:");
         return json_pack("{s:s#, s:s, s:s#, s:s, s:s, s:s, s:s}", "Repository", name, (int)(colon ? (size_t)(colon - name) : strlen(name)),
                          "Tag", colon ? colon + 1 : "<none>", "ID", id, (int)(whole ? strlen(id) : min_of(strlen(id), (size_t)12)),
-                         "CreatedSince", buffer_string(&created) ?: "", "Size", buffer_string(&size) ?: "", "CreatedAt", text, "Digest",
+                         "CreatedSince", buffer_string(&created) ?: "", "Size", buffer_string(&size) ?: "", "CreatedAt", time.text, "Digest",
                          strchr(digest, '@') ? strchr(digest, '@') + 1 : "<none>");
 }
 

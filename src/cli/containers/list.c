@@ -5,6 +5,7 @@
 
 #include "base/human.h"
 #include "base/json.h"
+#include "base/time-text.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/ports.h"
 #include "cli/containers/show.h"
@@ -140,12 +141,9 @@ static json_t *row_fields(json_t *row, bool whole) {
                                 networks = BUFFER_INIT, sizes = BUFFER_INIT;
         _cleanup_free_ char *labels = containers_join_labels(json_object_get(row, "Labels")),
                             *volumes = str_printf("%zu", count_volumes(json_object_get(row, "Mounts")));
-        const time_t seconds = (time_t)json_integer_value(json_object_get(row, "Created"));
-        char at[64] = "", image[ID_SHOWN + 1];
-        struct tm tm;
+        const TimeText at = time_text_local(json_int(row, "Created"), "%F %T %z %Z");
+        char image[ID_SHOWN + 1];
 
-        if (localtime_r(&seconds, &tm))
-                (void)strftime(at, sizeof(at), "%Y-%m-%d %H:%M:%S %z %Z", &tm);
         append_names(row, &names);
         containers_format_ports(json_object_get(row, "Ports"), &ports);
         append_created(row, &created);
@@ -157,7 +155,7 @@ static json_t *row_fields(json_t *row, bool whole) {
                          whole ? (int)strlen(json_text(row, "Id")) : ID_SHOWN, "Image", image_text(row, whole, image), "Command",
                          buffer_string(&command) ?: "", "Names", buffer_string(&names) ?: "", "Ports", buffer_string(&ports) ?: "",
                          "RunningFor", buffer_string(&created) ?: "", "Status", json_text(row, "Status"), "State", json_text(row, "State"),
-                         "Labels", labels ?: "", "CreatedAt", at, "Mounts", buffer_string(&mounts) ?: "", "Networks",
+                         "Labels", labels ?: "", "CreatedAt", at.text, "Mounts", buffer_string(&mounts) ?: "", "Networks",
                          buffer_string(&networks) ?: "", "Size", buffer_string(&sizes) ?: "0B", "LocalVolumes", volumes ?: "", SHOW_LABEL,
                          json_object_get(row, "Labels") ?: json_null());
 }

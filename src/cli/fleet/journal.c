@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/json.h"
+#include "base/time-text.h"
 #include "cli/fleet/journal.h"
 #include "fleetclient/names.h"
 
@@ -58,8 +59,6 @@ static void print_json(const JournalLine *line) {
 static void print_line(JournalForm form, const JournalLine *line) {
         time_t seconds = (time_t)(line->time / (json_int_t)USEC_PER_SEC);
         json_int_t pid = json_integer_value(json_object_get(line->json, "pid"));
-        struct tm parts;
-        char at[32] = "";
 
         if (form == JOURNAL_JSON || form == JOURNAL_CAT) {
                 if (form == JOURNAL_JSON)
@@ -68,9 +67,7 @@ static void print_line(JournalForm form, const JournalLine *line) {
                         print_text(line);
                 return;
         }
-        if (localtime_r(&seconds, &parts))
-                (void)strftime(at, sizeof(at), form == JOURNAL_ISO ? "%Y-%m-%dT%H:%M:%S%z" : "%b %d %H:%M:%S", &parts);
-        printf("%s %s", at, line->stream->unit);
+        printf("%s %s", time_text_local(seconds, form == JOURNAL_ISO ? "%FT%T%z" : "%b %d %T").text, line->stream->unit);
         if (line->stream->names_machine)
                 printf(" on %s", fleet_machine_label(line->stream->machine).text);
         if (pid > 0) /* otherwise it is the supervisor that says it */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/time-text.h"
 #include "cli/fleet/live.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
@@ -254,13 +255,7 @@ static int list_units_once(FleetGroup *group, const ListOptions *options) {
 /* ---- list-units -w where the output is no terminal: a line for each unit that is another one than before ---- */
 
 static void print_at(const char *line, const char *what) {
-        time_t now = (time_t)(clock_wall() / (WallUsec)USEC_PER_SEC);
-        struct tm parts;
-        char at[16] = "";
-
-        if (localtime_r(&now, &parts))
-                (void)strftime(at, sizeof(at), "%H:%M:%S", &parts);
-        printf("%s  %s%s\n", at, line, what);
+        printf("%s  %s%s\n", time_text_local(time(NULL), "%T").text, line, what);
 }
 
 static int list_changes(FleetGroup *group, const ListOptions *options, json_t **told) {

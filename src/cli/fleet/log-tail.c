@@ -4,17 +4,14 @@
 #include <time.h>
 
 #include "base/json.h"
+#include "base/time-text.h"
 
 enum { CONNECT_SEC = 3, ANSWER_SEC = 10 };
 
 static void print_line(const json_t *line, const char *indent, FILE *to) {
         time_t seconds = (time_t)(json_int(line, "time") / (json_int_t)USEC_PER_SEC);
-        struct tm parts;
-        char at[32] = "";
 
-        if (localtime_r(&seconds, &parts))
-                (void)strftime(at, sizeof(at), "%b %d %H:%M:%S", &parts);
-        (void)fprintf(to, "%s%s ", indent, at);
+        (void)fprintf(to, "%s%s ", indent, time_text_local(seconds, "%b %d %T").text);
         /* What a program wrote must not control the reader's terminal. */
         for (const char *c = json_text(line, "text"); *c; c++)
                 (void)fputc((unsigned char)*c < ' ' && *c != '\t' ? ' ' : *c, to);

@@ -7,6 +7,7 @@
 #include "backup/contents.h"
 #include "backup/sealed.h"
 #include "base/random.h"
+#include "base/time-text.h"
 #include "cli/backup/backup.h"
 #include "cli/cluster/cluster.h"
 #include "cli/refuse-context.h"
@@ -138,18 +139,14 @@ static int write_data(void *userdata, const char *peer_url, Error *error) {
 /* ---- the verb ---- */
 
 static void print_contents(const Restored *restored) {
-        time_t seconds = (time_t)(restored->time / (WallUsec)USEC_PER_SEC);
+        const TimeText when = time_text_utc(restored->time / (WallUsec)USEC_PER_SEC, "%F %T UTC");
         const char *cluster = restored->head.cluster;
         const SavedAuthority authority = authority_of(restored);
         const char *why = restore_needs_new_authority(&authority);
-        char when[40] = "?";
-        struct tm utc;
 
-        if (gmtime_r(&seconds, &utc))
-                (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &utc);
         printf("Backup of cluster %s%s%sat index %llu, made %s%s%s.\n", *cluster ? "\"" : "", cluster,
-               *cluster ? "\" " : "", (unsigned long long)restored->index, when, *restored->head.machine ? " on " : "",
-               restored->head.machine);
+               *cluster ? "\" " : "", (unsigned long long)restored->index, when.text,
+               *restored->head.machine ? " on " : "", restored->head.machine);
         if (restored->head.without_users)
                 printf("It lacks users and roles: if the cluster had some, create them again.\n");
         if (restored_lacks_files_key(restored))

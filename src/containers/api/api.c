@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/time-text.h"
 #include "containers/api/handlers.h"
 
 #define COMMON                                                                                                         \
@@ -219,16 +220,11 @@ EngineCall *api_call_with_body(HttpRequest *request, unsigned status, Buffer *bo
 }
 
 void api_format_time(WallUsec at, char text[static 40]) {
-        time_t seconds = (time_t)(at / (WallUsec)USEC_PER_SEC);
-        struct tm tm;
-        size_t n;
-
         if (at == 0) {
                 (void)snprintf(text, 40, "0001-01-01T00:00:00Z");
                 return;
         }
-        n = strftime(text, 40, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
-        (void)snprintf(text + n, 40 - n, ".%06lld000Z", (long long)(at % (WallUsec)USEC_PER_SEC));
+        (void)snprintf(text, 40, "%.21s.%06lld000Z", time_text_utc(at / (WallUsec)USEC_PER_SEC, "%FT%T").text, (long long)(at % (WallUsec)USEC_PER_SEC));
 }
 
 void api_write_json(JsonWriter *json, const char *key, const json_t *value) {

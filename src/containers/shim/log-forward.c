@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/options.h"
+#include "base/time-text.h"
 
 #define PAUSE (5 * USEC_PER_SEC) /* after a failure: a stuck receiver must not cost each line WAIT_SEC */
 
@@ -94,20 +95,17 @@ static void add_fields(Buffer *to, const StringList *pairs) {
 static void format_syslog(const LogForward *forward, unsigned severity, Slice line, WallUsec now, Buffer *to) {
         const time_t seconds = (time_t)(now / (WallUsec)USEC_PER_SEC);
         const char *tag = forward->tag ?: "-";
-        char stamp[40], host[HOST_NAME_MAX + 1] = "-";
-        struct tm tm;
+        char host[HOST_NAME_MAX + 1] = "-";
 
         (void)gethostname(host, HOST_NAME_MAX);
         (void)buffer_printf(to, "<%u>", (unsigned)forward->facility * 8 + severity);
         if (str_starts_with(forward->format, "rfc5424")) {
-                (void)strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
-                (void)buffer_printf(to, "1 %s", stamp);
+                (void)buffer_printf(to, "1 %s", time_text_utc(seconds, "%FT%T").text);
                 if (str_ends_with(forward->format, "micro"))
                         (void)buffer_printf(to, ".%06lld", (long long)(now % (WallUsec)USEC_PER_SEC));
                 (void)buffer_printf(to, "Z %s %s %d %s - ", host, tag, (int)getpid(), tag);
         } else {
-                (void)strftime(stamp, sizeof(stamp), "%b %e %H:%M:%S ", localtime_r(&seconds, &tm));
-                (void)buffer_append_string(to, stamp);
+                (void)buffer_append_string(to, time_text_local(seconds, "%b %e %T ").text);
                 if (str_equals(forward->format, "rfc3164"))
                         (void)buffer_printf(to, "%s ", host);
                 (void)buffer_printf(to, "%s[%d]: ", tag, (int)getpid());

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "base/time-text.h"
 #include "fleet/agent/attempt.h"
 
 enum {
@@ -149,20 +150,16 @@ static void wait_and_retry(Attempt *attempt, TransientKind kind, const char *det
         Agent *agent = unit->agent;
         Usec delay = transient_delay(++attempt->failed);
         time_t seconds = (time_t)((agent->host->wall(agent->host) + (WallUsec)delay) / (WallUsec)USEC_PER_SEC);
-        struct tm parts;
-        char at[16] = "";
 
         attempt_end_watch(attempt);
         end_readings(attempt);
-        if (gmtime_r(&seconds, &parts))
-                (void)strftime(at, sizeof(at), "%H:%M:%S", &parts);
         free(attempt->cause);
         attempt->cause = kind == TRANSIENT_ENGINE
                                  ? strdup("the container engine is not running")
                                  : str_printf("its image could not be pulled%s%s", *detail ? ": " : "", detail);
         free(attempt->text);
-        attempt->text = str_printf("%s; next attempt at %s UTC, after a pause of %u s", attempt->cause ?: "", at,
-                                   (unsigned)(delay / USEC_PER_SEC));
+        attempt->text = str_printf("%s; next attempt at %s UTC, after a pause of %u s", attempt->cause ?: "",
+                                   time_text_utc(seconds, "%T").text, (unsigned)(delay / USEC_PER_SEC));
         attempt->phase = RETRY_WAITING;
         attempt_plan(attempt, &attempt->again, delay);
         agent_note(agent, "%s has failed: %s", unit->name, attempt->text ?: "");

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/siphash.h"
+#include "base/time-text.h"
 #include "fleet/unit/volume-name.h"
 #include "fleet/volume/records.h"
 
@@ -26,13 +27,9 @@ bool copy_id_is_valid(const char *id) {
 }
 
 void copy_id_make(WallUsec at, uint64_t random, char ret[static COPY_ID_SIZE]) {
-        const time_t seconds = (time_t)(at / (WallUsec)USEC_PER_SEC);
-        struct tm parts = {0};
-        size_t length;
+        const TimeText time = time_text_utc(at / (WallUsec)USEC_PER_SEC, "%Y%m%dT%H%M%SZ");
 
-        (void)gmtime_r(&seconds, &parts);
-        length = strftime(ret, COPY_ID_SIZE, "%Y%m%dT%H%M%SZ", &parts);
-        (void)snprintf(ret + length, COPY_ID_SIZE - length, "-%06" PRIx64, random & 0xffffff);
+        (void)snprintf(ret, COPY_ID_SIZE, "%.16s-%06" PRIx64, time.text, random & 0xffffff);
 }
 
 bool copy_volumes_are_valid(json_t *volumes) {
