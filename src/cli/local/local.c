@@ -2,11 +2,11 @@
 
 #include <errno.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <stdio.h>
 
 #include "base/json.h"
 #include "cli/group.h"
+#include "os/unix-socket.h"
 
 const Verb machine_verbs[] = {
         {"up", "[N | MACHINE…]", "create N local machines (default: 3), or power on the named ones", machine_verb_up,
@@ -126,11 +126,7 @@ json_t *machine_in(const json_t *answer, const char *name) {
 
 bool machine_daemon_runs(const char *directory) {
         _cleanup_free_ char *path = str_printf("%s/control.sock", directory ?: MACHINES_DIRECTORY_DEFAULT);
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-        if (!path || fd < 0 || strlen(path) >= sizeof(address.sun_path))
-                return true; /* "faering local status" says what is wrong */
-        memcpy(address.sun_path, path, strlen(path));
-        return connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 || errno == EAGAIN;
+        /* If the path is too long, "faering local status" says so. */
+        return !path || strlen(path) >= sizeof(((struct sockaddr_un *)0)->sun_path) || unix_socket_listens(path);
 }

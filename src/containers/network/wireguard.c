@@ -9,7 +9,6 @@
 #include <ifaddrs.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
@@ -17,6 +16,7 @@
 #include "os/file.h"
 #include "os/link.h"
 #include "os/run-program.h"
+#include "os/unix-socket.h"
 
 #define ROUTES "/proc/thread-self/net/route"
 #define CONTROL_FOLDER "/var/run/wireguard"
@@ -124,14 +124,11 @@ static void on_program_ended(uv_poll_t *poll, int status, int events) {
 
 /* Does nothing if no wireguard-go serves the link. */
 static void watch_program(WireGuard *wireguard) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        _cleanup_free_ char *path = str_printf(CONTROL_FOLDER "/%s.sock", wireguard->link);
+        _cleanup_close_ int fd = path && !wireguard->watch ? unix_socket_connect(path) : -1;
         _cleanup_free_ Watch *watch = calloc(1, sizeof(*watch));
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), CONTROL_FOLDER "/%s.sock", wireguard->link);
-        if (wireguard->watch || fd < 0 || !watch ||
-            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            uv_poll_init(wireguard->settings->loop, &watch->poll, fd) < 0)
+        if (fd < 0 || !watch || uv_poll_init(wireguard->settings->loop, &watch->poll, fd) < 0)
                 return;
         watch->fd = take_fd(fd);
         watch->poll.data = wireguard;

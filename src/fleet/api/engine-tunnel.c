@@ -5,20 +5,11 @@
 #include "fleet/api/engine-tunnel.h"
 
 #include <errno.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "fleet/api/handlers.h"
 #include "fleet/api/tunnel.h"
-
-static int connect_to(const char *path) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-        return fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : take_fd(fd);
-}
+#include "os/unix-socket.h"
 
 void fleet_engine_tunnel_handle(FleetApi *api, HttpRequest *request, const char *path) {
         Error error;
@@ -31,9 +22,9 @@ void fleet_engine_tunnel_handle(FleetApi *api, HttpRequest *request, const char 
         }
         if (!fleet_tunnel_is_for_here(api, request))
                 return;
-        fd = connect_to("/run/faering/containers.sock");
+        fd = unix_socket_connect("/run/faering/containers.sock");
         if (fd == -ENOENT)
-                fd = connect_to("/run/docker.sock");
+                fd = unix_socket_connect("/run/docker.sock");
         if (fd >= 0) {
                 fleet_tunnel_here(api, request, fd);
                 return;

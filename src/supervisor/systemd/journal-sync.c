@@ -5,8 +5,8 @@
  */
 #include <assert.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
+#include "os/unix-socket.h"
 #include "supervisor/systemd/internal.h"
 
 #define JOURNALD_SOCKET "/run/systemd/journal/io.systemd.journal"
@@ -53,11 +53,10 @@ static void on_timer(uv_timer_t *timer) {
 
 static bool ask(Systemd *s) {
         static const char call[] = "{\"method\":\"io.systemd.Journal.Synchronize\"}"; /* the NUL ends a message */
-        static const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = JOURNALD_SOCKET};
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        _cleanup_close_ int fd = unix_socket_connect(JOURNALD_SOCKET);
         _cleanup_free_ uv_poll_t *poll = calloc(1, sizeof(*poll));
 
-        if (fd < 0 || !poll || connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        if (fd < 0 || !poll)
                 return false;
         if (send(fd, call, sizeof(call), MSG_NOSIGNAL) != (ssize_t)sizeof(call) || uv_poll_init(s->loop, poll, fd) < 0)
                 return false;
