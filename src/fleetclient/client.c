@@ -163,26 +163,32 @@ char *fleet_unit_target(const char *resource, const char *name) {
         return buffer_steal_string(&target, NULL);
 }
 
-int fleet_client_get(FleetClient *client, const char *target, const char *value, Usec timeout, JsonAnswer *ret,
-                     Error *error) {
-        HttpCallSpec spec = {.url = &client->endpoint, .head_timeout = timeout};
+static int get(FleetClient *client, HttpCallSpec spec, const char *value, JsonAnswer *ret, Error *error) {
         _cleanup_buffer_ Buffer whole = BUFFER_INIT;
 
-        if (!target || buffer_append_string(&whole, target) < 0 ||
+        if (!spec.target || buffer_append_string(&whole, spec.target) < 0 ||
             url_encode(&whole, URL_SEGMENT, slice_from(value ?: "")) < 0)
                 return -ENOMEM;
+        spec.url = &client->endpoint;
         spec.target = buffer_string(&whole);
         return spec.target ? json_call(&client->loop, client->http, &spec, ret, error) : -ENOMEM;
 }
 
+int fleet_client_get(FleetClient *client, const char *target, const char *value, Usec timeout, JsonAnswer *ret,
+                     Error *error) {
+        return get(client, (HttpCallSpec){.target = target, .head_timeout = timeout}, value, ret, error);
+}
+
 int fleet_client_wait(FleetClient *client, const FleetWait *wait, JsonAnswer *ret, Error *error) {
-        const Usec timeout = wait->patience > 0 ? wait->seconds * USEC_PER_SEC + wait->patience : 0;
+        HttpCallSpec spec = {.connect_timeout = client->request_timeout,
+                             .head_timeout = wait->patience > 0 ? wait->seconds * USEC_PER_SEC + wait->patience : 0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
         (void)buffer_printf(&target, "/faering/v1/changes?since=%" PRIu64 "&wait=%u", wait->since, wait->seconds);
         if (wait->unit)
                 (void)buffer_printf(&target, "&until=%s&unit=", wait->until);
-        return fleet_client_get(client, buffer_string(&target), wait->unit, timeout, ret, error);
+        spec.target = buffer_string(&target);
+        return get(client, spec, wait->unit, ret, error);
 }
 
 int fleet_client_await_change(FleetClient *client, uint64_t *number, unsigned seconds, Error *error) {
