@@ -4,7 +4,10 @@
 #include "fleetclient/names.h"
 
 int fleet_check(FleetGroup *group, int r) {
-        return ui_check(&group->ui, r, &group->error);
+        const int code = ui_check(&group->ui, r, &group->error);
+
+        group->error = ERROR_NONE; /* a later failure may have no text */
+        return code;
 }
 
 int fleet_complain_answer(FleetGroup *group, const JsonAnswer *answer) {
