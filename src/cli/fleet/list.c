@@ -90,6 +90,7 @@ static int print_fields(FleetGroup *group, const Column *known, const ListOption
         Column chosen[FIELDS_MAX + 1] = {0};
         const Listing listing = {.columns = chosen, .style = group->old ? TABLE_TABS : TABLE_SPACES, .no_legend = options->no_legend, .empty = "-",
                                  .most = options->watch ? fleet_live_lines() : 0, .userdata = &(ListView){machines, options->full}};
+        int code;
 
         if (options->output && str_equals(options->output, "json")) {
                 add_names(entries);
@@ -98,7 +99,10 @@ static int print_fields(FleetGroup *group, const Column *known, const ListOption
         }
         if (options->output && !str_equals(options->output, "table"))
                 return fleet_refuse(group, "unknown output format \"%s\": use table or json", options->output);
-        return choose_fields(group, known, options, chosen) ?: listing_print(&listing, entries);
+        code = choose_fields(group, known, options, chosen);
+        if (code != 0)
+                return code;
+        return listing_print(&listing, entries);
 }
 
 static void list_options_deinit(ListOptions *list) {

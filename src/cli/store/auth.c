@@ -38,8 +38,11 @@ int store_auth_look(StoreGroup *group, const char *kind, const char *name, json_
 }
 
 int store_auth_connect(StoreGroup *group, const StoreArguments *arguments, const char *complaint) {
-        const int code = store_check_words(group, arguments, complaint) ?: store_connect(group);
+        int code = store_check_words(group, arguments, complaint);
 
+        if (code != 0)
+                return code;
+        code = store_connect(group);
         /* these verbs say it twice */
         if (code == 0 && group->debug && group->old)
                 store_show_endpoints(group);

@@ -162,8 +162,11 @@ static int run_command(StoreGroup *group, const StoreArguments *arguments, Strin
 static int run(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_string_list_ StringList words = {0};
         char *last;
-        int code = store_connect(group) ?: store_check_words(group, arguments, "Error:  key and command to exec required");
+        int code = store_connect(group);
 
+        if (code != 0)
+                return code;
+        code = store_check_words(group, arguments, "Error:  key and command to exec required");
         if (code != 0)
                 return code;
         for (size_t i = 0; i < arguments->words.length; i++)

@@ -273,8 +273,11 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
         _cleanup_store_failure_ StoreFailure failure = {0};
         _cleanup_store_answer_ StoreAnswer answer = {0};
         json_t *list, *members;
-        int r, code = store_check_words(group, arguments, NULL) ?: store_connect_without_sync(group);
+        int r, code = store_check_words(group, arguments, NULL);
 
+        if (code != 0)
+                return code;
+        code = store_connect_without_sync(group);
         if (code != 0)
                 return code;
         r = store_http_do(group->http, &request, &answer, &failure);

@@ -20,10 +20,14 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
                 .quorum = arguments->quorum,
         };
         StoreReply reply;
-        int code = store_check_words(group, arguments, NULL) ?: store_connect(group);
+        int code = store_check_words(group, arguments, NULL);
 
-        if (code == 0)
-                code = store_request(group, &request, &reply);
+        if (code != 0)
+                return code;
+        code = store_connect(group);
+        if (code != 0)
+                return code;
+        code = store_request(group, &request, &reply);
         if (code != 0)
                 return code;
         if (group->output != STORE_OUTPUT_SIMPLE)

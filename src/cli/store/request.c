@@ -205,8 +205,11 @@ int store_check_words(const StoreGroup *group, const StoreArguments *arguments, 
 }
 
 int store_connect_for_key(StoreGroup *group, const StoreArguments *arguments, const char **ret_key) {
-        const int code = store_connect(group) ?: store_check_words(group, arguments, "Error:  key required");
+        int code = store_connect(group);
 
+        if (code != 0)
+                return code;
+        code = store_check_words(group, arguments, "Error:  key required");
         if (code == 0)
                 *ret_key = arguments->words.items[0];
         return code;

@@ -26,7 +26,9 @@ int notify_store_read(NotifyStore *store, Freshness freshness, Error *error) {
 }
 
 int notify_store_open(NotifyStore *store, const FleetClient *fleet, Freshness freshness, Error *error) {
-        return service_open_store(fleet, &store->system, error) ?: notify_store_read(store, freshness, error);
+        const int r = service_open_store(fleet, &store->system, error);
+
+        return r < 0 ? r : notify_store_read(store, freshness, error);
 }
 
 int notify_store_swap(NotifyStore *store, const char *key, const json_t *value, unsigned ttl, Error *error) {
