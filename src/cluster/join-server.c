@@ -4,7 +4,6 @@
 
 #include "base/json-write.h"
 #include "base/list.h"
-#include "base/log.h"
 #include "base/secret.h"
 #include "cluster/rules/join.h"
 #include "cluster/rules/port.h"

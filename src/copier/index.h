@@ -9,7 +9,6 @@ typedef struct Index {
 } Index;
 
 void index_deinit(Index *index);
-#define _cleanup_index_ _cleanup_(index_deinit)
 
 /* -ENOMEM. */
 int index_add(Index *index, uint64_t item);

@@ -12,7 +12,6 @@
 #include "base/volume-files.h"
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
-#include "fleet/copy/fields.h"
 #include "os/unix-socket.h"
 
 enum { LIST_SEC = 30 };

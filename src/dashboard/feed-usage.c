@@ -2,7 +2,6 @@
 #include "base/json.h"
 #include "dashboard/feed.h"
 #include "fleetclient/client.h"
-#include "status/facts.h"
 
 #define ANSWER_TIMEOUT (5 * USEC_PER_SEC)
 

@@ -5,7 +5,6 @@
 #include "notify/sight.h"
 
 #include "base/json.h"
-#include "notify/fields.h"
 
 const NotifyTopic notify_topics[] = {
         {"majority", "", "", " has no majority", " had no majority"},

@@ -11,7 +11,6 @@
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
 #include "offsite/offsite.h"
-#include "offsite/settings.h"
 #include "offsite/snapshots.h"
 #include "os/file.h"
 

@@ -9,7 +9,6 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 
-#include "app/names.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "cluster/rules/keys.h"

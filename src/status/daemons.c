@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "net/json-request.h"
 
 #define BUSY_TIMEOUT (10 * USEC_PER_SEC) /* a daemon on a busy machine must not pass for one that is down */

@@ -9,7 +9,6 @@ typedef struct Project {
 } Project;
 
 void project_deinit(Project *project);
-#define _cleanup_project_ _cleanup_(project_deinit)
 
 /* Reads the project and drafts it, so that every mistake shows before the cluster is asked. */
 int project_read(const Ui *ui, ComposeRequest *request, Project *project);

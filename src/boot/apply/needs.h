@@ -13,7 +13,6 @@ typedef struct Lost {
 } Lost;
 
 void lost_deinit(Lost *lost);
-#define _cleanup_lost_ _cleanup_(lost_deinit)
 
 /* Fills a zeroed `lost`; `failed` says of each step of the plan whether it could not be carried out. -ENOMEM. */
 int needs_find_lost(const BootPlan *plan, const bool *failed, Lost *lost);

@@ -5,7 +5,6 @@
  */
 
 #include "app/deploy/upload.h"
-#include "app/diff.h"
 #include "app/placement.h"
 #include "base/array.h"
 #include "base/json.h"

@@ -3,7 +3,6 @@
 
 #include "cli/cluster/cluster.h"
 #include "cluster/assemble/assemble.h"
-#include "cluster/rules/self.h"
 
 int cluster_verb_join(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;

@@ -1,6 +1,5 @@
 #include "cli/containers/containers.h"
 
-#include "base/json.h"
 #include "base/version.h"
 
 const Verb containers_verbs[] = {

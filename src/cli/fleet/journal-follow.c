@@ -3,7 +3,6 @@
  * hand-over, global units and new instances. The states are read again only when the daemon says that something has changed.
  */
 #include "base/json.h"
-#include "cli/fleet-context.h"
 #include "cli/fleet/journal.h"
 #include "fleetclient/names.h"
 

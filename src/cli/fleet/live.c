@@ -1,6 +1,5 @@
 #include "cli/fleet/live.h"
 
-#include <inttypes.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <unistd.h>

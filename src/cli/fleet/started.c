@@ -1,7 +1,6 @@
 /* Follows started units side by side, by the states that their machines report. */
 #include "cli/fleet/started.h"
 
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "base/json.h"

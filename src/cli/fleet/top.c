@@ -1,5 +1,4 @@
 /* top: what units use of their machines, as these count it: two looks at each, and what lies between. */
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "base/json.h"

@@ -1,5 +1,4 @@
 /* update: another text for running units, step by step; what goes wrong is taken back. */
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "base/array.h"

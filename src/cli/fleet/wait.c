@@ -6,7 +6,6 @@
 
 #include "base/json.h"
 #include "cli/fleet/look.h"
-#include "cli/fleet/volumes.h"
 
 enum { LOOK_MSEC = 50, WINDOW_SEC = 2, ACTIVE_SEC = 2, SETTLE_MSEC = 100, WAIT_SEC_MAX = 20, TELL_SEC = 2 };
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 #include <stdio.h>
+#include <sys/un.h>
 
 #include "base/json.h"
 #include "cli/group.h"

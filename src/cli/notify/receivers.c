@@ -4,7 +4,6 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "cli/files-request.h"
 #include "cli/notify/verbs.h"
 #include "notify/message.h"
 #include "notify/service/post.h"

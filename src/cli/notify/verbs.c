@@ -2,7 +2,6 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/files-request.h"
 #include "cli/listing.h"
 #include "cli/notify/verbs.h"
 #include "notify/message.h"

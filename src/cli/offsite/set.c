@@ -3,16 +3,13 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/encode.h"
 #include "base/json.h"
 #include "base/random.h"
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
-#include "cli/files-request.h"
 #include "cli/offsite/verbs.h"
 #include "cluster/rules/self.h"
 #include "context/saved.h"
-#include "fleetclient/copies.h"
 #include "offsite/settings.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };

@@ -1,7 +1,6 @@
 /* "faering offsite show" and "run": what the machines have noted in the store. */
 #include <errno.h>
 
-#include "app/names.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/confirm.h"

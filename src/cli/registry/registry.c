@@ -1,6 +1,5 @@
 /* The verbs of `faering registry`: one log-in for the container engines of all machines. */
 #include "cli/registry/registry.h"
-#include "base/json.h"
 #include "cli/containers/login.h"
 #include "cli/files-request.h"
 #include "cli/listing.h"

@@ -1,6 +1,5 @@
 /* cluster-health: each member is asked for itself. */
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 
 #include "base/json-write.h"

@@ -1,6 +1,5 @@
 #include "cli/store/store.h"
 
-#include "base/suggest.h"
 #include "base/version.h"
 #include "cli/store/etcdctl.h"
 

@@ -7,7 +7,6 @@
 
 #include "cluster/assemble/cluster-link.h"
 #include "cluster/invitation/founding.h"
-#include "cluster/rules/admit.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/machine.h"
 #include "cluster/rules/port.h"

@@ -1,7 +1,6 @@
 /* The following side of a renewal. Machines of version 0.2.0 follow the same keys with their own program. */
 #include "cluster/rules/renewal.h"
 
-#include <errno.h>
 #include <openssl/sha.h>
 
 #include "base/encode.h"

@@ -1,5 +1,4 @@
 /* attach and exec: the connection becomes the container's streams. */
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/sockios.h>
 #include <stdio.h>

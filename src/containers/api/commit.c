@@ -6,7 +6,6 @@
 #include "containers/engine/files.h"
 #include "containers/image/image-commit.h"
 #include "containers/image/upload.h"
-#include "containers/runtime/json-fields.h"
 
 typedef struct Commit {
         EngineCall pause;

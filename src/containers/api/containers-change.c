@@ -6,7 +6,6 @@
 #include "containers/api/keep.h"
 #include "containers/image/foreign.h"
 #include "containers/image/manifest.h"
-#include "containers/runtime/json-fields.h"
 
 /* The first warning is dockerd's. */
 static void warn_of_foreign_image(const Container *container, bool has_platform, StringList *warnings) {

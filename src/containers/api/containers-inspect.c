@@ -9,7 +9,6 @@
 #include "containers/engine/health.h"
 #include "containers/engine/networks.h"
 #include "containers/network/network.h"
-#include "containers/runtime/json-fields.h"
 
 static void write_time(JsonWriter *json, const char *key, WallUsec at) {
         char text[40];

@@ -3,7 +3,6 @@
 
 #include "base/json.h"
 #include "containers/api/keep.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-read.h"
 
 typedef struct EventStream {

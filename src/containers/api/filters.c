@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "base/str.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-read.h"
 #include "net/url.h"
 

@@ -6,7 +6,6 @@
 #include "containers/api/handlers.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/networks.h"
-#include "containers/runtime/json-fields.h"
 
 static const struct {
         const char *name, *driver;

@@ -1,6 +1,5 @@
 /* What the engine says of itself. */
 #include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
@@ -11,7 +10,6 @@
 #include "containers/api/handlers.h"
 #include "containers/api/info-registries.h"
 #include "containers/image/manifest.h"
-#include "containers/runtime/json-fields.h"
 #include "os/file.h"
 
 void api_ping(ContainersApi *api, HttpRequest *request, const char *argument) {

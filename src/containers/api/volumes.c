@@ -6,7 +6,6 @@
 #include "containers/api/handlers.h"
 #include "containers/api/sizes.h"
 #include "containers/engine/volume-store.h"
-#include "containers/runtime/json-fields.h"
 
 static uint64_t count_users(const Engine *engine, const char *name) {
         uint64_t count = 0;

@@ -8,7 +8,6 @@
 #include "base/array.h"
 #include "containers/dockerfile/path.h"
 #include "containers/image/reference.h"
-#include "containers/runtime/json-fields.h"
 
 #define IMAGE_CONTEXT "docker-image://"
 #define FOLDER_CONTEXT "local:"

@@ -9,7 +9,6 @@
 #include "containers/dockerfile/image-settings.h"
 #include "containers/dockerfile/path.h"
 #include "containers/dockerfile/words.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
 #define DEFAULT_PATH "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -10,8 +10,6 @@
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/network/resolver.h"
-#include "containers/runtime/json-fields.h"
-#include "containers/runtime/rootfs.h"
 #include "os/file.h"
 
 enum { RESOLV_MAX = 65536 };

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/encode.h"
 #include "base/json.h"
 #include "base/random.h"
 #include "containers/engine/endpoints.h"

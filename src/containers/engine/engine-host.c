@@ -9,7 +9,6 @@
 #include "base/crc32c.h"
 #include "containers/engine/engine.h"
 #include "containers/runtime/apparmor.h"
-#include "containers/runtime/json-fields.h"
 #include "os/cgroup-place.h"
 #include "os/file.h"
 

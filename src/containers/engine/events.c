@@ -1,7 +1,6 @@
 /* What happens to containers, images, networks and volumes, as Docker's /events tells it. */
 #include <stdio.h>
 #include "containers/engine/engine.h"
-#include "containers/runtime/json-fields.h"
 
 static char *event_json(const char *type, const char *action, const char *id, json_t *attributes, WallUsec at) {
         const bool has_old_fields = str_equals(type, "container") || str_equals(type, "image");

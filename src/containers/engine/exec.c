@@ -195,7 +195,6 @@ static void add_output(void *userdata, Slice line) {
         json_decref(json);
 }
 
-
 /* What it wrote, from its shim's log. */
 static char *read_output(const Exec *exec) {
         _cleanup_buffer_ Buffer output = BUFFER_INIT;

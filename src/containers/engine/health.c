@@ -1,11 +1,9 @@
 #include "containers/engine/health.h"
 
-#include <errno.h>
 #include <signal.h>
 
 #include "base/json.h"
 #include "containers/engine/engine.h"
-#include "containers/runtime/json-fields.h"
 
 /* Docker's, where nothing is said. */
 #define INTERVAL (30 * USEC_PER_SEC)

@@ -9,7 +9,6 @@
 #include "containers/engine/volume-mount.h"
 #include "containers/network/resolver.h"
 #include "containers/runtime/host-devices.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
 #include "containers/runtime/place.h"
 #include "containers/runtime/rootfs.h"

@@ -5,7 +5,6 @@
 #include "base/json.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/runtime-command.h"
-#include "containers/runtime/json-fields.h"
 #include "os/file.h"
 #include "os/freezer.h"
 

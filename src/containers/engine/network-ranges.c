@@ -8,7 +8,6 @@
 #include "containers/engine/engine.h"
 #include "containers/image/registry-config.h"
 #include "containers/network/subnet.h"
-#include "containers/runtime/json-fields.h"
 #include "os/file.h"
 #include "os/link.h"
 

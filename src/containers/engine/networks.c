@@ -14,7 +14,6 @@
 #include "containers/engine/network-ranges.h"
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
-#include "containers/runtime/json-fields.h"
 #include "os/file.h"
 #include "os/folder.h"
 #include "os/link.h"

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 
 void runtime_reason_find(const char *log, char ret[static RUNTIME_REASON_MAX]) {
         Slice rest = slice_from(log), line;

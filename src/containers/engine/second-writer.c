@@ -18,7 +18,6 @@
 #include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/volume-store.h"
-#include "containers/runtime/json-fields.h"
 
 static const char *label_of(const Container *container, const char *label) {
         return json_text(json_object_get(container->config, "Labels"), label);

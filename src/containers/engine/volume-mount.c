@@ -7,7 +7,6 @@
 #include <sys/mount.h>
 
 #include "containers/engine/volume-store.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/volume-options.h"
 #include "net/url.h"
 #include "os/file.h"

@@ -9,8 +9,6 @@
 #include "base/map.h"
 #include "containers/network/address-pool.h"
 
-#define CLUSTER_BLOCK_MASK UINT32_C(0xffffff00)
-
 enum { CLUSTER_DOCUMENT_MAX = 8 * 1024 * 1024, CLUSTER_VALUES_MAX = 250000, CLUSTER_KEY_LENGTH = 44 };
 
 typedef struct ClusterPeer {

@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "containers/runtime/capability.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/seccomp.h"
 
 #define PATH_DEFAULT "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -7,7 +7,6 @@
 #include <sys/sysmacros.h>
 
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 #include "os/folder.h"
 
 enum { DEPTH_MAX = 8 };

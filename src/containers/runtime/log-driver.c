@@ -5,7 +5,6 @@
 #include <regex.h>
 
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 #include "net/url.h"
 
 enum { SHORT_ID_LENGTH = 12, PATTERN_MAX = 1024, SYSLOG_PORT = 514 };

@@ -6,7 +6,6 @@
 
 #include "base/json.h"
 #include "containers/runtime/capability.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
 #include "containers/runtime/spec.h"
 

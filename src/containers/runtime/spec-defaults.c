@@ -1,5 +1,4 @@
 /* The empty values of Docker's Config and HostConfig. */
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
 /* Takes `value`. `names` are parted by blanks. */

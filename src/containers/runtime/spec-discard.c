@@ -1,6 +1,5 @@
 /* Limits that the kernel's control groups cannot apply are taken out of a request, with dockerd's warning for each. */
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
 #define NOT_MOUNTED " or the cgroup is not mounted. "

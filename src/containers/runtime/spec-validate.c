@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 #include "os/file.h"
 

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 #include "base/buffer.h"
-#include "containers/runtime/json-fields.h"
 
 #define NO_LIMIT_IN_JANSSON "9223372036854775807" /* INT64_MAX */
 #define NO_LIMIT_IN_OCI "18446744073709551615"    /* RLIM_INFINITY */

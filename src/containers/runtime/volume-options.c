@@ -6,7 +6,6 @@
 
 #include "base/buffer.h"
 #include "base/json.h"
-#include "containers/runtime/json-fields.h"
 
 int volume_options_check(json_t *options, Error *error) {
         static const char *const required[] = {"device", "type"};

@@ -6,7 +6,6 @@
 
 #include "base/json.h"
 #include "fleet/agent/local-containers.h"
-#include "fleet/copy/fields.h"
 #include "os/file.h"
 
 #define IPAM_MAX ((size_t)8 << 20)

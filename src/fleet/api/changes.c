@@ -8,7 +8,6 @@
  * changes/stream never ends, and works without the store. It has a line {"number":N,"current":BOOLEAN} at once, after changes, and
  * every two seconds, so that the client notices a machine that has died. "current": this daemon is in touch with the store.
  */
-#include <errno.h>
 #include <inttypes.h>
 
 #include "base/list.h"

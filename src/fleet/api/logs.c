@@ -9,7 +9,6 @@
 
 enum { LINES_DEFAULT = 10 };
 
-
 typedef struct LogStream {
         FleetApi *api;
         HttpRequest *request;

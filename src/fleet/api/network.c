@@ -4,7 +4,6 @@
 #include "base/json.h"
 #include "fleet/agent/local-network.h"
 #include "fleet/api/write.h"
-#include "fleet/copy/fields.h"
 #include "fleet/network/document.h"
 
 static void respond(HttpRequest *request, const json_t *json) {

@@ -1,5 +1,4 @@
 /* What people order of machines: cordon, drain, rebalance; and how far it is. */
-#include <errno.h>
 #include <jansson.h>
 
 #include "fleet/api/asker.h"

@@ -1,6 +1,4 @@
 /* usage: what a machine has, and what its units use of it, with their containers; ?machine=ID, ?unit=NAME, ?units=false. */
-#include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <sys/utsname.h>
 #include <unistd.h>

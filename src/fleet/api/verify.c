@@ -2,7 +2,6 @@
  * verify: what the systemd, or the embedded supervisor, of the machine that a unit would go to says of it. POST {"name","text"}; a machine
  * that is asked by another answers for itself. {"machine":ID,"supervisor":NAME,"verified":BOOL,"why":TEXT,"cause":WORD,"lines":[TEXT…]}.
  */
-#include <errno.h>
 
 #include "fleet/api/handlers.h"
 #include "supervisor/unit-verify.h"

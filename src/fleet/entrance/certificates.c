@@ -12,7 +12,6 @@
 #include "base/json.h"
 #include "base/random.h"
 #include "base/secret.h"
-#include "base/text.h"
 #include "cluster/pem.h"
 #include "entrance/host.h"
 

@@ -4,7 +4,6 @@
 #include "base/files-paths.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "base/text.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
 #include "os/file.h"

@@ -10,7 +10,6 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "base/json.h"
-#include "fleet/copy/fields.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 

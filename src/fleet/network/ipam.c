@@ -6,7 +6,6 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "base/json.h"
-#include "fleet/copy/fields.h"
 #include "fleet/registry/address-plan.h"
 
 enum { ENTRIES_MAX = 16384 }; /* keeps a damaged file from taking long */

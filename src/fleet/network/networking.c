@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "fleet/copy/fields.h"
 #include "fleet/network/document.h"
 #include "fleet/network/ipam.h"
 #include "fleet/network/routes.h"

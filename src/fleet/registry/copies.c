@@ -6,7 +6,6 @@
 #include "base/json.h"
 #include "fleet/registry/internal.h"
 #include "fleet/registry/runs.h"
-#include "fleet/registry/stage.h"
 
 enum { ENDED_SEC = 3600 };
 

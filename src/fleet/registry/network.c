@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "fleet/copy/fields.h"
 #include "fleet/registry/internal.h"
 
 static const char *const folders[GRANT_KINDS] = {"blocks", "services"};

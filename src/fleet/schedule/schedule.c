@@ -1,7 +1,5 @@
 #include "fleet/schedule/schedule.h"
 
-#include <errno.h>
-
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/picture-touch.h"
 #include "fleet/schedule/silence.h"

@@ -3,7 +3,6 @@
  * when the text has changed. agetty reads /run/issue.d in addition to /etc/issue since util-linux 2.41.
  */
 #include <arpa/inet.h>
-#include <errno.h>
 #include <glob.h>
 #include <ifaddrs.h>
 #include <net/if.h>

@@ -1,6 +1,4 @@
 /* What is for the operator besides metrics: /debug/vars, the level of the log. */
-#include <errno.h>
-#include <inttypes.h>
 #include <jansson.h>
 #include <malloc.h>
 
@@ -8,8 +6,6 @@
 #include "base/log.h"
 #include "base/process-figures.h"
 #include "store/api/handlers.h"
-
-#define TEXT_TYPE "text/plain; charset=utf-8"
 
 /* ---- /debug ---- */
 

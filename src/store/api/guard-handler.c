@@ -1,5 +1,4 @@
 /* The guarded keys as requests meet them, and /faering/v1/guard: how strict the cluster is, and who would be refused by a stricter one. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "base/json-write.h"

@@ -1,4 +1,3 @@
-#include <assert.h>
 #include <errno.h>
 
 #include "store/api/auth.h"

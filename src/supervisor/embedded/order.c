@@ -1,5 +1,4 @@
 /* What starts after, with and because of what, and what stops with it. */
-#include <errno.h>
 
 #include "supervisor/embedded/conditions.h"
 #include "supervisor/embedded/internal.h"

@@ -6,8 +6,6 @@
  */
 #include "fleet/copy/service/copying.h"
 
-#include <errno.h>
-
 #include "base/json.h"
 #include "fleet/copy/service/copying-jobs.h"
 #include "fleet/registry/recorder.h"
