@@ -152,8 +152,7 @@ static json_t *make_body(const Takeover *takeover, const char *name) {
 /* Takes `mount`. Several services may bring the same one. */
 static int add_copy(const Takeover *takeover, const char *name, const char *what, json_t *mount, json_t *copies) {
         json_auto_t *taken = mount;
-        json_t *mounts, *other;
-        size_t i;
+        json_t *mounts;
 
         if (!is_lacking(takeover, name))
                 return 0;
@@ -162,9 +161,8 @@ static int add_copy(const Takeover *takeover, const char *name, const char *what
                                                                             make_body(takeover, name), "mounts")) < 0)
                 return app_out_of_memory(takeover->app);
         mounts = json_object_get(json_object_get(copies, name), "mounts");
-        json_array_foreach (mounts, i, other)
-                if (str_equals(json_text(other, "Target"), json_text(taken, "Target")))
-                        return 0;
+        if (json_find(mounts, "Target", json_text(taken, "Target")))
+                return 0;
         return json_array_append(mounts, taken) < 0 ? app_out_of_memory(takeover->app) : 0;
 }
 

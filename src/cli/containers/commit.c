@@ -6,22 +6,15 @@
 
 /* ---- commit ---- */
 
-static void add(Buffer *target, const char *name, const char *value) {
-        if (!value)
-                return;
-        (void)buffer_printf(target, "&%s=", name);
-        (void)url_encode(target, URL_SEGMENT, slice_from(value));
-}
-
 /* "name", "host:5000/name:tag" */
 static void add_name(Buffer *target, const char *name) {
         const char *colon = strrchr(name, ':');
         _cleanup_free_ char *repository =
                 colon && !strchr(colon, '/') ? slice_dup((Slice){name, (size_t)(colon - name)}) : strdup(name);
 
-        add(target, "repo", repository ?: name);
+        docker_add_query(target, "repo", repository ?: name);
         if (colon && !strchr(colon, '/'))
-                add(target, "tag", colon + 1);
+                docker_add_query(target, "tag", colon + 1);
 }
 
 int containers_verb_commit(void *userdata, VerbCall *call) {
@@ -47,13 +40,13 @@ int containers_verb_commit(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         (void)buffer_printf(&target, "/commit?pause=%d", pause);
-        add(&target, "container", call->arguments.items[0]);
+        docker_add_query(&target, "container", call->arguments.items[0]);
         if (call->arguments.length > 1)
                 add_name(&target, call->arguments.items[1]);
-        add(&target, "author", author);
-        add(&target, "comment", message);
+        docker_add_query(&target, "author", author);
+        docker_add_query(&target, "comment", message);
         for (size_t i = 0; i < changes.length; i++)
-                add(&target, "changes", changes.items[i]);
+                docker_add_query(&target, "changes", changes.items[i]);
         body = json_object();
         code = buffer_string(&target) ? docker_request(group->docker, "POST", buffer_string(&target), body, &answer)
                                       : CLI_FAILED;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "dockerclient/env-file.h"
 #include "os/file.h"
 
@@ -168,14 +169,6 @@ const Option *containers_spec_options(ContainersSpec *s) {
 }
 
 /* ---- pieces ---- */
-
-static json_t *list_json(const StringList *list) {
-        json_t *array = json_array();
-
-        for (size_t i = 0; i < list->length; i++)
-                (void)json_array_append_new(array, json_string(list->items[i]));
-        return array;
-}
 
 static int append_variable(json_t *array, const char *text) {
         _cleanup_free_ char *pair = NULL;
@@ -599,12 +592,12 @@ static int build_host(const ContainersSpec *spec, json_t *exposed, json_t *anony
                 r = build_security(&spec->security, &security, error);
         host = json_pack("{s:o, s:o, s:o, s:b, s:o, s:o, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:s}",
                          "Binds", binds, "PortBindings", bindings, "RestartPolicy", restart ?: json_object(),
-                         "AutoRemove", spec->remove, "CapAdd", list_json(&spec->cap_add), "CapDrop",
-                         list_json(&spec->cap_drop), "Privileged", spec->privileged, "ReadonlyRootfs", spec->read_only,
+                         "AutoRemove", spec->remove, "CapAdd", json_from_list(&spec->cap_add), "CapDrop",
+                         json_from_list(&spec->cap_drop), "Privileged", spec->privileged, "ReadonlyRootfs", spec->read_only,
                          "PublishAllPorts", spec->publish_all, "Tmpfs", build_tmpfs(&spec->tmpfs), "Dns",
-                         list_json(&spec->dns), "ExtraHosts", build_hosts(&spec->hosts), "GroupAdd",
-                         list_json(&spec->groups), "SecurityOpt", security ?: json_array(), "Links",
-                         list_json(&spec->links), "IpcMode", spec->ipc ?: "", "PidMode", spec->pid_mode ?: "");
+                         json_from_list(&spec->dns), "ExtraHosts", build_hosts(&spec->hosts), "GroupAdd",
+                         json_from_list(&spec->groups), "SecurityOpt", security ?: json_array(), "Links",
+                         json_from_list(&spec->links), "IpcMode", spec->ipc ?: "", "PidMode", spec->pid_mode ?: "");
         *ret = host;
         if (r >= 0 && !host)
                 r = error_set(error, -EINVAL, "cannot send the options: one is not UTF-8, or out of memory");

@@ -47,19 +47,9 @@ static uint64_t amount_of(json_t *machine, const char *key) {
         return amount > 0 ? (uint64_t)amount : 0;
 }
 
-static json_t *find_amounts(const Cluster *cluster, const char *id) {
-        json_t *machine;
-        size_t i;
-
-        json_array_foreach (json_object_get(cluster->amounts.json, "machines"), i, machine)
-                if (str_equals(json_text(machine, "id"), id))
-                        return machine;
-        return NULL;
-}
-
 static bool cluster_add(Cluster *cluster, json_t *machine) {
         json_t *metadata = json_object_get(machine, "metadata"), *value;
-        json_t *amounts = find_amounts(cluster, json_text(machine, "id"));
+        json_t *amounts = json_find(json_object_get(cluster->amounts.json, "machines"), "id", json_text(machine, "id"));
         const char **pairs = calloc(2 * json_object_size(metadata) + 1, sizeof(*pairs));
         size_t count = 0;
         const char *key;

@@ -129,16 +129,6 @@ static json_int_t number_of(json_t *object, const char *key) {
         return json_is_integer(number) ? json_integer_value(number) : -1;
 }
 
-static json_t *find_unit(json_t *answer, const char *name) {
-        json_t *unit;
-        size_t i;
-
-        json_array_foreach (json_object_get(answer, "units"), i, unit)
-                if (str_equals(json_text(unit, "unit"), name))
-                        return unit;
-        return NULL;
-}
-
 /* A unit that was started anew in between begins to count from 0. */
 static double cpu_of(const TopMachine *machine, json_t *unit, json_t *before) {
         json_int_t used = number_of(unit, "cpuUsec"), used_before = number_of(before, "cpuUsec");
@@ -158,7 +148,7 @@ static void add_rows(Top *top, const TopMachine *machine) {
                 json_t *before = json_array_get(units_before, i); /* in the same place, if nothing has come or gone */
 
                 if (!str_equals(json_text(before, "unit"), json_text(unit, "unit")))
-                        before = find_unit(machine->before, json_text(unit, "unit"));
+                        before = json_find(json_object_get(machine->before, "units"), "unit", json_text(unit, "unit"));
                 top->rows[top->n_rows++] = (TopRow){
                         .unit = json_text(unit, "unit"),
                         .machine = machine->id,

@@ -91,15 +91,12 @@ static Usec steady_time(const Update *update, json_t *state) {
 /* A unit has no state while it waits for a volume. True: it does, and `why` says for what. */
 static bool describe_wait(Update *update, const UpdateTarget *target, Buffer *why) {
         json_auto_t *waiting = NULL;
-        json_t *wait;
-        size_t i;
+        const json_t *wait;
 
         if (!unitfile_next(&update->file, "X-Fleet", "Volume", NULL) || fleet_get_waiting(update->group, &waiting) != 0)
                 return false;
-        json_array_foreach (waiting, i, wait)
-                if (str_equals(json_text(wait, "unit"), target->unit))
-                        return buffer_append_string(why, json_text(wait, "why")) >= 0;
-        return false;
+        wait = json_find(waiting, "unit", target->unit);
+        return wait && buffer_append_string(why, json_text(wait, "why")) >= 0;
 }
 
 /* One look. 1: well for long enough, 0: not yet, -EREMOTEIO: it has failed, -EIO: nobody answers. */

@@ -275,15 +275,10 @@ static int fail(Update *update, const UpdateTarget *target, const char *why) {
 /* Whether a global unit is not to run on the machine any more: that has died, or is another one now. */
 static bool has_left(Update *update, const UpdateTarget *target) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_t *machine;
-        size_t i;
 
         if (!target->machine || fleet_ask_of(update->group, "/faering/v1/explain", target->unit, &answer) != 0 || answer.status != 200)
                 return false;
-        json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
-                if (str_equals(json_text(machine, "machine"), target->machine))
-                        return !json_is_true(json_object_get(machine, "here"));
-        return true;
+        return !json_flag(json_find(json_object_get(answer.json, "machines"), "machine", target->machine), "here");
 }
 
 /* Targets [first, end): begun together, and then waited for. */

@@ -118,11 +118,7 @@ bool machine_is_nobody_there(int r) {
 }
 
 json_t *machine_in(const json_t *answer, const char *name) {
-        json_t *list = json_object_get(answer, "machines"), *machine;
-        size_t i;
-
-        json_array_foreach(list, i, machine) if (str_equals(json_text(machine, "name"), name)) return machine;
-        return NULL;
+        return json_find(json_object_get(answer, "machines"), "name", name);
 }
 
 bool machine_daemon_runs(const char *directory) {

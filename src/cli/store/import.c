@@ -149,16 +149,6 @@ static void print_done(const StoreArguments *arguments, const Tree *tree, size_t
                        "member update\".\n");
 }
 
-static size_t count_keys(const Tree *tree) {
-        const Node *top = NULL;
-        size_t count = 0;
-
-        if (tree_find(tree, slice_from(TREE_KEYS), &top, NULL) == 0)
-                for (const Node *node = node_next(top, top); node; node = node_next(node, top))
-                        count++;
-        return count;
-}
-
 static int run(StoreGroup *group, const StoreArguments *arguments) {
         const char *source = arguments->words.length > 0 ? arguments->words.items[0] : NULL;
         EtcdData data = {.index = 1, .term = 1};
@@ -177,7 +167,7 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
         if (r >= 0)
                 r = write_member(arguments, &tree, &data, &error);
         if (r >= 0)
-                print_done(arguments, &tree, count_keys(&tree));
+                print_done(arguments, &tree, tree_count_keys(&tree));
         if (r >= 0 && strstr(source, "://"))
                 tell_left_out(group, source);
         tree_deinit(&tree);

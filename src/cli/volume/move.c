@@ -2,16 +2,6 @@
 #include "base/json.h"
 #include "cli/volume/volume.h"
 
-static bool has_data_on(const json_t *volume, const char *machine) {
-        const json_t *place;
-        size_t i;
-
-        json_array_foreach (json_object_get(volume, "dataOn"), i, place)
-                if (str_equals(json_text(place, "machine"), machine))
-                        return true;
-        return false;
-}
-
 static void describe_move(const VolumeCommand *command, const json_t *plan, Buffer *facts) {
         const MachineLabel from = fleet_machine_label(json_text(plan, "from")),
                            to = fleet_machine_label(json_text(plan, "to"));
@@ -28,7 +18,8 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Buff
 
                 has_paths |= volume_is_path(text);
                 has_others |= !volume_is_path(text);
-                if (has_data_on(fleet_find_volume(command->all, text), json_text(plan, "to")))
+                if (json_find(json_object_get(fleet_find_volume(command->all, text), "dataOn"), "machine",
+                              json_text(plan, "to")))
                         (void)buffer_printf(facts, "\n%s already has files of %s. They are kept as a copy.", to.text,
                                             text);
         }

@@ -20,7 +20,7 @@ static bool is_usable(const AddressPool *pool, uint32_t address) {
         return address - pool->network - pool_edge(pool) < pool_size(pool) - 2 * pool_edge(pool);
 }
 
-static bool parse_address(const char *text, uint32_t *ret) {
+bool address_parse_ipv4(const char *text, uint32_t *ret) {
         struct in_addr address;
 
         if (inet_pton(AF_INET, text, &address) != 1)
@@ -54,7 +54,7 @@ int address_pool_init(AddressPool *pool, const char *gateway, Error *error) {
 
         if (slash && (size_t)(slash - gateway) < sizeof(text))
                 (void)snprintf(text, sizeof(text), "%.*s", (int)(slash - gateway), gateway);
-        if (!slash || !parse_address(text, &result.gateway) ||
+        if (!slash || !address_parse_ipv4(text, &result.gateway) ||
             str_parse_u64(slice_from(slash + 1), PREFIX_MAX, &prefix) < 0 || prefix < PREFIX_MIN)
                 return error_set(error, -EINVAL,
                                  "\"%s\" must be the bridge's address with a prefix of %d to %d, as 172.17.0.1/16",
@@ -83,7 +83,7 @@ int address_pool_narrow(AddressPool *pool, const char *range, Error *error) {
 
         if (slash && (size_t)(slash - range) < sizeof(text))
                 (void)snprintf(text, sizeof(text), "%.*s", (int)(slash - range), range);
-        if (!slash || !parse_address(text, &address) || str_parse_u64(slice_from(slash + 1), 32, &prefix) < 0 ||
+        if (!slash || !address_parse_ipv4(text, &address) || str_parse_u64(slice_from(slash + 1), 32, &prefix) < 0 ||
             prefix < pool->prefix || (address & ~(pool_size(pool) - 1)) != pool->network)
                 return error_set(error, -EINVAL, "invalid IP range %.64s: it must be a part of the subnet, as 172.17.128.0/17",
                                  range);
@@ -168,7 +168,7 @@ int address_pool_take_for(AddressPool *pool, const char *owner, char ret[static 
 int address_pool_claim(AddressPool *pool, const char *text) {
         uint32_t address, at;
 
-        if (!parse_address(text, &address) || !is_usable(pool, address) || address == pool->gateway)
+        if (!address_parse_ipv4(text, &address) || !is_usable(pool, address) || address == pool->gateway)
                 return -EADDRNOTAVAIL;
         at = address - pool->network;
         if (is_taken(pool, at))
@@ -180,7 +180,7 @@ int address_pool_claim(AddressPool *pool, const char *text) {
 void address_pool_give_back(AddressPool *pool, const char *text) {
         uint32_t address;
 
-        if (parse_address(text, &address) && is_usable(pool, address) && address != pool->gateway)
+        if (address_parse_ipv4(text, &address) && is_usable(pool, address) && address != pool->gateway)
                 set_taken(pool, address - pool->network, false);
 }
 
@@ -198,7 +198,7 @@ void address_pool_subnet(const AddressPool *pool, char ret[static ADDRESS_TEXT +
 int address_to_mac(const char *text, uint8_t ret[static 6]) {
         uint32_t address;
 
-        if (!parse_address(text, &address))
+        if (!address_parse_ipv4(text, &address))
                 return -EINVAL;
         ret[0] = 0x02;
         ret[1] = 0x42;

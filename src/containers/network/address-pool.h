@@ -40,5 +40,8 @@ void address_pool_gateway(const AddressPool *pool, char ret[static ADDRESS_TEXT]
 /* "172.17.0.0/16" */
 void address_pool_subnet(const AddressPool *pool, char ret[static ADDRESS_TEXT + 3]);
 
+/* In host byte order. */
+bool address_parse_ipv4(const char *text, uint32_t *ret);
+
 /* The hardware address that goes with it: 02:42 and the four bytes of the address. -EINVAL. */
 int address_to_mac(const char *address, uint8_t ret[static 6]);

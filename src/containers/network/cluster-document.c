@@ -26,15 +26,6 @@ const char *cluster_address_format(uint32_t address, char room[static ADDRESS_TE
         return room;
 }
 
-static bool parse_address(const char *text, uint32_t *ret) {
-        struct in_addr address;
-
-        if (inet_pton(AF_INET, text, &address) != 1)
-                return false;
-        *ret = ntohl(address.s_addr);
-        return true;
-}
-
 static bool parse_range(const char *text, uint32_t *ret_first, unsigned *ret_prefix) {
         const char *slash = strchr(text, '/');
         char address[ADDRESS_TEXT];
@@ -45,7 +36,7 @@ static bool parse_range(const char *text, uint32_t *ret_first, unsigned *ret_pre
                 return false;
         (void)snprintf(address, sizeof(address), "%.*s", (int)(slash - text), text);
         *ret_prefix = (unsigned)prefix;
-        return parse_address(address, ret_first) && *ret_first << prefix == 0;
+        return address_parse_ipv4(address, ret_first) && *ret_first << prefix == 0;
 }
 
 static bool is_name(const char *text) {
@@ -118,7 +109,7 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
                 return error_set(reader->error, -EINVAL, "\"name\" must have 1 to %d characters", TEXT_MAX);
         if (!is_key(peer->key))
                 return error_set(reader->error, -EINVAL, "the key of %s is not a public key of WireGuard", peer->name);
-        if (!parse_address(peer->address, &address)) {
+        if (!address_parse_ipv4(peer->address, &address)) {
                 if (inet_pton(AF_INET6, peer->address, &address6) != 1)
                         return error_set(reader->error, -EINVAL, "the address \"%.64s\" of %s is not an IP address",
                                          peer->address, peer->name);
@@ -135,7 +126,7 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
 static int read_unit_address(const Reader *reader, const json_t *json, uint32_t *ret) {
         const char *text = json_as_text(json);
 
-        if (!parse_address(text, ret) || *ret - reader->document->first >= reader->half || (*ret & 255) < 2 ||
+        if (!address_parse_ipv4(text, ret) || *ret - reader->document->first >= reader->half || (*ret & 255) < 2 ||
             (*ret & 255) > 254)
                 return error_set(reader->error, -EINVAL,
                                  "\"%.64s\" is not an address from .2 to .254 in the lower half of %s", text,
@@ -182,7 +173,7 @@ static int read_service(Reader *reader, const json_t *json, size_t at) {
         ClusterService *service = &reader->document->services[at];
 
         *service = (ClusterService){.network = json_text(json, "network"), .name = json_text(json, "name")};
-        if (!parse_address(json_text(json, "address"), &service->address) ||
+        if (!address_parse_ipv4(json_text(json, "address"), &service->address) ||
             service->address - reader->document->first - reader->half >= reader->half)
                 return error_set(reader->error, -EINVAL, "\"%.64s\" is not an address in the upper half of %s",
                                  json_text(json, "address"), reader->document->range);
