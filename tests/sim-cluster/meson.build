@@ -22,4 +22,4 @@ sim_cluster = executable('sim-cluster', sim_cluster_sources, include_directories
                          dependencies: cluster_rules_dep, install: false)
 
 # A sample for every build. ./check runs many more seeds.
-test('sim-cluster', sim_cluster, args: ['--seeds', '1-10'], suite: 'unit', timeout: 120)
+test('sim-cluster', sim_cluster, args: ['--seeds', '1-5'], suite: 'unit', timeout: 120)

@@ -24,4 +24,4 @@ sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: sour
                        dependencies: [fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
 
 # A sample for every build. ./check runs many more seeds.
-test('sim-fleet', sim_fleet, args: ['--seeds', '1-10'], suite: 'unit', timeout: 120)
+test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)

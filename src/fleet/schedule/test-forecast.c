@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
+#include "base/test-seeds.h"
 #include "fleet/schedule/forecast.h"
 #include "fleet/schedule/homes.h"
 
@@ -81,7 +82,7 @@ static void check_choice(const ForecastRow *row) {
 
 static void test_a_loss_leaves_no_trace_for_the_next(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(CLUSTERS); seed++) {
                 _cleanup_picture_ Picture settled = {0}, scratch = {0};
 
                 make_cluster(seed, &settled);
@@ -108,7 +109,7 @@ static void test_a_loss_leaves_no_trace_for_the_next(void **state) {
 
 static void test_a_drain_accounts_for_each_unit_once(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(CLUSTERS); seed++) {
                 _cleanup_picture_ Picture settled = {0};
                 _cleanup_forecast_ Forecast forecast = {0};
                 PictureMachine *machine;

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
+#include "base/test-seeds.h"
 #include "fleet/schedule/schedule.h"
 #include "fleet/schedule/test-change.h"
 #include "fleet/unit/glob.h"
@@ -246,7 +247,7 @@ static void assert_all_agree(const Picture *picture) {
 
 static void test_decide_and_explain_agree_on_random_clusters(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(CLUSTERS); seed++) {
                 Random random;
                 Picture picture = {0};
 
@@ -432,7 +433,7 @@ static bool picture_has_replaces(const Picture *picture) {
  * placed; and the steps lead from the old places to the new. */
 static void test_plan_leaves_nothing_undone(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(CLUSTERS); seed++) {
                 _cleanup_plan_ Plan plan = {0};
                 Picture picture = {0};
                 Random random;
@@ -471,7 +472,7 @@ static void assert_same_places(const Picture *a, const Picture *b) {
 /* A pass looks only at what has changed; a copy has no memory of that, and is looked at whole. */
 static void test_pass_over_changes_comes_to_the_same_as_one_over_all(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= CLUSTERS / 5; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(CLUSTERS / 5); seed++) {
                 Picture picture = {0};
                 Random random;
 
@@ -498,7 +499,7 @@ static void test_quick_decision_is_the_same(void **state) {
         size_t compared = 0;
 
         (void)state;
-        for (uint64_t seed = 1; seed <= 40; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(40); seed++) {
                 Picture picture = {0};
                 Random random;
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "base/test-seeds.h"
 #include "store/log/disk-directory.h"
 #include "store/log/fake-disk.h"
 #include "store/log/log-format.h"
@@ -420,7 +421,7 @@ static void reopen_with_stops(Bench *bench) {
 
 static void test_nothing_acknowledged_is_lost_at_any_crash(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= 400; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(400); seed++) {
                 Bench bench;
 
                 bench_begin(&bench, seed, seed % 2 ? 2048 : 8192);
@@ -435,7 +436,7 @@ static void test_nothing_acknowledged_is_lost_at_any_crash(void **state) {
 
 static void test_a_crash_within_the_first_write_leaves_no_log(void **state) {
         (void)state;
-        for (uint64_t seed = 0; seed < 300; seed++) {
+        for (uint64_t seed = 0; seed < test_seeds(300); seed++) {
                 Bench bench;
                 int r;
 
@@ -460,7 +461,7 @@ static void test_a_batch_read_after_a_kill_is_safe_before_more_follows(void **st
         Bench bench;
 
         (void)state;
-        for (uint64_t seed = 0; seed < 50; seed++) {
+        for (uint64_t seed = 0; seed < test_seeds(50); seed++) {
                 bench_begin(&bench, seed, 8192);
                 bench_fill(&bench, 3);
                 bench_append(&bench, 4, 1);
@@ -483,7 +484,7 @@ static void test_what_follows_a_failed_sync_survives_the_next_loss_of_power(void
         Bench bench;
 
         (void)state;
-        for (uint64_t seed = 0; seed < 200; seed++) {
+        for (uint64_t seed = 0; seed < test_seeds(200); seed++) {
                 bench_begin(&bench, seed, 8192);
                 bench_fill(&bench, 3);
                 bench_append(&bench, 4, 1);

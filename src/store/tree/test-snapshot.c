@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "base/random.h"
+#include "base/test-seeds.h"
 
 static Slice contents(const Buffer *buffer) {
         return buffer_slice(buffer);
@@ -121,7 +122,7 @@ static void test_tree_comes_back(void **state) {
 /* The property that matters: whatever changes while a snapshot is written, it has the tree of its beginning. */
 static void test_changes_meanwhile_are_not_in_the_snapshot(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= 150; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(150); seed++) {
                 _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
                 Error error = ERROR_NONE;
                 Random random;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
+#include "base/test-seeds.h"
 
 static int apply(Tree *tree, Command command) {
         return tree_apply(tree, &command, NULL, NULL);
@@ -142,7 +143,7 @@ static void assert_consistent(const Tree *tree) {
 
 static void test_same_commands_make_the_same_tree(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= 20; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(20); seed++) {
                 Random random;
                 Tree a, b;
 

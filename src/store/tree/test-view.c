@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
+#include "base/test-seeds.h"
 
 static void describe(Buffer *text, ViewStep step, const ViewNode *node) {
         assert_int_equal(buffer_printf(text, "%d %.*s=%.*s %d %lld %llu %llu\n", step, (int)node->path.length,
@@ -70,7 +71,7 @@ static void test_a_view_says_what_was_there_when_it_began(void **state) {
         static char *omitted[] = {b, deeper};
 
         (void)state;
-        for (uint64_t seed = 1; seed <= 3000; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(3000); seed++) {
                 Random random;
                 Tree tree;
 
