@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,8 +31,8 @@ class Build:
 
 RELEASE = Build("release", "gcc", ("--buildtype=release",), "bfd")
 # Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
-SANITIZERS = Build("sanitizers", "clang", (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
-                                           "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))
+SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
+                   "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))
 # With sanitizers and the optimiser together, gcc warns of code that it has made up itself.
 GCC_SANITIZERS = Build("gcc-sanitizers", "gcc", (*SANITIZE, "-Doptimization=1", "-Dwerror=false"))
 QUICK = Build("quick", "gcc", ("-Doptimization=0", "-Ddebug=false", ONE_THREAD))
@@ -63,8 +64,9 @@ def programs(build: Build) -> list[str]:
             if not re.match("(test|fuzz)-", target["name"]) or target["name"].endswith(RELEASE_TESTS)]
 
 
-def make(report: Report, build: Build, unit_tests: bool = True) -> bool:
-    with report.step(f"build {build.name}") as progress:
+def make(report: Report, build: Build, unit_tests: bool = True, jobs: float = CORES) -> bool:
+    """`jobs`: its weight among the things that run at the same time."""
+    with report.step(f"build {build.name}") as progress, tempfile.TemporaryDirectory(prefix="check-") as precompiled:
         def take(line: str) -> bool:
             found = re.match(r"\[(\d+/\d+)\] ", line)
             if found:
@@ -74,7 +76,8 @@ def make(report: Report, build: Build, unit_tests: bool = True) -> bool:
         if not configure(report, build):
             return False
         command: list[str | Path] = ["ninja", "-C", build.folder]
-        code, output = run([*command, "-j", str(CORES), *([] if unit_tests else programs(build))], {"NINJA_STATUS": "[%f/%t] "}, take)
+        code, output = run([*command, "-j", str(CORES), *([] if unit_tests else programs(build))],
+                           {"NINJA_STATUS": "[%f/%t] ", "FAERING_PRECOMPILED": precompiled}, take, jobs)
         if code:
             report.fail(f"building {build.name}", output, shown(command))
         return not code
