@@ -50,6 +50,9 @@ MASKED = ["modprobe@configfs.service", "modprobe@dm_mod.service", "modprobe@fuse
           "packagekit.service", "polkit.service", "systemd-firstboot.service", "systemd-journal-catalog-update.service", "systemd-journal-flush.service",
           "systemd-logind.service", "systemd-machine-id-commit.service", "systemd-random-seed.service", "systemd-sysusers.service",
           "systemd-update-done.service", "systemd-update-utmp.service", "systemd-update-utmp-runlevel.service", "var-lib-machines.mount"]
+# Each would run at every boot and every reload of systemd, and finds nothing to do here.
+MASKED_GENERATORS = ["cryptsetup", "debug", "getty", "gpt-auto", "hibernate-resume", "integritysetup", "rc-local", "run", "system-update", "sysv",
+                     "veritysetup"]
 HIDDEN = ["boot", "home", "media", "mnt", "opt", "root", "srv"]  # folders of this machine that are empty in a host
 # Where control groups are of the old kind nspawn mounts them read-only; writable, systemd and container engines can use them.
 # systemd 256 and later wants to be told that it may run there; in a container its own command line counts as the kernel's.
@@ -163,6 +166,9 @@ def make_etc(etc: Path, names: str) -> None:
     units.mkdir(parents=True)
     for name in MASKED:
         (units / name).symlink_to("/dev/null")
+    (etc / "systemd/system-generators").mkdir()
+    for name in MASKED_GENERATORS:
+        (etc / f"systemd/system-generators/systemd-{name}-generator").symlink_to("/dev/null")
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")
     (etc / "systemd/journald.conf").write_text("[Journal]\nStorage=volatile\n")
     (etc / "systemd/system.conf").write_text(f"[Manager]\nDefaultEnvironment={' '.join(IN_HOSTS)}\n")
