@@ -1,4 +1,5 @@
 """The fixture `released`: all of release 0.2.0, built from git's history."""
+import fcntl
 import subprocess
 from pathlib import Path
 
@@ -12,9 +13,11 @@ RELEASE = "1e49889"
 def released_fixture() -> Path:
     """Its build folder, which is kept."""
     source = BUILD / f"whole-{RELEASE}"
-    if not (source / "b/build.ninja").exists():
-        source.mkdir(exist_ok=True)
-        subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
-                       cwd=source, check=True)
-    subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
+    with (BUILD / f"whole-{RELEASE}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another worker may be building it
+        if not (source / "b/build.ninja").exists():
+            source.mkdir(exist_ok=True)
+            subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
+                           cwd=source, check=True)
+        subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
     return source / "b"
