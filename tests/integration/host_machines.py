@@ -16,6 +16,9 @@ class HostMachines:
         self.hosts = {f"m{host.number}": host for host in hosts}
         self.names, self.count, self.options = list(self.hosts), len(hosts), []
 
+    def address(self, machine: str) -> str:
+        return self.hosts[machine].address
+
     def command(self, verb: str, *arguments: str) -> list[str]:
         assert verb == "exec", verb
         at = arguments.index("--")

@@ -54,6 +54,9 @@ class Machines:
     def status(self) -> dict[str, dict]:
         return {machine["name"]: machine for machine in json.loads(self.ok("status", "-o", "json"))["machines"]}
 
+    def address(self, machine: str) -> str:
+        return self.status()[machine]["address"]
+
     def run(self, machine: str, *command: str) -> subprocess.CompletedProcess:
         return self.faering("exec", machine, "--", *command)
 

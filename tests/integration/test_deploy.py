@@ -252,18 +252,19 @@ def test_the_verbs_for_services_that_run(three: Machines) -> None:
 
 
 def test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images(three: Machines) -> None:
+    registry = f"{three.address('m1')}:5000"
     three.write("m1", "/root/registries.py", Path(__file__).with_name("registries.py").read_text())
     three.write("m1", "/root/registry.service", "[Service]\nExecStart=/usr/bin/python3 /root/registries.py 5000 /tmp\n[X-Fleet]\nMachineName=m1\n")
     for name in three.names:
-        three.write(name, "/etc/docker/daemon.json", '{"insecure-registries": ["10.66.0.11:5000"]}')
+        three.write(name, "/etc/docker/daemon.json", json.dumps({"insecure-registries": [registry]}))
     three.sh("m1", "faering fleet start /root/registry.service")
-    wait_for("it listens", lambda: three.run("m2", "curl", "-s", "http://10.66.0.11:5000/v2/").returncode == 0)
-    job = {"image": "10.66.0.11:5000/private", "command": ["sh", "-c", "cat /name; echo"], "x-faering": {"once": True, "machines": "m3"}}
+    wait_for("it listens", lambda: three.run("m2", "curl", "-s", f"http://{registry}/v2/").returncode == 0)
+    job = {"image": f"{registry}/private", "command": ["sh", "-c", "cat /name; echo"], "x-faering": {"once": True, "machines": "m3"}}
     with Application(three, "tags", {"job": job}) as app:
         assert "faering registry login" in app.try_deploy().stderr
-        three.sh("m2", "echo secret | faering registry login http://10.66.0.11:5000/ --username me --password-stdin")
+        three.sh("m2", f"echo secret | faering registry login http://{registry}/ --username me --password-stdin")
         app.deploy()
-        assert app.inspect("job.1")["Config"]["Image"].startswith("10.66.0.11:5000/private@sha256:")
+        assert app.inspect("job.1")["Config"]["Image"].startswith(f"{registry}/private@sha256:")
         three.write("m1", "/tmp/tag", "-1")
         assert "unchanged" in app.deploy()
         for number in range(1, 12):
@@ -285,7 +286,7 @@ def test_a_built_service_without_data_moves_by_itself(three: Machines) -> None:
     built = {"build": {"context": ".", "dockerfile_inline": "FROM bb\nRUN echo built >/note\n"}, **service(ports=["8080:80"])}
     del built["image"]
     with Application(three, "light", {"front": built, "back": service()}) as app:
-        assert "light is running: http://10.66.0.1" in app.deploy()
+        assert f"light is running: http://{three.address('m1')[:-1]}" in app.deploy()
         image, home, started = app.inspect("front.1")["Config"]["Image"], app.home("front"), app.starts()["back.1"]
         assert sum(three.run(name, "docker", "inspect", image).returncode == 0 for name in three.names) >= 2
         assert "light-front@1" in three.sh("m1", f"faering fleet whatif node-loss {home}; faering fleet explain light-front@1")

@@ -105,7 +105,6 @@ def test_an_unsafe_request_is_carried_out_once_when_the_service_dies(entrance: E
     check_orders(entrance, SHOP, ("--http1.1", "--http2"))
 
 
-@pytest.mark.variant
 def test_the_longest_path_wins_by_whole_segments(entrance: Entrance) -> None:
     entrance.start("api", site_unit("api", 8001, "shop.test/api", "only.test/a+b/c", fleet="MachineName=m1"))
     entrance.start("deep", site_unit("deep", 8002, "shop.test/api/v2", fleet="MachineName=m1"))
@@ -187,7 +186,6 @@ def test_after_a_reload_a_websocket_stays_and_an_idle_connection_gets_the_new_ru
     entrance.sh("faering fleet destroy live; faering entrance limit live.test none")
 
 
-@pytest.mark.variant
 def test_own_certificates_are_checked_and_cover_wildcards(entrance: Entrance, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     good, other, expired = authority.issue("good", "DNS:*.own.test"), authority.issue("other"), authority.issue_expired("expired")

@@ -11,6 +11,8 @@ from test_deploy import (  # pylint: disable=unused-import
     test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
     test_files_travel_and_what_the_service_wrote_stays,
     test_the_verbs_for_services_that_run,
+    test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images,
+    test_a_built_service_without_data_moves_by_itself,
     test_all_come_back_in_order_after_a_power_cut_of_all_machines,
 )
 

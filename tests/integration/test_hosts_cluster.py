@@ -219,7 +219,6 @@ def test_join_whose_daemons_do_not_start_is_taken_back_and_can_be_repeated(hosts
     assert status_of(one).count("answers") == 3
 
 
-@pytest.mark.variant
 def test_removed_machine_makes_room_for_a_new_one(hosts):
     one, two, three = hosts
     if is_fresh(three):
@@ -354,7 +353,6 @@ def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     three.ok("faering", "cluster", "join", two.address, new_token(two))
 
 
-@pytest.mark.variant
 def test_cluster_goes_on_from_one_machine_when_the_others_are_lost(hosts):
     one, two, three = hosts
     make_fresh(three)

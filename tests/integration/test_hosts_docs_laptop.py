@@ -181,7 +181,6 @@ def test_only_clients_get_the_api_and_only_from_voters(hosts: Hosts) -> None:
             assert done.returncode == 1 and done.stderr and not done.stdout, (port, verb, done)
 
 
-@pytest.mark.variant
 def test_read_only_certificate_looks_and_changes_nothing(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     keyholder(laptop, "cluster", "client-cert", "lost")
@@ -216,7 +215,6 @@ def stream(laptop: Host, command: list[str]) -> Iterator[subprocess.Popen]:
         yield process
 
 
-@pytest.mark.variant
 def test_revocation_ends_open_connections_on_all_machines(hosts: Hosts) -> None:
     one, two, _, worker, laptop = hosts
     folder = f"{HOME}/lost"
