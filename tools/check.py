@@ -27,9 +27,10 @@ from checks.full import NOTES, all_steps
 from checks.report import Report
 from checks.steps import run_step, run_steps, state_of
 from checks.stress import stress
-from checks.suites import compile_tests, prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
+from checks.suites import BOOTS_MACHINES, compile_tests, files_in, prepare_pytest, pytest_command, run_meson_tests, run_program, run_pytest, simulate
 
-FEW_MUTATIONS = {"FUZZ_MUTATIONS": "200"}  # ./check full has the fuzzers' default
+SPARE_TIME = 0.1  # a weight: it gets the cores when the tests leave them idle
+FEW_REPETITIONS = {"FUZZ_MUTATIONS": "200", "FEW_SEEDS": "1"}  # ./check full has all
 
 
 def side_by_side(*jobs: Callable[[], object]) -> list[object]:
@@ -39,23 +40,29 @@ def side_by_side(*jobs: Callable[[], object]) -> list[object]:
 
 def check_quick(report: Report) -> None:
     if make(report, QUICK):
-        run_meson_tests(report, QUICK, "unit", 4 * CORES, FEW_MUTATIONS)  # the tests of the supervisor mostly wait
+        run_meson_tests(report, QUICK, "unit", 4 * CORES, FEW_REPETITIONS)  # the tests of the supervisor mostly wait
 
 
 def build_and_simulate(report: Report) -> bool:
     """What has no time limit, and so can use the cores while the integration tests wait. False: the build has failed."""
-    built = make(report, SANITIZERS)
+    built = make(report, SANITIZERS, jobs=SPARE_TIME)
     simulate(report, RELEASE, 80, 120, 100)  # under sanitizers, some seeds of each are among the unit tests
     return built
+
+
+def run_files(report: Report, what: str, boot_machines: bool) -> None:
+    files = [file for file in files_in("integration") if bool(BOOTS_MACHINES.match(file.name)) == boot_machines]
+    run_pytest(report, what, RELEASE, *(str(file.relative_to(ROOT)) for file in files))
 
 
 def check_all(report: Report) -> None:
     side_by_side(lambda: make(report, RELEASE, unit_tests=False), lambda: prepare_pytest(report) and compile_tests(report))
     if report.failures:
         return
-    built, _ = side_by_side(lambda: build_and_simulate(report), lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration"))
+    built, *_ = side_by_side(lambda: build_and_simulate(report), lambda: run_files(report, "tests of machines", True),
+                             lambda: run_files(report, "tests of programs", False))
     if built:
-        run_meson_tests(report, SANITIZERS, "unit", CORES + 1, FEW_MUTATIONS)
+        run_meson_tests(report, SANITIZERS, "unit", CORES + 1, FEW_REPETITIONS)
 
 
 def check_full(report: Report, names: list[str], refuse: Callable[[str], object]) -> None:

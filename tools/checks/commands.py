@@ -22,7 +22,7 @@ def shown(command: Sequence[str | Path]) -> str:
     return shlex.join(os.path.relpath(word, ROOT) if isinstance(word, Path) else word for word in command)
 
 
-def weigh(session: int, jobs: int) -> None:
+def weigh(session: int, jobs: float) -> None:
     """Linux shares the processors equally among sessions and control groups. Each test host is a group, but all of pytest's workers with their
     daemons are one session, and would starve. So a session weighs as much as one for each of its jobs. A step of niceness is a factor of 1.25."""
     with contextlib.suppress(OSError):  # not root, or a kernel that does not group by session
@@ -30,7 +30,7 @@ def weigh(session: int, jobs: int) -> None:
 
 
 def run(command: Sequence[str | Path], env: dict[str, str] | None = None, take: Callable[[str], bool] | None = None,
-        jobs: int = CORES) -> tuple[int, str]:
+        jobs: float = CORES) -> tuple[int, str]:
     """Exit code and output. `env` is added to the environment. `take` sees each line as it comes; those that it takes are left out.
     `jobs`: how much the command does at once."""
     with LOCK:

@@ -9,7 +9,7 @@ from .builds import BUILDS, GCC_SANITIZERS, RELEASE, SANITIZERS, Build, make
 from .commands import CORES, ROOT
 from .report import Report
 from .steps import Step
-from .suites import WORKERS, prepare_pytest, run_meson_tests, run_pytest, simulate
+from .suites import WORKERS, files_in, prepare_pytest, run_meson_tests, run_pytest, simulate
 
 NOTES = BUILDS / "passed"
 # The integration tests in pieces that should take 20 minutes or less on two cores. A file belongs to the first piece that matches its name after "test_".
@@ -32,10 +32,6 @@ PIECES = {
 
 def piece_of(file: Path) -> str:
     return next(name for name, pattern in PIECES.items() if re.match(pattern, file.name.removeprefix("test_")))
-
-
-def files_in(folder: str) -> list[Path]:
-    return sorted((ROOT / "tests" / folder).glob("test_*.py"))
 
 
 def unit_tests(build: Build, suites: list[str], report: Report) -> None:
@@ -69,7 +65,7 @@ def all_steps() -> list[Step]:
         Step("simulations-sanitizers", partial(simulations, SANITIZERS, (100, 100, 50)), sources.of_programs),
         *(pytest_step(name, RELEASE, files, "--full", workers=WORKERS) for name, files in pieces.items() if files),
         # Only these find faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
-        *(pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--variants", workers=2 * CORES) for name, files in pieces.items() if files),
+        *(pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--variants", workers=CORES + 1) for name, files in pieces.items() if files),
         *(pytest_step(f"{folder}-{file.stem.removeprefix('test_').replace('_', '-')}", RELEASE, [file])
           for folder in ("full", "image") for file in files_in(folder)),
     ]

@@ -13,8 +13,10 @@ from .report import Report
 
 STOCK = BUILDS / "stock"
 SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
-# Integration tests mostly wait. With more of them at once, the cores are busy all the time and nothing is gained.
-WORKERS = min(4 * CORES, 16)
+# Integration tests mostly wait, so several files run at once. But a file that boots machines keeps a core busy for long spans. With more of
+# those at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
+WORKERS = min(2 * CORES, 8)
+BOOTS_MACHINES = re.compile(r"test_(host_image|hosts_|demo|entrance|machines|deploy|dry_runs|sealed|fleet_scenarios|upgrade_0_3)")
 EVENT = "check-event "  # see pytest_events.py
 
 
@@ -79,6 +81,10 @@ def prepare_pytest(report: Report) -> bool:
     if code:
         report.fail("unpacking etcd and Docker's clients", output, shown(command))
     return not code
+
+
+def files_in(folder: str) -> list[Path]:
+    return sorted((ROOT / "tests" / folder).glob("test_*.py"))
 
 
 def compile_tests(report: Report) -> None:
