@@ -9,16 +9,13 @@
 #include "fleetclient/names.h"
 
 /* Verbs that do not talk to the API. */
-static const char *const local_verbs[] = {"fd-forward", "verify"};
+static bool is_local(const Verb *verb) {
+        return str_equals(verb->name, "fd-forward") || str_equals(verb->name, "verify");
+}
 
 /* Not fleetctl's: a beginning that was clear there still is. */
-static const char *const own_verbs[] = {"cordon", "drain", "explain", "lint", "logs", "plan", "rebalance", "top", "uncordon", "update", "whatif"};
-
 static bool is_own(const char *name) {
-        for (size_t i = 0; i < ARRAY_SIZE(own_verbs); i++)
-                if (str_equals(name, own_verbs[i]))
-                        return true;
-        return false;
+        return slice_find_word(slice_from("cordon drain explain lint logs plan rebalance top uncordon update whatif"), ' ', slice_from(name)) >= 0;
 }
 
 static const Verb *find_verb(const Verb *verbs, const char *name) {
@@ -63,13 +60,6 @@ static int set_timeout(void *target, const char *value, Error *error) {
         if (str_parse_duration(slice_from(text), target) < 0)
                 return error_set(error, -EINVAL, "\"%s\" is not a duration such as 3.0 or 500ms", value);
         return 0;
-}
-
-static bool is_local(const Verb *verb) {
-        for (size_t i = 0; i < ARRAY_SIZE(local_verbs); i++)
-                if (str_equals(verb->name, local_verbs[i]))
-                        return true;
-        return false;
 }
 
 /* What "fleetctl" says of too few or too many arguments. */
@@ -193,8 +183,7 @@ static void sort_words(const Verb *verbs, const Option *options, int argc, char 
 
 static int group_run(FleetGroup *group, int argc, char **argv) {
         bool help = false, version = false;
-        char *unused = NULL;
-        _cleanup_free_ char *unused_text = NULL;
+        _cleanup_free_ char *unused = NULL, *unused_text = NULL;
         bool unused_switch;
         const Option options[] = {
                 {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",
@@ -236,22 +225,18 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         room[0] = argv[0];
         if (options_parse(options, OPTIONS_GNU, (int)words.n_group + 1, room, &unexpected, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
-                free(unused);
                 return CLI_USAGE;
         }
         if (unused && str_equals(unused, "etcd")) {
                 cli_complain(group->program, "--driver etcd was removed: every command uses the faering-fleet API. "
                                              "Drop the flag; --endpoint selects a daemon on another machine");
-                free(unused);
                 return CLI_USAGE;
         }
         if (unused && !str_equals(unused, "API")) {
                 fleet_complain_either(group, "Unable to initialize client: unrecognized driver \"%s\"", "there is no driver \"%s\"; drop --driver",
                                       unused);
-                free(unused);
                 return CLI_FAILED;
         }
-        free(unused);
         if (version || (words.n_verb > 0 && str_equals(words.verb[0], "version"))) {
                 printf("%s version %s\n", group->program, FAERING_VERSION);
                 return CLI_OK;

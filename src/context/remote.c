@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
@@ -11,6 +10,7 @@
 #include "context/context-internal.h"
 #include "os/file.h"
 #include "os/run-program.h"
+#include "os/start-program.h"
 
 #define OUTPUT_MAX ((size_t)16 << 20)
 
@@ -20,19 +20,10 @@ enum { EXIT_USAGE = 2, EXIT_NO_PROGRAM = 127, EXIT_SSH_FAILED = 255, READ_PIECE 
 
 /* `input`, `output`: descriptors, or -1 for the process's own. */
 static int start(const StringList *command, int input, int output, pid_t *ret, Error *error) {
-        posix_spawn_file_actions_t actions;
-        int r = -posix_spawn_file_actions_init(&actions);
+        int r;
 
-        if (r < 0)
-                return r;
         context_ui.flush();
-        if (input >= 0)
-                r = -posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-        if (r == 0 && output >= 0)
-                r = -posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-        if (r == 0)
-                r = -posix_spawnp(ret, command->items[0], &actions, NULL, command->items, environ);
-        (void)posix_spawn_file_actions_destroy(&actions);
+        r = start_program(command->items, environ, input, output, ret);
         return r < 0 ? error_set_errno(error, r, "cannot run ssh, the OpenSSH client") : 0;
 }
 

@@ -3,37 +3,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
 #include "os/file.h"
+#include "os/start-program.h"
 
 #define HAS_NONE "credentials not found in native keychain"
 
-/* Gives the status of waitpid(2). The program gets back the signal that we ignore. */
+/* Gives the status of waitpid(2). */
 static int run(const char *program, const char *action, int in, int out, int *ret_status) {
         char *const argv[] = {(char *)(uintptr_t)program, (char *)(uintptr_t)action, NULL};
-        posix_spawn_file_actions_t files;
-        posix_spawnattr_t attributes;
-        sigset_t signals;
         pid_t pid = 0;
-        int r;
+        const int r = start_program(argv, environ, in, out, &pid);
 
-        (void)sigemptyset(&signals);
-        (void)sigaddset(&signals, SIGPIPE);
-        (void)posix_spawnattr_init(&attributes);
-        (void)posix_spawnattr_setsigdefault(&attributes, &signals);
-        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-        (void)posix_spawn_file_actions_init(&files);
-        r = posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO)
-                    ?: posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO)
-                    ?: posix_spawnp(&pid, program, &files, &attributes, argv, environ);
-        (void)posix_spawn_file_actions_destroy(&files);
-        (void)posix_spawnattr_destroy(&attributes);
-        if (r != 0)
-                return -r;
+        if (r < 0)
+                return r;
         while (waitpid(pid, ret_status, 0) < 0)
                 if (errno != EINTR)
                         return -errno;

@@ -19,10 +19,11 @@ os_sources = files(
   'run-program.c',
   'socket-holder.c',
   'socket-owner.c',
+  'start-program.c',
   'unix-socket.c',
 )
 os_dependencies = [base_dep, libuv, libsystemd_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 
-unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'neighbor', 'process', 'socket-holder', 'socket-owner']}]
+unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'neighbor', 'process', 'socket-holder', 'socket-owner', 'start-program']}]

@@ -5,7 +5,6 @@
 #include <fts.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -14,6 +13,7 @@
 #include "containers/dockerfile/dockerfile.h"
 #include "containers/dockerfile/ignore.h"
 #include "os/file.h"
+#include "os/start-program.h"
 
 enum { BLOCK = 512, TAR_MAGIC_AT = 257 };
 
@@ -43,23 +43,8 @@ int build_context_end(BuildContext *context, Error *error) {
 
 static int spawn_tar(char *const *argv, int names, int output, pid_t *ret) {
         static char *environment[] = {(char *)(uintptr_t)"LC_ALL=C", (char *)(uintptr_t)"PATH=/usr/bin:/bin", NULL};
-        posix_spawn_file_actions_t actions;
-        posix_spawnattr_t attributes;
-        sigset_t defaults;
-        int r;
 
-        (void)posix_spawn_file_actions_init(&actions);
-        (void)posix_spawnattr_init(&attributes);
-        (void)sigemptyset(&defaults);
-        (void)sigaddset(&defaults, SIGPIPE);
-        (void)posix_spawnattr_setsigdefault(&attributes, &defaults);
-        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-        (void)posix_spawn_file_actions_adddup2(&actions, names, STDIN_FILENO);
-        (void)posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-        r = posix_spawnp(ret, "tar", &actions, &attributes, argv, environment);
-        (void)posix_spawn_file_actions_destroy(&actions);
-        (void)posix_spawnattr_destroy(&attributes);
-        return -r;
+        return start_program(argv, environment, names, output, ret);
 }
 
 /* `names`: a file with the names of all that is wanted of `folder`, each with a zero byte behind. */
