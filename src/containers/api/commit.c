@@ -50,14 +50,6 @@ static void on_gone(HttpRequest *request) {
 
 /* ---- the image ---- */
 
-static void on_progress(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total) {
-        (void)userdata;
-        (void)id;
-        (void)status;
-        (void)current;
-        (void)total;
-}
-
 static void on_committed(void *userdata, int r, const Error *error, Image *image) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
@@ -84,7 +76,7 @@ static void on_committed(void *userdata, int r, const Error *error, Image *image
         commit_free(commit);
 }
 
-static const ImageJobEvents events = {on_progress, on_committed};
+static const ImageJobEvents events = {NULL, on_committed};
 
 static void make_image(Commit *commit) {
         const CommitOptions options = {.base = commit->base,

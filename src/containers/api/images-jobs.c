@@ -322,14 +322,6 @@ void images_api_load(ImagesApi *api, HttpRequest *request, const char *name) {
 
 /* ---- save ---- */
 
-static void on_saving(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total) {
-        (void)userdata;
-        (void)id;
-        (void)status;
-        (void)current;
-        (void)total;
-}
-
 static void on_saved(void *userdata, int r, const Error *error, Image *image) {
         ImageRequest *one = userdata;
 
@@ -344,7 +336,7 @@ static void on_saved(void *userdata, int r, const Error *error, Image *image) {
         one_free(one);
 }
 
-static const ImageJobEvents save_events = {on_saving, on_saved};
+static const ImageJobEvents save_events = {NULL, on_saved};
 
 /* "names" may stand several times, and each may be a list. */
 static int read_names(HttpRequest *request, StringList *names) {

@@ -215,14 +215,6 @@ static void keep_input(void *input) {
         (void)input; /* it goes at the end */
 }
 
-static void on_progress(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total) {
-        (void)userdata; /* the thread says nothing */
-        (void)id;
-        (void)status;
-        (void)current;
-        (void)total;
-}
-
 static void on_extracted(void *userdata, int r, const Error *error, Image *image) {
         static const GrpcCallEvents events = {.message = on_message, .drained = on_drained, .closed = on_closed};
         Output *output = userdata;
@@ -249,7 +241,7 @@ static void on_extracted(void *userdata, int r, const Error *error, Image *image
 
 int output_start(const Buildkit *buildkit, const char *session, const Image *image, OutputKind kind,
                  const OutputEvents *events, void *userdata, Output **ret, Error *error) {
-        static const ImageJobEvents job_events = {on_progress, on_extracted};
+        static const ImageJobEvents job_events = {NULL, on_extracted};
         static unsigned number;
         ImageStore *images = buildkit->engine->images;
         _cleanup_free_ char *name = str_printf("output-%u", number++);

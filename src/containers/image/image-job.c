@@ -357,7 +357,8 @@ static void on_wake(uv_async_t *async) {
         list_foreach (&sayings, node) {
                 Saying *saying = container_of(node, Saying, link);
 
-                job->events->progress(job->userdata, saying->id, saying->status, saying->current, saying->total);
+                if (job->events->progress)
+                        job->events->progress(job->userdata, saying->id, saying->status, saying->current, saying->total);
                 list_unlink(node);
                 free(saying);
         }

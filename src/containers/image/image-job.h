@@ -15,7 +15,7 @@ typedef struct ImageJob ImageJob;
 /* All on the loop's thread, never from within image_job_start(). */
 typedef struct ImageJobEvents {
         /* What happens to the part `id` (a layer's short digest, or ""): `total` 0: not known. Texts are borrowed. */
-        void (*progress)(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total);
+        void (*progress)(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total); /* may be NULL */
         /* The last call. `image`: the last one that was registered, or NULL. r < 0 with a text for people; -ECANCELED. */
         void (*done)(void *userdata, int r, const Error *error, Image *image);
 } ImageJobEvents;
