@@ -25,9 +25,6 @@ int fleet_read_file(const char *path, char **ret_text);
 /* The text of that file, and its path. 0, or -errno: -ENOENT when there is none. */
 int fleet_read_local_text(const char *argument, const char *name, char **ret_text, char **ret_source);
 
-/* The unit's text as the API's options. */
-void fleet_write_options(const UnitFile *file, JsonWriter *json);
-
 /* As fleet_lint_before(), of one file. */
 int fleet_lint_file(FleetGroup *group, const char *path);
 

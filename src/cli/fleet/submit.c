@@ -47,43 +47,21 @@ typedef struct Submission {
         json_t *gathered;    /* if not NULL, the units go here and nothing is sent */
 } Submission;
 
-void fleet_write_options(const UnitFile *file, JsonWriter *json) {
-        json_begin_array(json);
-        for (size_t i = 0; i < file->n_options; i++) {
-                json_begin_object(json);
-                json_field_string(json, "section", unitfile_section_name(file, &file->options[i]));
-                json_field_string(json, "name", file->options[i].name);
-                json_field_string(json, "value", file->options[i].value);
-                json_end_object(json);
-        }
-        json_end_array(json);
-}
-
-static int write_body(const UnitFile *file, const char *name, Buffer *body) {
-        JsonWriter json = json_writer(body);
-
-        json_begin_object(&json);
-        json_field_string(&json, "name", name);
-        json_key(&json, "options");
-        fleet_write_options(file, &json);
-        json_end_object(&json);
-        return buffer_failed(body);
-}
-
 /* Notes the unit to be created, or to be put in place of another text. */
 static int submit_file(const Submission *submission, const char *name, const UnitFile *file) {
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        json_auto_t *unit = json_pack("{s:s, s:o}", "name", name, "options", fleet_make_options(file));
+        _cleanup_free_ char *body = json_dumps(unit, JSON_COMPACT);
         int code = fleet_check_knows_volumes(submission->group, file);
 
         if (code != 0)
                 return code;
-        if (write_body(file, name, &body) < 0 || !buffer_string(&body))
-                return CLI_FAILED;
+        if (!body)
+                return fleet_check(submission->group, -ENOMEM);
         if (submission->gathered)
-                return json_array_append_new(submission->gathered, json_loads(buffer_string(&body), 0, NULL)) < 0 ? CLI_FAILED : 0;
+                return json_array_append(submission->gathered, unit) < 0 ? CLI_FAILED : 0;
         if (string_list_add(submission->pending, name) < 0)
                 return CLI_FAILED;
-        return fleet_check(submission->group, fleet_batch_add(submission->batch, name, buffer_string(&body)));
+        return fleet_check(submission->group, fleet_batch_add(submission->batch, name, body));
 }
 
 /* Sends what was noted, and waits until it is so. */

@@ -31,7 +31,6 @@ static void update_deinit(Update *update) {
                 free(update->targets[i].from);
         }
         free(update->targets);
-        free(update->body_options);
         unitfile_deinit(&update->file);
 }
 
@@ -148,30 +147,26 @@ static int add_argument(Update *update, const char *argument) {
 
 /* ---- changes ---- */
 
-/* The machines of this global unit that are to run the new text. */
-static void write_machines(const Update *update, const char *unit, JsonWriter *json) {
-        json_key(json, "machines");
-        json_begin_array(json);
-        for (size_t i = 0; i < update->length; i++)
-                if (update->targets[i].machine && update->targets[i].begun && str_equals(update->targets[i].unit, unit))
-                        json_write_string(json, slice_from(update->targets[i].machine));
-        json_end_array(json);
+/* The machines of this global unit that are to run the new text. NULL without memory. */
+static json_t *list_machines(const Update *update, const char *unit) {
+        json_auto_t *machines = json_array();
+
+        for (const UpdateTarget *target = update->targets; target < update->targets + update->length; target++)
+                if (target->machine && target->begun && str_equals(target->unit, unit) &&
+                    json_array_append_new(machines, json_string(target->machine)) < 0)
+                        return NULL;
+        return take_ptr(machines);
 }
 
 static int put_roll(Update *update, const UpdateTarget *target) {
         _cleanup_free_ char *path = fleet_unit_target("/faering/v1/rolls", target->unit);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
-        JsonWriter json = json_writer(&body);
+        json_auto_t *roll = json_pack("{s:o, s:o}", "options", fleet_make_options(&update->file), "machines", list_machines(update, target->unit));
+        _cleanup_free_ char *body = json_dumps(roll, JSON_COMPACT);
 
-        json_begin_object(&json);
-        json_key(&json, "options");
-        json_write_raw(&json, slice_from(update->body_options));
-        write_machines(update, target->unit, &json);
-        json_end_object(&json);
-        if (!path || !buffer_string(&body))
-                return CLI_FAILED;
-        return fleet_send(update->group, &(FleetRequest){.method = "PUT", .target = path, .body = buffer_string(&body), .what = "Error updating units"}, &answer);
+        if (!body)
+                return fleet_check(update->group, -ENOMEM);
+        return fleet_send(update->group, &(FleetRequest){.method = "PUT", .target = path, .body = body, .what = "Error updating units"}, &answer);
 }
 
 /* `reason` is for the event of going back, or "". */
@@ -352,8 +347,6 @@ static int run_update(Update *update) {
 
 static int read_new_text(Update *update, const char *path) {
         _cleanup_free_ char *text = NULL;
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
-        JsonWriter json = json_writer(&body);
         Error error = ERROR_NONE;
         TextPosition at = {0};
         UnitHash hash;
@@ -366,14 +359,12 @@ static int read_new_text(Update *update, const char *path) {
         if (unit_hash(&update->file, &hash) < 0)
                 return CLI_FAILED;
         unit_hash_to_hex(&hash, update->hash);
-        fleet_write_options(&update->file, &json);
-        update->body_options = buffer_steal_string(&body, NULL);
         for (const UnitOption *option = NULL; (option = unitfile_next(&update->file, "Service", "Type", option));)
                 update->oneshot = str_equals(option->value, "oneshot");
         for (const UnitOption *option = NULL;
              (option = unitfile_next(&update->file, "Service", "RemainAfterExit", option));)
                 update->oneshot = false;
-        return update->body_options ? 0 : CLI_FAILED;
+        return 0;
 }
 
 static int print_rolls(FleetGroup *group) {

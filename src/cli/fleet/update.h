@@ -14,7 +14,6 @@ typedef struct UpdateTarget {
 typedef struct Update {
         FleetGroup *group;
         UnitFile file;
-        char *body_options; /* JSON of the file's options */
         char hash[UNIT_HASH_HEX_SIZE];
         bool oneshot; /* it is well when it has ended */
         uint64_t at_once;

@@ -139,8 +139,7 @@ static void print_json(json_t *members, const Finding *findings, size_t healthy)
         json_field_string(&json, "cluster", verdict(healthy, total));
         json_field_u64(&json, "healthy", healthy);
         json_field_u64(&json, "needed", total / 2 + 1);
-        json_key(&json, "members");
-        json_begin_array(&json);
+        json_field_array(&json, "members");
         json_array_foreach (members, i, member) {
                 json_begin_object(&json);
                 json_field_string(&json, "id", json_string_value(json_object_get(member, "id")) ?: "");

@@ -103,8 +103,7 @@ static char *format_urls(const StoreGroup *group, const char *text) {
         Slice rest = slice_from(text), url;
 
         json_begin_object(&json);
-        json_key(&json, "peerURLs");
-        json_begin_array(&json);
+        json_field_array(&json, "peerURLs");
         while (slice_split(&rest, ',', &url)) {
                 _cleanup_free_ char *one = slice_dup(url), *old = NULL, *ours = NULL;
                 const char *scheme = one ? strstr(one, "://") : NULL;

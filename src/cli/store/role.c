@@ -18,10 +18,8 @@ static void write_paths(JsonWriter *json, const char *key, const char *path) {
 }
 
 static void write_rights(JsonWriter *json, const char *key, const char *read, const char *write) {
-        json_key(json, key);
-        json_begin_object(json);
-        json_key(json, "kv");
-        json_begin_object(json);
+        json_field_object(json, key);
+        json_field_object(json, "kv");
         write_paths(json, "read", read);
         write_paths(json, "write", write);
         json_end_object(json);
