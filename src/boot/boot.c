@@ -227,7 +227,7 @@ static int run(const BootSettings *settings, Metadata *known) {
         session.network = settings->network;
         session.strict = settings->strict;
         session.rule = RULE_BY_CONTENT;
-        if (curl_fetch_new(&fetch) < 0 || boot_session_open(settings->root, &session, &error) < 0 ||
+        if (curl_fetch_new(&fetch, &error) < 0 || boot_session_open(settings->root, &session, &error) < 0 ||
             datasource_choose(&settings->sources, DATASOURCE_WAIT_SECONDS * USEC_PER_SEC, &source, &error) < 0) {
                 log_error("%s", error_text(&error));
                 return EXIT_FAILED;

@@ -9,7 +9,7 @@ dockerclient_sources = files(
   'transfer.c',
   'tunnel.c',
 )
-dockerclient_dependencies = [fleetclient_dep, dependency('libarchive')]
+dockerclient_dependencies = [fleetclient_dep]
 libdockerclient = static_library('dockerclient', dockerclient_sources, include_directories: source_root, dependencies: dockerclient_dependencies)
 dockerclient_dep = declare_dependency(link_with: libdockerclient, dependencies: dockerclient_dependencies)
 

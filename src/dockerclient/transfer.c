@@ -1,6 +1,4 @@
 /* Sends images and archives on their way: pulls, pushes and uploads. */
-#include <archive.h>
-#include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -8,6 +6,7 @@
 #include "base/unit-clients.h"
 #include "dockerclient/credentials.h"
 #include "dockerclient/lines.h"
+#include "os/libarchive.h"
 
 enum { BLOCK = 65536 };
 
@@ -53,55 +52,63 @@ int docker_upload(DockerClient *client, const char *method, const char *target, 
 
 static int add_file(struct archive *to, const struct archive_entry *entry) {
         char block[BLOCK];
-        int fd = open(archive_entry_sourcepath((struct archive_entry *)(uintptr_t)entry), O_RDONLY | O_CLOEXEC);
+        int fd = open(libarchive.entry_sourcepath((struct archive_entry *)(uintptr_t)entry), O_RDONLY | O_CLOEXEC);
         ssize_t n = fd < 0 ? -1 : 0;
 
         while (n >= 0 && (n = read(fd, block, sizeof(block))) > 0)
-                if (archive_write_data(to, block, (size_t)n) < 0)
+                if (libarchive.write_data(to, block, (size_t)n) < 0)
                         n = -1;
         if (fd >= 0)
                 (void)close(fd);
         return n < 0 ? ARCHIVE_FATAL : ARCHIVE_OK;
 }
 
-int docker_pack(const DockerClient *client, const char *path, const char *name, bool follow, int file) {
-        struct archive *from = archive_read_disk_new(), *to = archive_write_new();
+static int pack(const DockerClient *client, const char *path, const char *name, bool follow, int file) {
+        struct archive *from = libarchive.read_disk_new(), *to = libarchive.write_new();
         _cleanup_free_ char *plain = strdup(path);
-        struct archive_entry *entry = archive_entry_new();
+        struct archive_entry *entry = libarchive.entry_new();
         size_t length;
         int r, code = 0;
 
         while (plain && (length = strlen(plain)) > 1 && plain[length - 1] == '/')
                 plain[length - 1] = '\0';
         length = plain ? strlen(plain) : 0;
-        (void)archive_write_set_format_pax_restricted(to);
-        (void)archive_read_disk_set_standard_lookup(from);
+        (void)libarchive.write_set_format_pax_restricted(to);
+        (void)libarchive.read_disk_set_standard_lookup(from);
         if (follow)
-                (void)archive_read_disk_set_symlink_hybrid(from); /* the one that was named, not those within */
-        r = plain && entry ? archive_write_open_fd(to, file) : ARCHIVE_FATAL;
+                (void)libarchive.read_disk_set_symlink_hybrid(from); /* the one that was named, not those within */
+        r = plain && entry ? libarchive.write_open_fd(to, file) : ARCHIVE_FATAL;
         if (r == ARCHIVE_OK)
-                r = archive_read_disk_open(from, plain);
-        while (r == ARCHIVE_OK && (r = archive_read_next_header2(from, archive_entry_clear(entry))) == ARCHIVE_OK) {
-                const char *full = archive_entry_sourcepath(entry) ?: archive_entry_pathname(entry);
+                r = libarchive.read_disk_open(from, plain);
+        while (r == ARCHIVE_OK &&
+               (r = libarchive.read_next_header2(from, libarchive.entry_clear(entry))) == ARCHIVE_OK) {
+                const char *full = libarchive.entry_sourcepath(entry) ?: libarchive.entry_pathname(entry);
                 _cleanup_free_ char *inside = str_printf("%s%s", name ?: ".", full + min_of(length, strlen(full)));
 
-                (void)archive_read_disk_descend(from);
-                archive_entry_copy_sourcepath(entry, archive_entry_pathname(entry));
-                archive_entry_set_pathname(entry, inside ?: "");
-                if (archive_entry_filetype(entry) == AE_IFSOCK)
+                (void)libarchive.read_disk_descend(from);
+                libarchive.entry_copy_sourcepath(entry, libarchive.entry_pathname(entry));
+                libarchive.entry_set_pathname(entry, inside ?: "");
+                if (libarchive.entry_filetype(entry) == AE_IFSOCK)
                         continue;
-                r = archive_write_header(to, entry);
+                r = libarchive.write_header(to, entry);
                 if (r == ARCHIVE_WARN) /* a name is not in the locale's character set; its bytes are passed on */
                         r = ARCHIVE_OK;
-                if (r == ARCHIVE_OK && archive_entry_size(entry) > 0)
+                if (r == ARCHIVE_OK && libarchive.entry_size(entry) > 0)
                         r = add_file(to, entry);
         }
         if (r != ARCHIVE_EOF) {
-                ui_complain(client->ui, "cannot read %s: %s", path, archive_error_string(from) ?: strerror(errno));
+                ui_complain(client->ui, "cannot read %s: %s", path, libarchive.error_string(from) ?: strerror(errno));
                 code = UI_FAILED;
         }
-        archive_entry_free(entry);
-        (void)archive_read_free(from);
-        (void)archive_write_free(to);
+        libarchive.entry_free(entry);
+        (void)libarchive.read_free(from);
+        (void)libarchive.write_free(to);
         return code;
+}
+
+int docker_pack(const DockerClient *client, const char *path, const char *name, bool follow, int file) {
+        Error error;
+
+        return libarchive_load(&error) < 0 ? ui_fail(client->ui, "%s", error.text)
+                                           : pack(client, path, name, follow, file);
 }

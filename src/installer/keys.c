@@ -63,9 +63,13 @@ static int download(const char *answer, Buffer *to, Error *error) {
         _cleanup_free_ char *url = str_starts_with(answer, "gh:")
                                            ? str_printf("https://github.com/%s.keys", answer + strlen("gh:"))
                                            : strdup(answer);
+        int r;
 
-        if (!url || curl_fetch_new(&fetch) < 0)
+        if (!url)
                 return -ENOMEM;
+        r = curl_fetch_new(&fetch, error);
+        if (r < 0)
+                return r;
         return fetch_once(curl_fetch_base(fetch), url, NULL, FILE_SMALL_MAX, to, error);
 }
 

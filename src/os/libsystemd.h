@@ -70,5 +70,5 @@ extern struct LibSystemd {
         LIBSYSTEMD_FUNCTIONS(LIBSYSTEMD_FIELD)
 } libsystemd;
 
-/* Once it is loaded it stays, and this does nothing. -ENOENT: it is not installed, or lacks a function. */
+/* Returns as library_load() does. */
 int libsystemd_load(Error *error);

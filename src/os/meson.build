@@ -1,5 +1,10 @@
 libsystemd = dependency('libsystemd')
-libsystemd_headers = libsystemd.partial_dependency(compile_args: true, includes: true) # loaded when it is needed: libsystemd.c
+libarchive = dependency('libarchive')
+# These are loaded when they are needed: library.h
+library_headers = []
+foreach library : [libsystemd, libarchive, dependency('libcurl')]
+  library_headers += library.partial_dependency(compile_args: true, includes: true)
+endforeach
 libdl = compiler.find_library('dl', required: false)
 libmnl = dependency('libmnl')
 
@@ -9,6 +14,9 @@ os_sources = files(
   'file.c',
   'folder.c',
   'freezer.c',
+  'libarchive.c',
+  'libcurl.c',
+  'library.c',
   'libsystemd.c',
   'link.c',
   'machine-state.c',
@@ -22,7 +30,7 @@ os_sources = files(
   'start-program.c',
   'unix-socket.c',
 )
-os_dependencies = [base_dep, libuv, libsystemd_headers, libdl, libmnl]
+os_dependencies = [base_dep, libuv, library_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 

@@ -1,6 +1,5 @@
 #include "update/download.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -11,6 +10,7 @@
 
 #include "base/version.h"
 #include "os/file.h"
+#include "os/libcurl.h"
 
 #define KEYS "/usr/share/faering/update-keys"
 
@@ -46,39 +46,42 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
 }
 
 static int fetch(const UpdateSettings *settings, const char *url, Sink *sink, Error *error) {
-        CURL *curl = curl_easy_init();
+        const int r = libcurl_load(error);
+        CURL *curl = r < 0 ? NULL : libcurl.easy_init();
         char reason[CURL_ERROR_SIZE] = "";
         CURLcode code;
 
+        if (r < 0)
+                return r;
         if (!curl)
                 return error_set_errno(error, -ENOMEM, "cannot fetch %s", url);
-        (void)curl_easy_setopt(curl, CURLOPT_URL, url);
-        (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION);
-        (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-        (void)curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
-        (void)curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-        (void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-        (void)curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR,
-                               str_starts_with(url, "http:") ? "http,https" : "https");
-        (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
-        (void)curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)SLOW_BYTES_PER_SECOND);
-        (void)curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SLOW_SECONDS);
-        (void)curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
-        (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
-        (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-        (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, sink);
-        (void)curl_easy_setopt(curl, CURLOPT_PROXY, settings->proxy);
+        (void)libcurl.easy_setopt(curl, CURLOPT_URL, url);
+        (void)libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION);
+        (void)libcurl.easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+        (void)libcurl.easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
+        (void)libcurl.easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+        (void)libcurl.easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+        (void)libcurl.easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR,
+                                  str_starts_with(url, "http:") ? "http,https" : "https");
+        (void)libcurl.easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
+        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)SLOW_BYTES_PER_SECOND);
+        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SLOW_SECONDS);
+        (void)libcurl.easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
+        (void)libcurl.easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
+        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
+        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEDATA, sink);
+        (void)libcurl.easy_setopt(curl, CURLOPT_PROXY, settings->proxy);
         if (settings->ca_file)
-                (void)curl_easy_setopt(curl, CURLOPT_CAINFO, settings->ca_file);
-        code = curl_easy_perform(curl);
-        curl_easy_cleanup(curl);
+                (void)libcurl.easy_setopt(curl, CURLOPT_CAINFO, settings->ca_file);
+        code = libcurl.easy_perform(curl);
+        libcurl.easy_cleanup(curl);
         if (sink->failure == -EMSGSIZE)
                 return error_set(error, -EBADMSG, "%s is larger than it may be; publish it again", url);
         if (sink->failure < 0)
                 return error_set_errno(error, sink->failure, "cannot save %s", url);
         if (code != CURLE_OK)
                 return error_set(error, -EHOSTUNREACH, "cannot fetch %s: %s; %s", url,
-                                 reason[0] ? reason : curl_easy_strerror(code),
+                                 reason[0] ? reason : libcurl.easy_strerror(code),
                                  code == CURLE_PEER_FAILED_VERIFICATION ? "FAERING_UPDATE_CA_FILE names a private CA"
                                                                         : "check the network and coreos.update");
         return 0;

@@ -28,7 +28,7 @@ update_sources = files(
   'settings.c',
   'units.c',
 )
-update_dependencies = [update_rules_dep, cluster_dep, storeclient_dep, unitfile_dep, libcurl]
+update_dependencies = [update_rules_dep, cluster_dep, storeclient_dep, unitfile_dep]
 libupdate = static_library('update', update_sources, include_directories: source_root, dependencies: update_dependencies)
 update_dep = declare_dependency(link_with: libupdate, dependencies: update_dependencies)
 

@@ -67,7 +67,7 @@ static int start(Race *race, const Datasource *source) {
         int r;
 
         *looker = (Looker){.race = race, .source = source};
-        r = curl_fetch_new(&looker->fetch);
+        r = curl_fetch_new(&looker->fetch, NULL);
         if (r < 0)
                 return r;
         (void)pthread_mutex_lock(&race->lock);

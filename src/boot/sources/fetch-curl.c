@@ -1,10 +1,9 @@
-#include <curl/curl.h>
 #include <errno.h>
-#include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/version.h"
 #include "boot/sources/fetch.h"
+#include "os/libcurl.h"
 
 enum { POLL_MSEC = 1000 };
 #define LOW_PORT 600L /* above those of well-known services */
@@ -22,12 +21,6 @@ typedef struct Answer {
         size_t max, before;
         bool too_long;
 } Answer;
-
-static pthread_once_t curl_once = PTHREAD_ONCE_INIT;
-
-static void curl_begin(void) {
-        (void)curl_global_init(CURL_GLOBAL_DEFAULT);
-}
 
 static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
         Answer *answer = userdata;
@@ -55,20 +48,20 @@ static bool is_metadata_service(const char *url) {
 }
 
 static int set_options(CURL *easy, const char *url, struct curl_slist *headers, Answer *answer, char *text) {
-        bool bad = curl_easy_setopt(easy, CURLOPT_URL, url) != CURLE_OK ||
-                   curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
-                   curl_easy_setopt(easy, CURLOPT_REDIR_PROTOCOLS_STR, str_starts_with(url, "https:") ? "https" : "http,https") != CURLE_OK ||
-                   curl_easy_setopt(easy, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK;
+        bool bad = libcurl.easy_setopt(easy, CURLOPT_URL, url) != CURLE_OK ||
+                   libcurl.easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
+                   libcurl.easy_setopt(easy, CURLOPT_REDIR_PROTOCOLS_STR, str_starts_with(url, "https:") ? "https" : "http,https") != CURLE_OK ||
+                   libcurl.easy_setopt(easy, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK;
 
-        (void)curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
-        (void)curl_easy_setopt(easy, CURLOPT_PROXY, is_metadata_service(url) ? "" : NULL);
-        (void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-        (void)curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 1L);
-        (void)curl_easy_setopt(easy, CURLOPT_MAXREDIRS, (long)FETCH_REDIRECTS_MAX);
-        (void)curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)FETCH_SECONDS);
-        (void)curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, text);
-        (void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_bytes);
-        (void)curl_easy_setopt(easy, CURLOPT_WRITEDATA, answer);
+        (void)libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+        (void)libcurl.easy_setopt(easy, CURLOPT_PROXY, is_metadata_service(url) ? "" : NULL);
+        (void)libcurl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+        (void)libcurl.easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 1L);
+        (void)libcurl.easy_setopt(easy, CURLOPT_MAXREDIRS, (long)FETCH_REDIRECTS_MAX);
+        (void)libcurl.easy_setopt(easy, CURLOPT_TIMEOUT, (long)FETCH_SECONDS);
+        (void)libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, text);
+        (void)libcurl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_bytes);
+        (void)libcurl.easy_setopt(easy, CURLOPT_WRITEDATA, answer);
         return bad ? -ENOMEM : 0;
 }
 
@@ -99,12 +92,12 @@ static int perform(CurlFetch *fetch, CURLcode *ret_code) {
         while (running > 0) {
                 if (atomic_load(&fetch->stopped))
                         return -ECANCELED;
-                if (curl_multi_perform(fetch->multi, &running) != CURLM_OK)
+                if (libcurl.multi_perform(fetch->multi, &running) != CURLM_OK)
                         return -EIO;
-                if (running > 0 && curl_multi_poll(fetch->multi, NULL, 0, POLL_MSEC, NULL) != CURLM_OK)
+                if (running > 0 && libcurl.multi_poll(fetch->multi, NULL, 0, POLL_MSEC, NULL) != CURLM_OK)
                         return -EIO;
         }
-        message = curl_multi_info_read(fetch->multi, &left);
+        message = libcurl.multi_info_read(fetch->multi, &left);
         *ret_code = message && message->msg == CURLMSG_DONE ? message->data.result : CURLE_FAILED_INIT;
         return 0;
 }
@@ -114,17 +107,17 @@ static int transfer(CurlFetch *fetch, Answer *answer, const char *curl_text, uns
         long status = 0;
         int r;
 
-        if (curl_multi_add_handle(fetch->multi, fetch->easy) != CURLM_OK)
+        if (libcurl.multi_add_handle(fetch->multi, fetch->easy) != CURLM_OK)
                 return -ENOMEM;
         r = perform(fetch, &code);
-        (void)curl_easy_getinfo(fetch->easy, CURLINFO_RESPONSE_CODE, &status);
-        (void)curl_multi_remove_handle(fetch->multi, fetch->easy);
+        (void)libcurl.easy_getinfo(fetch->easy, CURLINFO_RESPONSE_CODE, &status);
+        (void)libcurl.multi_remove_handle(fetch->multi, fetch->easy);
         if (r < 0)
                 return error_set(error, r, r == -ECANCELED ? "stopped" : "the transfer failed");
         if (answer->too_long)
                 return error_set(error, -EMSGSIZE, "the response has more than %zu bytes", answer->max);
         if (code != CURLE_OK)
-                return error_set(error, code_to_errno(code), "%s", *curl_text ? curl_text : curl_easy_strerror(code));
+                return error_set(error, code_to_errno(code), "%s", *curl_text ? curl_text : libcurl.easy_strerror(code));
         *ret_status = (unsigned)status;
         return 0;
 }
@@ -136,10 +129,10 @@ static struct curl_slist *make_headers(const char *text) {
 
         while (text && rest.data && slice_split(&rest, '\n', &line) && line.length > 0) {
                 _cleanup_free_ char *one = slice_dup(line);
-                struct curl_slist *more = one ? curl_slist_append(headers, one) : NULL;
+                struct curl_slist *more = one ? libcurl.slist_append(headers, one) : NULL;
 
                 if (!more) {
-                        curl_slist_free_all(headers);
+                        libcurl.slist_free_all(headers);
                         return NULL;
                 }
                 headers = more;
@@ -151,15 +144,15 @@ static void set_kind(CURL *easy, FetchKind kind, const char *header) {
         const char *body = header ? strstr(header, "\n\n") : NULL;
 
         if (kind == FETCH_POST)
-                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body ? body + 2 : "");
+                (void)libcurl.easy_setopt(easy, CURLOPT_POSTFIELDS, body ? body + 2 : "");
         if (kind == FETCH_PUT) {
-                (void)curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
-                (void)curl_easy_setopt(easy, CURLOPT_INFILESIZE, 0L);
+                (void)libcurl.easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+                (void)libcurl.easy_setopt(easy, CURLOPT_INFILESIZE, 0L);
         }
         if (kind != FETCH_GET_AS_ROOT)
                 return;
-        (void)curl_easy_setopt(easy, CURLOPT_LOCALPORT, LOW_PORT);
-        (void)curl_easy_setopt(easy, CURLOPT_LOCALPORTRANGE, LOW_PORTS);
+        (void)libcurl.easy_setopt(easy, CURLOPT_LOCALPORT, LOW_PORT);
+        (void)libcurl.easy_setopt(easy, CURLOPT_LOCALPORTRANGE, LOW_PORTS);
 }
 
 static int curl_get(Fetch *base, FetchKind kind, const char *url, const char *header, size_t max, Buffer *to,
@@ -172,13 +165,13 @@ static int curl_get(Fetch *base, FetchKind kind, const char *url, const char *he
 
         if (header && !headers)
                 return -ENOMEM;
-        curl_easy_reset(fetch->easy);
+        libcurl.easy_reset(fetch->easy);
         r = set_options(fetch->easy, url, headers, &answer, curl_text);
         set_kind(fetch->easy, kind, header);
         if (r >= 0)
                 r = transfer(fetch, &answer, curl_text, ret_status, error);
-        curl_easy_reset(fetch->easy);
-        curl_slist_free_all(headers);
+        libcurl.easy_reset(fetch->easy);
+        libcurl.slist_free_all(headers);
         return r;
 }
 
@@ -187,21 +180,24 @@ static int curl_pause(Fetch *base, Usec time) {
         Usec end = clock_monotonic() + time, now;
 
         while (!atomic_load(&fetch->stopped) && (now = clock_monotonic()) < end)
-                (void)curl_multi_poll(fetch->multi, NULL, 0, (int)min_of((end - now) / USEC_PER_MSEC + 1, (Usec)60000),
+                (void)libcurl.multi_poll(fetch->multi, NULL, 0, (int)min_of((end - now) / USEC_PER_MSEC + 1, (Usec)60000),
                                       NULL);
         return atomic_load(&fetch->stopped) ? -ECANCELED : 0;
 }
 
-int curl_fetch_new(CurlFetch **ret) {
+int curl_fetch_new(CurlFetch **ret, Error *error) {
         static const FetchOps ops = {.get = curl_get, .pause = curl_pause};
-        CurlFetch *fetch = calloc(1, sizeof(*fetch));
+        const int r = libcurl_load(error);
+        CurlFetch *fetch;
 
-        (void)pthread_once(&curl_once, curl_begin);
+        if (r < 0)
+                return r;
+        fetch = calloc(1, sizeof(*fetch));
         if (!fetch)
                 return -ENOMEM;
         fetch->base.ops = &ops;
-        fetch->multi = curl_multi_init();
-        fetch->easy = curl_easy_init();
+        fetch->multi = libcurl.multi_init();
+        fetch->easy = libcurl.easy_init();
         if (!fetch->multi || !fetch->easy) {
                 curl_fetch_free(fetch);
                 return -ENOMEM;
@@ -213,8 +209,8 @@ int curl_fetch_new(CurlFetch **ret) {
 CurlFetch *curl_fetch_free(CurlFetch *fetch) {
         if (!fetch)
                 return NULL;
-        curl_easy_cleanup(fetch->easy);
-        (void)curl_multi_cleanup(fetch->multi);
+        libcurl.easy_cleanup(fetch->easy);
+        (void)libcurl.multi_cleanup(fetch->multi);
         free(fetch);
         return NULL;
 }
@@ -225,5 +221,5 @@ Fetch *curl_fetch_base(CurlFetch *fetch) {
 
 void curl_fetch_stop(CurlFetch *fetch) {
         atomic_store(&fetch->stopped, true);
-        (void)curl_multi_wakeup(fetch->multi);
+        (void)libcurl.multi_wakeup(fetch->multi);
 }

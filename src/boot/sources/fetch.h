@@ -54,7 +54,7 @@ int fetch_retry(Fetch *fetch, const char *url, const char *header, size_t max, B
 typedef struct CurlFetch CurlFetch;
 
 /* -ENOMEM. */
-int curl_fetch_new(CurlFetch **ret);
+int curl_fetch_new(CurlFetch **ret, Error *error);
 CurlFetch *curl_fetch_free(CurlFetch *fetch);
 CLEANUP_DEFINE(CurlFetch, curl_fetch_free)
 #define _cleanup_curl_fetch_ _cleanup_(curl_fetch_freep)

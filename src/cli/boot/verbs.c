@@ -36,7 +36,7 @@ int boot_arguments_open(const BootArguments *arguments, BootSession *session, Er
 
 int boot_arguments_plan(const BootArguments *arguments, BootSession *session, Error *error) {
         _cleanup_curl_fetch_ CurlFetch *fetch = NULL;
-        int r = curl_fetch_new(&fetch);
+        int r = curl_fetch_new(&fetch, error);
 
         if (r >= 0)
                 r = boot_arguments_open(arguments, session, error);
@@ -96,7 +96,7 @@ static bool can_be_planned(BootSession *session, const Report *report, Error *er
         if (has_errors(report))
                 return true; /* that is told already */
         if (session->strict && report->length == 0 &&
-            (curl_fetch_new(&fetch) < 0 || boot_session_check_strict(session, curl_fetch_base(fetch), error) < 0))
+            (curl_fetch_new(&fetch, error) < 0 || boot_session_check_strict(session, curl_fetch_base(fetch), error) < 0))
                 return false;
         return boot_session_plan(session, BOOT_WORKSPACE, error) >= 0;
 }

@@ -1,6 +1,4 @@
 /* cp: files between this machine and a container, which travel as an archive. */
-#include <archive.h>
-#include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -10,6 +8,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
+#include "os/libarchive.h"
 
 enum { BLOCK = 65536 };
 
@@ -146,51 +145,57 @@ static int copy_data(struct archive *from, struct archive *to) {
         la_int64_t offset;
         int r;
 
-        while ((r = archive_read_data_block(from, &block, &size, &offset)) == ARCHIVE_OK)
-                if (archive_write_data_block(to, block, size, offset) < 0)
+        while ((r = libarchive.read_data_block(from, &block, &size, &offset)) == ARCHIVE_OK)
+                if (libarchive.write_data_block(to, block, size, offset) < 0)
                         return ARCHIVE_FATAL;
         return r == ARCHIVE_EOF ? ARCHIVE_OK : r;
 }
 
 /* Below the working folder, out of which no link leads. `name`: what the topmost entry is called there; NULL: its contents come alone. */
 static int unpack(const ContainersGroup *group, int file, const char *name, bool keep_owner) {
-        struct archive *from = archive_read_new(), *to = archive_write_disk_new();
+        struct archive *from, *to;
         struct archive_entry *entry;
-        int r = from && to ? ARCHIVE_OK : ARCHIVE_FATAL, code = CLI_OK;
+        int r, code = CLI_OK;
+        Error error;
 
+        if (libarchive_load(&error) < 0)
+                return cli_fail(group->program, "%s", error.text);
+        from = libarchive.read_new();
+        to = libarchive.write_disk_new();
+        r = from && to ? ARCHIVE_OK : ARCHIVE_FATAL;
         if (r == ARCHIVE_OK) {
-                (void)archive_read_support_format_tar(from);
-                (void)archive_write_disk_set_options(
+                (void)libarchive.read_support_format_tar(from);
+                (void)libarchive.write_disk_set_options(
                         to, ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_UNLINK |
                                     ARCHIVE_EXTRACT_SECURE_SYMLINKS | ARCHIVE_EXTRACT_SECURE_NODOTDOT |
                                     ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS | (keep_owner ? ARCHIVE_EXTRACT_OWNER : 0));
-                r = archive_read_open_fd(from, file, BLOCK);
+                r = libarchive.read_open_fd(from, file, BLOCK);
         }
-        while (r == ARCHIVE_OK && (r = ignore_warning(archive_read_next_header(from, &entry))) == ARCHIVE_OK) {
-                _cleanup_free_ char *path = rename_top(archive_entry_pathname(entry), name),
-                                    *link = archive_entry_hardlink(entry)
-                                                    ? rename_top(archive_entry_hardlink(entry), name)
+        while (r == ARCHIVE_OK && (r = ignore_warning(libarchive.read_next_header(from, &entry))) == ARCHIVE_OK) {
+                _cleanup_free_ char *path = rename_top(libarchive.entry_pathname(entry), name),
+                                    *link = libarchive.entry_hardlink(entry)
+                                                    ? rename_top(libarchive.entry_hardlink(entry), name)
                                                     : NULL;
 
-                archive_entry_set_pathname(entry, path ?: "");
+                libarchive.entry_set_pathname(entry, path ?: "");
                 if (link)
-                        archive_entry_set_hardlink(entry, link);
-                r = archive_write_header(to, entry);
-                if (r == ARCHIVE_OK && archive_entry_size(entry) > 0)
+                        libarchive.entry_set_hardlink(entry, link);
+                r = libarchive.write_header(to, entry);
+                if (r == ARCHIVE_OK && libarchive.entry_size(entry) > 0)
                         r = copy_data(from, to);
                 if (r == ARCHIVE_OK)
-                        r = archive_write_finish_entry(to);
+                        r = libarchive.write_finish_entry(to);
         }
         if (r != ARCHIVE_EOF) {
-                const char *text = to && archive_error_string(to) ? archive_error_string(to)
-                                   : from                         ? archive_error_string(from)
-                                                                  : NULL;
+                const char *text = to && libarchive.error_string(to) ? libarchive.error_string(to)
+                                   : from                            ? libarchive.error_string(from)
+                                                                     : NULL;
 
                 cli_complain(group->program, "cannot copy: %s", text ?: "out of memory");
                 code = CLI_FAILED;
         }
-        (void)archive_read_free(from);
-        (void)archive_write_free(to);
+        (void)libarchive.read_free(from);
+        (void)libarchive.write_free(to);
         return code;
 }
 

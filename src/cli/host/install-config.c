@@ -15,7 +15,7 @@
 int install_config_read(const char *source, Buffer *to, Error *error) {
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
         _cleanup_curl_fetch_ CurlFetch *fetch = NULL;
-        int r = curl_fetch_new(&fetch);
+        int r = curl_fetch_new(&fetch, error);
 
         if (r < 0)
                 return r;
@@ -46,8 +46,11 @@ static int plan_first_boot(Slice user_data, BootSession *session, Error *error) 
         addresses_deinit(&session->addresses);
         session->addresses = (Addresses){0};
         if (addresses_set(&session->addresses, ADDRESS_PRIVATE_IPV4, slice_from(SOME_ADDRESS), error) < 0 ||
-            buffer_append(&session->user_data, user_data.data, user_data.length) < 0 || curl_fetch_new(&fetch) < 0)
+            buffer_append(&session->user_data, user_data.data, user_data.length) < 0)
                 return -ENOMEM;
+        r = curl_fetch_new(&fetch, error);
+        if (r < 0)
+                return r;
         r = boot_session_include(session, curl_fetch_base(fetch), error);
         return r < 0 ? r : boot_session_plan(session, BOOT_WORKSPACE, error);
 }

@@ -7,10 +7,10 @@
 #include "base/cleanup.h"
 #include "base/str.h"
 #include "containers/image/exchange.h"
-#include "containers/image/libcurl.h"
 #include "containers/image/manifest.h"
 #include "containers/image/registry-config.h"
 #include "os/file.h"
+#include "os/libcurl.h"
 
 enum { SILENCE_SECONDS = 600 }; /* a server may make the file before it answers */
 

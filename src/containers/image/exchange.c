@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/version.h"
-#include "containers/image/libcurl.h"
+#include "os/libcurl.h"
 
 enum {
         CONNECT_SECONDS = 30, /* as dockerd; glibc waits 5 s for each name server that is down */

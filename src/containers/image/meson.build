@@ -1,6 +1,4 @@
 image_crypto = dependency('libcrypto')
-libarchive = dependency('libarchive')
-libcurl_headers = dependency('libcurl').partial_dependency(compile_args: true, includes: true) # see libcurl.h
 threads = dependency('threads')
 
 image_sources = files(
@@ -19,15 +17,14 @@ image_sources = files(
   'image-job.c',
   'image-load.c',
   'image-pull.c',
+  'image-push.c',
   'image-save.c',
   'image-serve.c',
   'image-store.c',
   'large.c',
-  'layer-turn.c',
   'layer-cache.c',
+  'layer-turn.c',
   'layer.c',
-  'image-push.c',
-  'libcurl.c',
   'login.c',
   'manifest.c',
   'parallel.c',
@@ -38,7 +35,7 @@ image_sources = files(
   'registry.c',
   'upload.c',
 )
-image_dependencies = [base_dep, dockerfile_dep, net_dep, os_dep, image_crypto, libarchive, libcurl_headers, threads]
+image_dependencies = [base_dep, dockerfile_dep, net_dep, os_dep, image_crypto, libarchive, threads]
 libimage = static_library('image', image_sources, include_directories: source_root, dependencies: image_dependencies)
 image_dep = declare_dependency(link_with: libimage, dependencies: image_dependencies)
 

@@ -1,7 +1,6 @@
 /* Sends with libcurl, which brings the system's CAs, proxies, and passwords in URLs. */
 #include "notify/service/post.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <openssl/x509.h>
 #include <pthread.h>
@@ -12,6 +11,7 @@
 #include "notify/fields.h"
 #include "notify/message.h"
 #include "notify/service/wake.h"
+#include "os/libcurl.h"
 
 struct Post {
         CURL *curl;
@@ -25,12 +25,6 @@ struct Post {
 };
 
 CLEANUP_DEFINE(Post, post_free)
-
-int post_prepare(Error *error) {
-        const CURLcode code = curl_global_init(CURL_GLOBAL_DEFAULT);
-
-        return code == CURLE_OK ? 0 : error_set(error, -EIO, "cannot set up libcurl: %s", curl_easy_strerror(code));
-}
 
 int post_check_url(const char *url, const char **ret_form, Error *error) {
         char *host = NULL;
@@ -47,13 +41,15 @@ int post_check_url(const char *url, const char **ret_form, Error *error) {
                 if ((uint8_t)url[i] <= ' ' || (uint8_t)url[i] > '~' || url[i] == '#')
                         return error_set(error, -EINVAL, "byte %zu of the URL must be written as %%%02X", i + 1,
                                          (uint8_t)url[i]);
-        parts = curl_url();
-        code = curl_url_set(parts, CURLUPART_URL, url, 0) ?: curl_url_get(parts, CURLUPART_HOST, &host, 0);
-        curl_url_cleanup(parts);
+        if (libcurl_load(error) < 0)
+                return -ELIBACC;
+        parts = libcurl.url();
+        code = libcurl.url_set(parts, CURLUPART_URL, url, 0) ?: libcurl.url_get(parts, CURLUPART_HOST, &host, 0);
+        libcurl.url_cleanup(parts);
         if (code != CURLUE_OK)
-                return error_set(error, -EINVAL, "the URL is not valid: %s", curl_url_strerror(code));
+                return error_set(error, -EINVAL, "the URL is not valid: %s", libcurl.url_strerror(code));
         *ret_form = notify_form_guess(host);
-        curl_free(host);
+        libcurl.free(host);
         return 0;
 }
 
@@ -81,22 +77,22 @@ static int explain_silence(CURL *curl, CURLcode code, Error *error) {
 
         switch (code) {
         case CURLE_OPERATION_TIMEDOUT:
-                (void)curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &number);
+                (void)libcurl.easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &number);
                 return error_set(error, -EIO, "%s within %d s",
                                  number > 0 ? "the receiver has not answered" : "no connection was made",
                                  POST_TIMEOUT_SEC);
         case CURLE_COULDNT_RESOLVE_HOST:
                 return error_set(error, -EIO, "the URL's host name cannot be resolved");
         case CURLE_COULDNT_CONNECT:
-                (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
+                (void)libcurl.easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
                 return error_set_errno(error, number > 0 ? (int)-number : -EHOSTUNREACH, "cannot connect");
         case CURLE_PEER_FAILED_VERIFICATION:
-                (void)curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &number);
+                (void)libcurl.easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &number);
                 return error_set(error, -EIO, "the receiver's certificate is not trusted: %s",
                                  number > X509_V_ERR_UNSPECIFIED ? X509_verify_cert_error_string(number)
                                                                  : "it is for another name, or of an unknown CA");
         default:
-                return error_set(error, -EIO, "%s", curl_easy_strerror(code));
+                return error_set(error, -EIO, "%s", libcurl.easy_strerror(code));
         }
 }
 
@@ -108,13 +104,13 @@ static void finish(Post *post, const char *failure) {
 
 static void *run(void *userdata) {
         Post *post = userdata;
-        const CURLcode code = curl_easy_perform(post->curl);
+        const CURLcode code = libcurl.easy_perform(post->curl);
         Error error = ERROR_NONE;
         curl_off_t retry_after = 0;
         long status = 0;
 
-        (void)curl_easy_getinfo(post->curl, CURLINFO_RESPONSE_CODE, &status);
-        (void)curl_easy_getinfo(post->curl, CURLINFO_RETRY_AFTER, &retry_after);
+        (void)libcurl.easy_getinfo(post->curl, CURLINFO_RESPONSE_CODE, &status);
+        (void)libcurl.easy_getinfo(post->curl, CURLINFO_RETRY_AFTER, &retry_after);
         post->outcome.has_answer = status >= 200;
         post->outcome.retry_after = retry_after;
         if (status < 200)
@@ -130,25 +126,25 @@ static int set_options(Post *post, const char *url, const NotifyRequest *request
         CURL *curl = post->curl;
 
         for (size_t i = 0; i < request->headers.length; i++) {
-                struct curl_slist *longer = curl_slist_append(post->headers, request->headers.items[i]);
+                struct curl_slist *longer = libcurl.slist_append(post->headers, request->headers.items[i]);
 
                 if (!longer)
                         return -ENOMEM;
                 post->headers = longer;
         }
-        if (curl_easy_setopt(curl, CURLOPT_URL, url) != CURLE_OK ||
-            curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
-            curl_easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK ||
-            curl_easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, request->body) != CURLE_OK)
+        if (libcurl.easy_setopt(curl, CURLOPT_URL, url) != CURLE_OK ||
+            libcurl.easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
+            libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK ||
+            libcurl.easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, request->body) != CURLE_OK)
                 return -ENOMEM;
-        (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, post->headers);
-        (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-        (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)POST_TIMEOUT_SEC);
-        (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-        (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, post);
-        (void)curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-        (void)curl_easy_setopt(curl, CURLOPT_XFERINFODATA, post);
-        (void)curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+        (void)libcurl.easy_setopt(curl, CURLOPT_HTTPHEADER, post->headers);
+        (void)libcurl.easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+        (void)libcurl.easy_setopt(curl, CURLOPT_TIMEOUT, (long)POST_TIMEOUT_SEC);
+        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
+        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEDATA, post);
+        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFODATA, post);
+        (void)libcurl.easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
         return 0;
 }
 
@@ -163,7 +159,7 @@ Post *post_start(const json_t *message, const char *form, const char *url, const
                 finish(post, why_not);
                 return take_ptr(post);
         }
-        post->curl = curl_easy_init();
+        post->curl = libcurl.easy_init();
         if (!post->curl || notify_request_make(message, form, &request) < 0 || set_options(post, url, &request) < 0)
                 return NULL;
         post->has_thread = pthread_create(&post->thread, NULL, run, post) == 0;
@@ -180,8 +176,8 @@ Post *post_free(Post *post) {
         post->is_cancelled = true;
         if (post->has_thread)
                 (void)pthread_join(post->thread, NULL);
-        curl_easy_cleanup(post->curl);
-        curl_slist_free_all(post->headers);
+        libcurl.easy_cleanup(post->curl);
+        libcurl.slist_free_all(post->headers);
         free(post);
         return NULL;
 }

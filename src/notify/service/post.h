@@ -7,9 +7,6 @@ enum { POST_TIMEOUT_SEC = 15, POST_URL_MAX = 4096 };
 
 typedef struct Post Post;
 
-/* Call it once, before there are threads. */
-int post_prepare(Error *error);
-
 /* -EINVAL with `error`. *ret_form is what the URL's host suggests. */
 int post_check_url(const char *url, const char **ret_form, Error *error);
 

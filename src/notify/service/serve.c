@@ -16,6 +16,7 @@
 #include "notify/service/wake.h"
 #include "notify/sight.h"
 #include "os/file.h"
+#include "os/libcurl.h"
 #include "status/facts.h"
 #include "status/report.h"
 
@@ -277,7 +278,7 @@ static int serve(Server *server, Error *error) {
         lock = open(NOTIFY_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (lock < 0 || flock(lock, server->until_majority ? LOCK_EX | LOCK_NB : LOCK_EX) < 0)
                 return errno == EWOULDBLOCK ? 0 : error_set_errno(error, -errno, "cannot lock " NOTIFY_DIRECTORY);
-        r = post_prepare(error) ?: wake_begin(error);
+        r = libcurl_load(error) ?: wake_begin(error);
         if (r < 0)
                 return r;
         r = server->until_majority ? 0 : wake_follow(server->store.system, error);
