@@ -167,7 +167,7 @@ def check_fleet(api: Daemon) -> None:
              "PUT /faering/v1/trials/a.service": (8 * MIB, 80000),
              "POST /faering/v1/copy-archive": (MIB, 80000), "POST /faering/v1/copy-intake": (MIB, 80000),
              "POST /faering/v1/files/a": (10 * MIB, 80000), "POST /faering/v1/verify": (8 * MIB, 1000)}
-    known = re.findall(r'^ +\{"(\S*)", "(\S+)", fleet_', (ROOT / "src/fleet/api/api.c").read_text(), re.M)
+    known = re.findall(r'^ +\{"(\S*)", "(\S+)", \.handle = fleet_', (ROOT / "src/fleet/api/api.c").read_text(), re.M)
     assert ("/fleet/v1", "units") in known
     paths = [f"{prefix}/{name}{'/a.service' if name in ('units', 'rolls', 'trials') else ''}" for prefix, name in known]
     for route in each_method([*paths, "/unknown"]):
