@@ -121,10 +121,11 @@ def test_ps_and_exec_know_of_a_container_as_soon_as_it_runs(three: Machines) -> 
             wait_for("fleet to know of the start", lambda: " running " in three.sh("m1", "faering app list | grep prompt"))
 
 
-def kill_deploy_at(app: Application, line: str, signal: str = "KILL") -> subprocess.Popen:
-    """The process that renews the lock gets the signal, too."""
+def kill_deploy_at(app: Application, line: str, signal: str = "KILL", logged: str = "") -> subprocess.Popen:
+    """Once it has printed `line`, and `web` has `logged` that. The process that renews the lock gets the signal, too."""
     process = subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert any(line in " ".join(one.split()) for one in process.stdout)
+    wait_for("the service has begun", lambda: not logged or logged in app.app("logs", "web"))
     found = app.machines.sh("m1", "pgrep -f '^faering deploy'").split()
     app.machines.sh("m1", f"kill -{signal} {' '.join(found if signal == 'STOP' else found[:1])}")
     return process
@@ -150,16 +151,18 @@ def test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_cont
 
 
 @pytest.mark.full
-def test_the_lock_of_a_sleeping_deploy_runs_out_and_that_deploy_then_stops(three: Machines) -> None:
+@pytest.mark.parametrize("logged", ["mood first", ""], ids=["within-a-step", "before-a-step"])
+def test_the_lock_of_a_sleeping_deploy_runs_out_and_that_deploy_then_stops(three: Machines, logged: str) -> None:
     with shop(three, "asleep") as app:
         app.deploy()
         app.services["web"]["environment"]["MOOD"] = "first"
-        sleeper = kill_deploy_at(app, "web 1 replacing", "STOP")
+        sleeper = kill_deploy_at(app, "web 1 replacing", "STOP", logged)
         asleep = three.sh("m1", "pgrep -f '^faering deploy'").split()
         app.services["web"]["environment"]["MOOD"] = "second"
         assert "root@m1 is changing asleep" in app.deploy()
         three.sh("m1", f"kill -CONT {' '.join(asleep)}")
-        assert "is not complete" in sleeper.communicate()[0] and sleeper.returncode == 1
+        said = sleeper.communicate()[0]
+        assert "the lock of asleep ran out" in said and "is not complete" in said and "has failed" not in said and sleeper.returncode == 1, said
         assert [app.sh("web", "echo $MOOD", number) for number in (1, 2)] == ["second", "second"]
 
 

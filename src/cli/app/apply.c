@@ -54,6 +54,7 @@ typedef struct Applying {
         json_t *ready; /* service → "started", or "good" when all its steps are */
         int width;     /* of the names that are printed */
         bool has_failed, has_acted;
+        bool has_lost_lock;
         Usec look_again;
 } Applying;
 
@@ -347,6 +348,13 @@ static void fail(Applying *run, Step *step, const char *why, const char *machine
                                      stderr);
 }
 
+/* If this command has slept, another one may have got the lock. Then the service is not at fault, and nothing is undone. */
+static void fail_as_changed(Applying *run, Step *step) {
+        run->has_lost_lock = run->has_lost_lock || app_check_lock(run->app) != 0;
+        if (!run->has_lost_lock)
+                fail(run, step, "somebody else has changed its unit meanwhile", "");
+}
+
 static void succeed(Applying *run, Step *step) {
         const json_t *entry = entry_of(run, step);
         const bool is_done = instance_judge(entry, step->kind).state == INSTANCE_DONE;
@@ -389,7 +397,7 @@ static void follow_trial(Applying *run, Step *step) {
         const bool has_passed = str_equals(json_text(trial, "state"), "passed");
 
         if (!str_equals(json_text(trial, "to"), step->hash))
-                fail(run, step, "somebody else has changed its unit meanwhile", "");
+                fail_as_changed(run, step);
         else if (has_passed && step->was_running && str_equals(step->kind, "service") &&
                  instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
                 fail(run, step,
@@ -410,7 +418,7 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
 
         if (!str_equals(json_text(entry, "hash"), step->hash) ||
             !str_equals(json_text(entry, "desired"), step->desired)) {
-                fail(run, step, "somebody else has changed its unit meanwhile", "");
+                fail_as_changed(run, step);
                 return;
         }
         if (str_equals(step->kind, "scheduled") && str_equals(json_text(entry, "stateHash"), step->hash))
@@ -532,6 +540,8 @@ static int run_steps(Applying *run) {
                         while (end < run->length && run->steps[end].service == run->steps[first].service)
                                 end++;
                         code = advance(run, run->steps + first, end - first);
+                        if (run->has_lost_lock)
+                                return CLI_FAILED;
                 }
                 if (code != 0 || !goes_on(run))
                         return code;
