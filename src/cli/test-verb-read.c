@@ -81,7 +81,7 @@ static void test_a_mistake_is_named_and_the_form_is_shown(void **state) {
                                       "Usage: faering x go [OPTIONS] APP SERVICE -- COMMAND…\n"
                                       "Example: faering x go home\n");
         (void)type("", 0, "a b", (VerbCall){.hint = "Try less."});
-        assert_string_equal(err.text, "faering x: go: unexpected argument \"a\"\n"
+        assert_string_equal(err.text, "faering x: go: too many arguments: it takes 0, and got 2\n"
                                       "Usage: faering x go [OPTIONS]\n"
                                       "Example: faering x go home\n"
                                       "Try less.\n");
@@ -91,7 +91,7 @@ static void test_a_mistake_is_named_and_the_form_is_shown(void **state) {
 static void test_an_ignored_argument_gets_a_warning(void **state) {
         (void)state;
         (void)type("[NAME]", VERB_IGNORES_SURPLUS, "a b", (VerbCall){0});
-        assert_string_equal(err.text, "faering x: go: warning: ignoring the argument \"b\"\n");
+        assert_string_equal(err.text, "faering x: go: warning: it takes 1 of the 2 arguments, and ignores the rest\n");
 }
 
 static int refuse(const VerbCall *call) {

@@ -45,6 +45,7 @@ static ArgumentCount count_synopsis(const char *synopsis, size_t given, Buffer *
         return count;
 }
 
+/* Its messages repeat no argument, since one may be a password or a secret URL. */
 bool verb_check_arguments(VerbCall *call) {
         const Verb *verb = call->verb;
         const size_t given = call->arguments.length;
@@ -56,9 +57,10 @@ bool verb_check_arguments(VerbCall *call) {
         if (given >= count.least && (given <= count.most || (verb->flags & VERB_PASSES_REST)))
                 return true;
         if (given > count.most && (verb->flags & VERB_IGNORES_SURPLUS)) {
-                for (size_t i = count.most; i < given && !call->refuse_as_old; i++)
-                        cli_complain(call->program, "%s: warning: ignoring the argument \"%s\"", verb->name,
-                                     call->arguments.items[i]);
+                if (!call->refuse_as_old)
+                        cli_complain(call->program,
+                                     "%s: warning: it takes %zu of the %zu arguments, and ignores the rest", verb->name,
+                                     count.most, given);
                 return true;
         }
         if (call->refuse_as_old) {
@@ -68,8 +70,8 @@ bool verb_check_arguments(VerbCall *call) {
         if (given < count.least)
                 cli_complain(call->program, "%s: missing%s", verb->name, buffer_string(&missing) ?: "");
         else
-                cli_complain(call->program, "%s: unexpected argument \"%s\"", verb->name,
-                             call->arguments.items[count.most]);
+                cli_complain(call->program, "%s: too many arguments: it takes %zu, and got %zu", verb->name, count.most,
+                             given);
         (void)fprintf(stderr, "Usage: %s %s [OPTIONS]%s%s\nExample: %s %s\n", call->program, verb->name,
                       *verb->arguments ? " " : "", verb->arguments, call->program, verb->example);
         if (call->hint)

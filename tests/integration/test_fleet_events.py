@@ -95,7 +95,7 @@ def test_bad_input_is_refused(one: Machine, events: Events) -> None:
         assert one.api("POST", ROUTE, body)[0] == 400
     for query in ("limit=-1", "since=x", "after=99999999999999999999"):
         assert one.api("GET", f"{ROUTE}?{query}")[0] == 400
-    for words, why in ((("--since", "soon"), "is not a time"), (("--since", "2999-01-01"), "in the future"), (("a", "b"), 'unexpected argument "b"')):
+    for words, why in ((("--since", "soon"), "is not a time"), (("--since", "2999-01-01"), "in the future"), (("a", "b"), "too many arguments")):
         done = events.run(*words)
         assert done.returncode == 2 and why in done.stderr
     assert "no events are recorded for that name" in events.run("a&b=c").stderr

@@ -72,7 +72,7 @@ def remove_all(host: Host) -> None:
 def test_bad_input_is_refused_without_the_url(host: Host) -> None:
     url = f"http://127.0.0.1:9/{SECRET}"
     for words, text in [([], "one URL"), ([SECRET], "must begin with"), ([f"http:///{SECRET}"], "no host"), ([f"{url} x"], "%20"),
-                        ([f"http://127.0.0.1:{SECRET}/"], "Port"), ([url * 200], "longer"), ([url, url], "needs"), (["--name", url], "--name"),
+                        ([f"http://127.0.0.1:{SECRET}/"], "Port"), ([url * 200], "longer"), ([url, url], "too many"), (["--name", url], "--name"),
                         ([url, "--format", "xml"], "json, ntfy or slack"), ([url, "--after", "5"], "5min")]:
         assert text in refused(host, "add", *words, code=2)
     assert "one line" in refused(host, "add", code=2, typed=f"{url}\n{url}\n")
