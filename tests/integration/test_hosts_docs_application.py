@@ -89,9 +89,19 @@ def states(laptop: Host) -> dict[str, str]:
     return {row["service"]: row["state"] for row in json.loads(done.stdout or "[]")}
 
 
+def host_of(reader: HostsReader, laptop: Host, service: str) -> Host:
+    """A service without data moves when its machine is shut down, and its published port goes with it."""
+    [machine] = [row["machine"] for row in json.loads(keyholder(laptop, "app", "ps", "shop", "--json")) if row["service"] == service]
+    return reader.hosts[int(machine.removeprefix("m")) - 1]
+
+
+def read_page(reader: HostsReader, laptop: Host) -> str:
+    return laptop.run("curl", "-s", f"http://{host_of(reader, laptop, 'web').address}:8080/").stdout
+
+
 def assert_is_well(reader: HostsReader, laptop: Host) -> None:
     assert states(laptop) == RUNNING
-    assert laptop.ok("curl", "-s", f"http://{reader.hosts[0].address}:8080/") == "open\n"
+    assert read_page(reader, laptop) == "open\n"
     assert keyholder(laptop, "app", "exec", "shop", "db", "--", "redis-cli", "get", "migrations") == "1\n"
     keyholder(laptop, "status", "--check")
     assert [host.failed_units() for host in reader.hosts.hosts[:3]] == ["", "", ""]
@@ -120,8 +130,8 @@ def test_it_returns_after_all_machines_were_off(reader: HostsReader, laptop: Hos
     for host in reader.hosts.hosts[:3]:
         end(host)
     reader.hosts.power_on()
-    wait_until("the page is served", lambda: laptop.run("curl", "-s", f"http://{reader.hosts[0].address}:8080/").returncode == 0)
     wait_until("all is well", lambda: states(laptop) == RUNNING and laptop.run(*as_keyholder("faering", "status", "--check")).returncode == 0)
+    wait_until("the page is served", lambda: read_page(reader, laptop))
     assert_is_well(reader, laptop)
     # Redis says this once for each clean stop: that of "app stop", and that of the shutdown.
-    assert reader.hosts[0].sh("docker logs shop.db.1").count("ready to exit") == 2
+    assert host_of(reader, laptop, "db").sh("docker logs shop.db.1").count("ready to exit") == 2
