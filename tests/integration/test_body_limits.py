@@ -1,6 +1,6 @@
 """Each route of each daemon limits its body, and neither a refused body nor the worst one within the limit takes much memory.
 
-The daemons run under a cap on their address space, and their peak of resident memory is checked as well.
+The daemons run under a cap on their writable memory, and their peak of resident memory is checked as well.
 """
 import contextlib
 import http.client
@@ -28,7 +28,7 @@ from stores import BUILD, ROOT, Cluster, Store, free_ports
 
 KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
 SMALL = 64 * KIB
-CAP = 192 * MIB  # address space on top of what the daemon has mapped when it is ready
+CAP = 192 * MIB  # writable memory on top of what the daemon has mapped when it is ready
 PEAK = 100 * MIB
 needs_root = pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes namespaces")
 
@@ -94,9 +94,10 @@ class Daemon:
 
 @contextlib.contextmanager
 def capped(daemon: Daemon) -> Iterator[Daemon]:
-    """Sanitizers need their own address space, and keep freed memory."""
+    """The cap is not on address space: glibc reserves up to 128 MiB of that when a thread first allocates, at a moment of chance.
+    Sanitizers need far more memory, and keep what was freed."""
     if not SANITIZED:
-        resource.prlimit(daemon.pid, resource.RLIMIT_AS, (daemon.figure("VmSize") + CAP, resource.RLIM_INFINITY))
+        resource.prlimit(daemon.pid, resource.RLIMIT_DATA, (daemon.figure("VmData") + CAP, resource.RLIM_INFINITY))
     yield daemon
     print(f"peak of {Path(f'/proc/{daemon.pid}/comm').read_text().strip()}: {daemon.figure('VmHWM') // MIB} MiB")
     assert SANITIZED or daemon.figure("VmHWM") < PEAK
