@@ -180,7 +180,7 @@ int fleet_client_get(FleetClient *client, const char *target, const char *value,
 }
 
 int fleet_client_wait(FleetClient *client, const FleetWait *wait, JsonAnswer *ret, Error *error) {
-        HttpCallSpec spec = {.connect_timeout = client->request_timeout,
+        HttpCallSpec spec = {.connect_timeout = wait->connect_timeout,
                              .head_timeout = wait->patience > 0 ? wait->seconds * USEC_PER_SEC + wait->patience : 0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 

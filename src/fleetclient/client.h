@@ -73,7 +73,8 @@ typedef struct FleetWait {
         unsigned seconds; /* the daemon answers after so many, even without a change */
         Usec patience;    /* a daemon that takes so much longer counts as away; 0: no limit */
         const char *unit,
-                *until; /* only wait until this unit has reached a state of fleet/api/changes.c; may be NULL */
+                *until;       /* only wait until this unit has reached a state of fleet/api/changes.c; may be NULL */
+        Usec connect_timeout; /* 0: the default of net/http-client.h */
 } FleetWait;
 
 /* Waits until the cluster has changed. fleet 1.0 answers with 404. */

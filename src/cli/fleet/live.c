@@ -61,7 +61,8 @@ size_t fleet_live_lines(void) {
 }
 
 static int ask_changes(FleetGroup *group, uint64_t since, JsonAnswer *ret) {
-        const FleetWait wait = {.since = since, .seconds = WAIT_SEC, .patience = ANSWER_SEC * USEC_PER_SEC};
+        const FleetWait wait = {.since = since, .seconds = WAIT_SEC, .patience = ANSWER_SEC * USEC_PER_SEC,
+                                .connect_timeout = group->client.request_timeout};
 
         if (fleet_client_wait(&group->client, &wait, ret, &group->error) >= 0)
                 return 0;

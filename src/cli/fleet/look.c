@@ -61,7 +61,7 @@ static int ask_one(FleetGroup *group, const Collection *from, const char *name, 
 }
 
 void fleet_look_wait(FleetLook *look, const char *name, const char *until, uint64_t seconds) {
-        const FleetWait wait = {look->changes, (unsigned)seconds, ANSWER_SEC * USEC_PER_SEC, name, until};
+        const FleetWait wait = {look->changes, (unsigned)seconds, ANSWER_SEC * USEC_PER_SEC, name, until, look->group->client.request_timeout};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *state;
 
