@@ -6,6 +6,8 @@
 
 #include "base/json.h"
 #include "base/moment.h"
+#include "base/text.h"
+#include "base/time-text.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR, ID_TIME_LENGTH = sizeof("20261227T003800Z") - 1 };
 
@@ -34,12 +36,11 @@ static time_t second_of(const json_t *copy) {
 }
 
 static CopiesText format_time(time_t second) {
-        CopiesText time = {"?"};
-        struct tm parts;
+        const TimeText time = time_text_local(second, "%F %T");
+        CopiesText result;
 
-        if (localtime_r(&second, &parts))
-                (void)strftime(time.text, sizeof(time.text), "%Y-%m-%d %H:%M:%S", &parts);
-        return time;
+        TEXT_COPY(result.text, *time.text ? time.text : "?");
+        return result;
 }
 
 CopiesText copies_time(const json_t *copy) {

@@ -41,22 +41,18 @@ int build_context_end(BuildContext *context, Error *error) {
 
 /* ---- tar ---- */
 
-static int spawn_tar(char *const *argv, int names, int output, pid_t *ret) {
-        static char *environment[] = {(char *)(uintptr_t)"LC_ALL=C", (char *)(uintptr_t)"PATH=/usr/bin:/bin", NULL};
-
-        return start_program(argv, environment, names, output, ret);
-}
-
 /* `names`: a file with the names of all that is wanted of `folder`, each with a zero byte behind. */
 static int start_tar(BuildContext *context, const char *folder, int names, Error *error) {
         const char *const argv[] = {
                 "tar", "-cf",  "-",      "--format=pax", "--owner=0", "--group=0", "--numeric-owner", "--no-recursion",
                 "-C",  folder, "--null", "-T",           "-",         NULL};
+        const char *const environment[] = {"LC_ALL=C", "PATH=/usr/bin:/bin", NULL};
         int ends[2], r;
 
         if (pipe2(ends, O_CLOEXEC) < 0)
                 return error_set_errno(error, -errno, "cannot make a pipe");
-        r = spawn_tar((char *const *)(uintptr_t)argv, names, ends[1], &context->tar);
+        r = start_program((char *const *)(uintptr_t)argv, (char *const *)(uintptr_t)environment, names, ends[1],
+                          &context->tar);
         (void)close(ends[1]);
         context->archive = ends[0];
         return r < 0 ? error_set_errno(error, r, "cannot run tar") : 0;

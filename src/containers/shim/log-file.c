@@ -4,11 +4,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/json-write.h"
 #include "base/oom-score.h"
+#include "base/time-text.h"
 
 static int open_file(LogFile *log) {
         struct stat info;
@@ -103,14 +103,11 @@ static void write_attributes(JsonWriter *json, const StringList *attributes) {
 
 static int write_entry(LogFile *log, unsigned stream, Slice text, WallUsec now) {
         JsonWriter json = json_writer(&log->line);
-        time_t seconds = (time_t)(now / (WallUsec)USEC_PER_SEC);
-        char time[64];
-        struct tm tm;
-        size_t n;
+        char time[96];
         int r;
 
-        n = strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &tm));
-        (void)snprintf(time + n, sizeof(time) - n, ".%06lld000Z", (long long)(now % (WallUsec)USEC_PER_SEC));
+        (void)snprintf(time, sizeof(time), "%s.%06lld000Z", time_text_utc(now / (WallUsec)USEC_PER_SEC, "%FT%T").text,
+                       (long long)(now % (WallUsec)USEC_PER_SEC));
         buffer_clear(&log->line);
         json_begin_object(&json);
         json_field_slice(&json, "log", text);
