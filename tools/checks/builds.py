@@ -29,7 +29,7 @@ class Build:
         return BUILDS / self.name
 
 
-RELEASE = Build("release", "gcc", ("--buildtype=release",), "bfd")
+RELEASE = Build("release", "gcc", ("-Doptimization=2", "-Ddebug=false"), "bfd")  # as the Debian packages, the host image and the demo
 # Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
 SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
                    "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))

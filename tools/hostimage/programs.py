@@ -9,7 +9,7 @@ def compile_release() -> Path:
     """Always in the same place, because assertions name their files relative to it."""
     build = ROOT / "build-image"
     if not (build / "build.ninja").exists():
-        run("meson", "setup", "--prefix=/usr", "--buildtype=release", "-Dtests=disabled", build, ROOT)
+        run("meson", "setup", "--prefix=/usr", "-Doptimization=2", "-Ddebug=false", "-Dtests=disabled", build, ROOT)
     run("ninja", "-C", build)
     return build
 
