@@ -55,8 +55,9 @@ Dir::Etc::preferencesparts "{folder}/empty";
         run("apt-get", "-c", self.settings, "-qq", "--error-on=any", "update")
 
     def resolve(self, names: list[str]) -> set[str]:
-        plan = run("apt-get", "-c", self.settings, "--simulate", "install", *names)
-        return set(re.findall(r"^Inst (\S+)", plan, re.M)) - set(listed("without"))
+        """--simulate would also put the packages in order, which doubles the time."""
+        files = run("apt-get", "-c", self.settings, "-qq", "--print-uris", "install", *names)
+        return set(re.findall(r"^'\S+' ([^_\s]+)_", files, re.M)) - set(listed("without"))
 
     def kernel(self, name: str) -> set[str]:
         return set(re.findall(r"Depends: (linux-\S+)", run("apt-cache", "-c", self.settings, "depends", name)))
