@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "base/test-seeds.h"
 #include "raft/test-network.h"
 
 enum {
@@ -188,10 +189,11 @@ static RaftConfig vary(uint64_t seed) {
 
 static void test_random_faults(void **state) {
         static TestNetwork network;
+        const uint64_t runs = test_seeds(RUNS);
         uint64_t reads = 0, restores = 0, joint = 0, elections = 0, applied = 0;
 
         (void)state;
-        for (uint64_t seed = 1; seed <= RUNS; seed++) {
+        for (uint64_t seed = 1; seed <= runs; seed++) {
                 RaftConfig config = vary(seed);
 
                 network_init(&network, NODES, 1 + seed % NODES, seed, &config);
@@ -214,9 +216,9 @@ static void test_random_faults(void **state) {
                       (unsigned long long)elections, (unsigned long long)applied, (unsigned long long)joint,
                       (unsigned long long)restores, (unsigned long long)reads);
         /* faults that keep everything from happening would show nothing */
-        assert_true(elections > RUNS * 2);
-        assert_true(applied > RUNS * 20);
-        assert_true(joint > RUNS && restores > RUNS / 4 && reads > RUNS);
+        assert_true(elections > runs * 2);
+        assert_true(applied > runs * 20);
+        assert_true(joint > runs && restores > runs / 4 && reads > runs);
 }
 
 int main(void) {

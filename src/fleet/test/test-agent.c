@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/random.h"
+#include "base/test-seeds.h"
 #include "fleet/agent/agent.h"
 #include "fleet/registry/roll.h"
 #include "fleet/test/bench.h"
@@ -324,7 +325,7 @@ static void take_random_step(Seat *seat, Random *random) {
  * way. A unit that is only loaded then has the same state as before, and must report it all the same. */
 static void test_store_has_the_true_state_after_any_order_of_events(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= 2000; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(2000); seed++) {
                 SupervisorState truth = {.active = "none"};
                 Random random;
                 Seat seat;

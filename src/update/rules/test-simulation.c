@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/test-seeds.h"
 #include "update/rules/fake-system.h"
 #include "update/rules/lock.h"
 #include "update/rules/turn.h"
@@ -253,13 +254,14 @@ static void simulate(Simulation *sim) {
 }
 
 int main(int argc, char **argv) {
-        uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : SEEDS,
+        uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : test_seeds(SEEDS),
                  first = argc > 2 ? strtoull(argv[2], NULL, 10) : 0;
 
         for (uint64_t seed = first; seed < first + count; seed++)
                 simulate(&(Simulation){.seed = seed});
         printf("%u reboots, %u rollbacks; verdicts: %u good, %u bad, %u untried\n", reboots, rollbacks,
                verdicts[VERDICT_GOOD], verdicts[VERDICT_BAD], verdicts[VERDICT_UNTRIED]);
-        return count < SEEDS || (rollbacks && verdicts[VERDICT_BAD] && verdicts[VERDICT_UNTRIED]) ? EXIT_SUCCESS
-                                                                                                  : EXIT_FAILURE;
+        return count < test_seeds(SEEDS) || (rollbacks && verdicts[VERDICT_BAD] && verdicts[VERDICT_UNTRIED])
+                       ? EXIT_SUCCESS
+                       : EXIT_FAILURE;
 }
