@@ -39,6 +39,7 @@ def arrives(engine: Engine, id: str, port: int, address: str = "127.0.0.1") -> b
         return inside.recv(100) == b"hello\n"
 
 
+@pytest.mark.variant
 def test_thousands_of_published_ports(engine: Engine):
     """The engine then has descriptors above 1023, at which libnftables aborts."""
     create(engine, "n")
