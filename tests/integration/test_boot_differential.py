@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from cloud_init_verdicts import SILENT, explain, judge
+from sanitizers import findings
 from stores import BUILD, ROOT
 from two_boots import Case, boot_twice
 from user_datas import generate, read_case
@@ -39,6 +40,7 @@ def test_machine_is_the_one_that_cloud_init_has_made(name: str):
     case = case_of(name)
     assert answers.get(name, {}).get("sum") == sum_of(case), "the input has changed: record the answers again"
     ours = boot_twice(case, Path("/"), BOOT)
+    assert not findings(ours.output), findings(ours.output)
     verdict, reasons = judge(case, ours, answers[name]["changes"])
     if verdict == SILENT:
         pytest.fail(explain(name, case, ours, reasons), pytrace=False)

@@ -87,9 +87,11 @@ def exchange(store: Store, bytes_: bytes, half_close: bool = False) -> bytes:
 
 @pytest.fixture(scope="module")
 def store(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("hostile"), 1, FAST) as cluster:
-        yield cluster.stores[0]
-        assert cluster.stores[0].process.poll() is None
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("ASAN_OPTIONS", "quarantine_size_mb=4", prepend=":")  # otherwise 256 MiB that the store has freed would count
+        with Cluster(tmp_path_factory.mktemp("hostile"), 1, FAST) as cluster:
+            yield cluster.stores[0]
+            assert cluster.stores[0].process.poll() is None
 
 
 @pytest.mark.variant

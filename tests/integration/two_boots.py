@@ -178,7 +178,7 @@ class Machine:
                 shutil.copy(library, self.root / library[1:])
 
     def run(self, *command: str) -> int:
-        environment = {"PATH": PATH, "LANG": "C.UTF-8", **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}}
+        environment = {"PATH": PATH, "LANG": "C.UTF-8"}  # sanitizers report to the log: a folder for their reports would count as a change
         with self.log.open("a") as log:
             return subprocess.run(["nsenter", f"--target={self.holder.pid}", "--user", "--uts", "chroot", self.root, *command], env=environment,
                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log, timeout=BOOT_SECONDS, check=False).returncode
