@@ -16,6 +16,7 @@ EXECUTES = "it executes arm64 programs, which needs a binfmt handler"
 NOT_EMULATED = {
     "cloud-config": EXECUTES,
     "os-socket-owner": "qemu-user lacks sock_diag",
+    "os-start-program": "qemu-user makes a fork() of vfork(), so posix_spawn() does not learn that a program is missing",
     "supervisor-embedded-adoption": EXECUTES,
     "supervisor-embedded-refusals": EXECUTES,
     "supervisor-embedded-triggers": EXECUTES,
