@@ -43,6 +43,20 @@ def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 
+def test_a_container_that_waits_for_the_processor_is_paused(engine: Engine):
+    """It uses up its time at the start of each second. A machine that is busy with other work looks the same to the freezer."""
+    id = engine.start_container("sh", "-c", "while :; do :; done")
+    assert post(engine, f"/containers/{id}/update", {"CpuPeriod": 1_000_000, "CpuQuota": 5000})[0] == 200
+    pid = engine.inspect(id)["State"]["Pid"]
+    stats = f"/containers/{id}/stats?stream=0&one-shot=1"
+    wait_until("it has had its time", lambda: engine.json("GET", stats)["cpu_stats"]["throttling_data"]["throttled_periods"])
+    for _ in range(2):
+        assert post(engine, f"/containers/{id}/pause") == (204, "")
+        wait_until("it is frozen", lambda: "\nState:\tR" not in Path(f"/proc/{pid}/status").read_text())
+        assert post(engine, f"/containers/{id}/unpause") == (204, "")
+    engine.request("DELETE", f"/containers/{id}?force=1")
+
+
 def test_a_paused_container_can_be_stopped_killed_and_removed(engine: Engine):
     script = "trap 'exit 7' TERM; echo up; while :; do sleep 0.05; done"
     id = engine.start_container("sh", "-c", script)

@@ -8,7 +8,11 @@
 #include "os/file.h"
 #include "os/freezer.h"
 
-enum { PIDS_MAX = 4194304 }; /* the kernel's own limit; crun 1.8 fails on -1 */
+enum {
+        PIDS_MAX = 4194304,  /* the kernel's own limit; crun 1.8 fails on -1 */
+        FREEZE_SECONDS = 10, /* as long as runc waits with cgroup v2 */
+        FREEZE_STEP_MSEC = 10,
+};
 
 /* ---- pause ---- */
 
@@ -20,14 +24,17 @@ static void set_paused(Container *container, bool paused) {
         engine_emit(container, paused ? "pause" : "unpause", NULL, NULL);
 }
 
-void container_find_paused(Container *container) {
-        _cleanup_free_ char *group = container_group(container), *folder = NULL;
-        int state;
+static char *freezer_of(const Container *container) {
+        _cleanup_free_ char *group = container_group(container);
 
-        if (group)
-                folder = str_printf("/sys/fs/cgroup%s%s", container->engine->host.cgroup_unified ? "" : "/freezer",
-                                    group);
-        state = folder ? freezer_state(folder) : -ENOMEM;
+        return group ? str_printf("/sys/fs/cgroup%s%s", container->engine->host.cgroup_unified ? "" : "/freezer", group)
+                     : NULL;
+}
+
+void container_find_paused(Container *container) {
+        _cleanup_free_ char *folder = freezer_of(container);
+        const int state = folder ? freezer_state(folder) : -ENOMEM;
+
         if (state >= 0)
                 set_paused(container, state != FREEZER_THAWED);
 }
@@ -46,14 +53,68 @@ static void end(Container *container, int r, const Error *error) {
         container_tell_calls(&container->modify_calls, r, error);
 }
 
-static void on_paused(Container *container, void *userdata, int r, const Error *error) {
-        (void)userdata;
+static void end_pause(Container *container, int r, const Error *error) {
         container->pausing = false;
         if (r >= 0)
                 set_paused(container, true);
         if (container->stop_sent || container->removing) /* that came while the runtime was at it */
                 container_wake(container);
         end(container, r, error);
+}
+
+/* The engine's own wait for the freezer, after the runtime has given up. */
+typedef struct Freezing {
+        uv_timer_t timer;
+        Engine *engine;
+        Container *container; /* gone when the engine stops meanwhile */
+        char *folder;
+        Usec deadline;
+        Error refusal;
+} Freezing;
+
+static void on_freezing_closed(uv_handle_t *timer) {
+        Freezing *freezing = timer->data;
+
+        free(freezing->folder);
+        free(freezing);
+}
+
+static void on_freezing_step(uv_timer_t *timer) {
+        Freezing *freezing = timer->data;
+        const int state = freezer_set(freezing->folder, true) < 0 ? FREEZER_THAWED : freezer_state(freezing->folder);
+
+        if (state == FREEZER_FREEZING && !freezing->engine->stopping && clock_monotonic() < freezing->deadline)
+                return;
+        uv_close((uv_handle_t *)timer, on_freezing_closed);
+        if (state != FREEZER_FROZEN)
+                (void)freezer_set(freezing->folder, false);
+        if (freezing->engine->stopping)
+                return;
+        end_pause(freezing->container, state == FREEZER_FROZEN ? 0 : -EIO, &freezing->refusal);
+        container_let_go(freezing->container);
+}
+
+/* A process must run to be frozen. With cgroup v1, runc thaws the group every few milliseconds and gives up after 0.2 s,
+ * so it fails on a busy machine, and for a container that has used up its processor time. */
+static void on_paused(Container *container, void *userdata, int r, const Error *error) {
+        const bool waits = r < 0 && !container->engine->host.cgroup_unified;
+        _cleanup_free_ char *folder = waits ? freezer_of(container) : NULL;
+        Freezing *freezing = folder ? malloc(sizeof(*freezing)) : NULL;
+
+        (void)userdata;
+        if (!freezing) {
+                end_pause(container, r, error);
+                return;
+        }
+        *freezing = (Freezing){.engine = container->engine,
+                               .container = container,
+                               .folder = take_ptr(folder),
+                               .deadline = clock_monotonic() + FREEZE_SECONDS * USEC_PER_SEC,
+                               .refusal = *error};
+        (void)uv_timer_init(container->engine->loop, &freezing->timer);
+        freezing->timer.data = freezing;
+        (void)uv_timer_start(&freezing->timer, on_freezing_step, 0, FREEZE_STEP_MSEC);
+        container->readers++;
 }
 
 static void on_resumed(Container *container, void *userdata, int r, const Error *error) {
