@@ -210,8 +210,8 @@ def test_place_of_what_is_wrong(root: Path, text: str, where: str) -> None:
     "".join(f"{name}: &{name} [{','.join(['*' + chr(ord(name) - 1)] * 9) if name > 'a' else 'x'}]\n" for name in "abcdefghij"),
     "[" * 5000 + "]" * 5000 + "\n",
     "a: " + "'" * 1_000_001 + "\n",
-    pytest.param("write_files: [" + ",".join("{path: /a%d, content: x}" % n for n in range(30000)) + "]\n", marks=pytest.mark.full),
-    pytest.param("coreos: {units: [" + ",".join("{name: a%d.service, command: start}" % n for n in range(30000)) + "]}\n", marks=pytest.mark.full),
+    "write_files: [" + ",".join("{path: /a%d, content: x}" % n for n in range(30000)) + "]\n",
+    "coreos: {units: [" + ",".join("{name: a%d.service, command: start}" % n for n in range(30000)) + "]}\n",
     "a: \x00\n",
     "\xff\xfe\n",
 ], ids=["laughs", "depth", "quotes", "files", "units", "nul", "bytes"])

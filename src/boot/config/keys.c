@@ -1,12 +1,16 @@
 #include "boot/config/keys.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <regex.h>
 #include <stdio.h>
 
-enum { PATTERN_VALUE_MAX = 256 }; /* longer ones match no pattern */
+enum {
+        PATTERN_VALUE_MAX = 256, /* longer ones match no pattern */
+        PATTERNS_MAX = 32,       /* in the tables of all keys together */
+};
 
 const ConfigKey *config_key_find(const ConfigKey *keys, const char *name) {
         for (const ConfigKey *key = keys; key->name; key++)
@@ -49,16 +53,29 @@ bool config_key_fits(KeyType type, const ConfigNode *node) {
         }
 }
 
-static bool matches_pattern(const char *pattern, Slice value) {
-        regex_t compiled;
-        bool matches;
+/* Compiling takes much longer than matching, so each pattern is compiled once. NULL: no memory. */
+static const regex_t *compiled(const char *pattern) {
+        static struct {
+                const char *pattern;
+                regex_t compiled;
+        } kept[PATTERNS_MAX];
+        size_t i = 0;
 
-        if (value.length > PATTERN_VALUE_MAX || memchr(value.data, '\0', value.length) ||
-            regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB) != 0)
-                return false;
-        matches = regexec(&compiled, value.data, 0, NULL, 0) == 0;
-        regfree(&compiled);
-        return matches;
+        while (kept[i].pattern && kept[i].pattern != pattern) {
+                i++;
+                assert(i < PATTERNS_MAX);
+        }
+        if (!kept[i].pattern && regcomp(&kept[i].compiled, pattern, REG_EXTENDED | REG_NOSUB) != 0)
+                return NULL;
+        kept[i].pattern = pattern;
+        return &kept[i].compiled;
+}
+
+static bool matches_pattern(const char *pattern, Slice value) {
+        const regex_t *expression = compiled(pattern);
+
+        return expression && value.length <= PATTERN_VALUE_MAX && !memchr(value.data, '\0', value.length) &&
+               regexec(expression, value.data, 0, NULL, 0) == 0;
 }
 
 bool config_key_matches(const ConfigKey *key, Slice value) {
