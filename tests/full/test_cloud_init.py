@@ -16,8 +16,7 @@ from test_boot_differential import ANSWERS, BOOT, RECORDED_SEEDS, case_of, recor
 from two_boots import Case, boot_twice
 from user_datas import generate, read_case
 
-PACKAGES = ("cloud-init dbus iproute2 libcurl4t64 locales netplan.io openssh-server passwd procps sudo systemd systemd-resolved systemd-sysv "
-            "tzdata udev").split()
+PACKAGES = "cloud-init dbus iproute2 locales netplan.io openssh-server passwd procps sudo systemd systemd-resolved systemd-sysv tzdata udev".split()
 
 
 @pytest.fixture(name="system", scope="module")

@@ -113,6 +113,21 @@ def test_url(cloud: Cloud, root: Path) -> None:
     assert text(root, "etc/hostname") == "far\n"
 
 
+@pytest.mark.skipif(os.getuid() != 0, reason="it hides a library by a mount")
+def test_only_a_download_needs_libcurl(cloud: Cloud, root: Path) -> None:
+    def boot_without(*flags: str | Path) -> subprocess.CompletedProcess:
+        return subprocess.run(["unshare", "--mount", "sh", "-ec", 'mount --bind /dev/null /usr/lib/*/libcurl.so.4; exec "$@"', "sh",
+                               BOOT, "-root", root, *flags], capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+
+    for flags in (["-from-url", cloud.url + "cc"], ["-from-ec2-metadata", cloud.url]):
+        done = boot_without(*flags)
+        assert done.returncode == 1 and "cannot load libcurl.so.4 (Debian: libcurl4)" in done.stderr, done.stderr
+    (root / "user-data").write_text("#cloud-config\nhostname: near\n")
+    done = boot_without("-from-file", root / "user-data")
+    assert done.returncode == 0, done.stderr
+    assert text(root, "etc/hostname") == "near\n"
+
+
 def test_url_that_moved(cloud: Cloud, root: Path) -> None:
     def moved(handler: BaseHTTPRequestHandler) -> None:
         handler.send_response(302)

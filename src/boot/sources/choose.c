@@ -40,7 +40,7 @@ static int look_until_there(Looker *looker) {
                         looker->why = why;
                         (void)pthread_mutex_unlock(&looker->race->lock);
                 }
-                if (r >= 0 || !looker->source->kind->waits || r == -ECANCELED)
+                if (r >= 0 || !looker->source->kind->waits || r == -ECANCELED || r == -ELIBACC)
                         return r;
                 if (fetch->ops->pause(fetch, pause) < 0)
                         return -ECANCELED;
@@ -62,12 +62,12 @@ static void *look(void *userdata) {
         return NULL;
 }
 
-static int start(Race *race, const Datasource *source) {
+static int start(Race *race, const Datasource *source, Error *error) {
         Looker *looker = &race->lookers[race->length++];
         int r;
 
         *looker = (Looker){.race = race, .source = source};
-        r = curl_fetch_new(&looker->fetch, NULL);
+        r = curl_fetch_new(&looker->fetch, error);
         if (r < 0)
                 return r;
         (void)pthread_mutex_lock(&race->lock);
@@ -128,7 +128,7 @@ int datasource_choose(const DatasourceList *list, Usec wait, const Datasource **
         (void)pthread_cond_init(&race->news, &attributes);
         (void)pthread_condattr_destroy(&attributes);
         for (size_t i = 0; i < list->length && r >= 0; i++)
-                r = start(race, &list->items[i]);
+                r = start(race, &list->items[i], error);
         if (r >= 0)
                 await_first(race, wait);
         (void)pthread_mutex_lock(&race->lock);

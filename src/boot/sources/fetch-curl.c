@@ -1,5 +1,7 @@
 #include <errno.h>
-#include <stdatomic.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/version.h"
 #include "boot/sources/fetch.h"
@@ -11,10 +13,15 @@ enum { POLL_MSEC = 1000 };
 
 struct CurlFetch {
         Fetch base;
-        CURLM *multi;
+        CURLM *multi; /* NULL before the first request: a config drive needs no libcurl */
         CURL *easy;
-        atomic_bool stopped;
+        int stop; /* an eventfd, which curl_fetch_stop() makes readable */
 };
+
+/* Waits that long for it. */
+static bool is_stopped(const CurlFetch *fetch, int msec) {
+        return poll(&(struct pollfd){.fd = fetch->stop, .events = POLLIN}, 1, msec) > 0;
+}
 
 typedef struct Answer {
         Buffer *to;
@@ -86,15 +93,16 @@ static int code_to_errno(CURLcode code) {
 
 /* Until the transfer is over, or curl_fetch_stop(). */
 static int perform(CurlFetch *fetch, CURLcode *ret_code) {
+        struct curl_waitfd stop = {.fd = fetch->stop, .events = CURL_WAIT_POLLIN};
         int running = 1, left;
         const CURLMsg *message;
 
         while (running > 0) {
-                if (atomic_load(&fetch->stopped))
+                if (is_stopped(fetch, 0))
                         return -ECANCELED;
                 if (libcurl.multi_perform(fetch->multi, &running) != CURLM_OK)
                         return -EIO;
-                if (running > 0 && libcurl.multi_poll(fetch->multi, NULL, 0, POLL_MSEC, NULL) != CURLM_OK)
+                if (running > 0 && libcurl.multi_poll(fetch->multi, &stop, 1, POLL_MSEC, NULL) != CURLM_OK)
                         return -EIO;
         }
         message = libcurl.multi_info_read(fetch->multi, &left);
@@ -158,11 +166,18 @@ static void set_kind(CURL *easy, FetchKind kind, const char *header) {
 static int curl_get(Fetch *base, FetchKind kind, const char *url, const char *header, size_t max, Buffer *to,
                     unsigned *ret_status, Error *error) {
         CurlFetch *fetch = container_of(base, CurlFetch, base);
-        struct curl_slist *headers = make_headers(header);
+        struct curl_slist *headers;
         Answer answer = {.to = to, .max = max, .before = buffer_length(to)};
         char curl_text[CURL_ERROR_SIZE] = "";
-        int r;
+        int r = libcurl_load(error);
 
+        if (r < 0)
+                return r;
+        fetch->multi = fetch->multi ?: libcurl.multi_init();
+        fetch->easy = fetch->easy ?: libcurl.easy_init();
+        if (!fetch->multi || !fetch->easy)
+                return -ENOMEM;
+        headers = make_headers(header);
         if (header && !headers)
                 return -ENOMEM;
         libcurl.easy_reset(fetch->easy);
@@ -176,41 +191,35 @@ static int curl_get(Fetch *base, FetchKind kind, const char *url, const char *he
 }
 
 static int curl_pause(Fetch *base, Usec time) {
-        CurlFetch *fetch = container_of(base, CurlFetch, base);
-        Usec end = clock_monotonic() + time, now;
+        const Usec end = clock_monotonic() + time;
 
-        while (!atomic_load(&fetch->stopped) && (now = clock_monotonic()) < end)
-                (void)libcurl.multi_poll(fetch->multi, NULL, 0, (int)min_of((end - now) / USEC_PER_MSEC + 1, (Usec)60000),
-                                      NULL);
-        return atomic_load(&fetch->stopped) ? -ECANCELED : 0;
+        for (Usec now = end - time; now < end; now = clock_monotonic())
+                if (is_stopped(container_of(base, CurlFetch, base), (int)min_of((end - now) / USEC_PER_MSEC + 1, (Usec)60000)))
+                        return -ECANCELED;
+        return 0;
 }
 
 int curl_fetch_new(CurlFetch **ret, Error *error) {
         static const FetchOps ops = {.get = curl_get, .pause = curl_pause};
-        const int r = libcurl_load(error);
-        CurlFetch *fetch;
+        _cleanup_free_ CurlFetch *fetch = malloc(sizeof(*fetch));
 
-        if (r < 0)
-                return r;
-        fetch = calloc(1, sizeof(*fetch));
         if (!fetch)
                 return -ENOMEM;
-        fetch->base.ops = &ops;
-        fetch->multi = libcurl.multi_init();
-        fetch->easy = libcurl.easy_init();
-        if (!fetch->multi || !fetch->easy) {
-                curl_fetch_free(fetch);
-                return -ENOMEM;
-        }
-        *ret = fetch;
+        *fetch = (CurlFetch){.base.ops = &ops, .stop = eventfd(0, EFD_CLOEXEC)};
+        if (fetch->stop < 0)
+                return error_set_errno(error, -errno, "cannot prepare for downloads");
+        *ret = take_ptr(fetch);
         return 0;
 }
 
 CurlFetch *curl_fetch_free(CurlFetch *fetch) {
         if (!fetch)
                 return NULL;
-        libcurl.easy_cleanup(fetch->easy);
-        (void)libcurl.multi_cleanup(fetch->multi);
+        if (fetch->easy)
+                libcurl.easy_cleanup(fetch->easy);
+        if (fetch->multi)
+                (void)libcurl.multi_cleanup(fetch->multi);
+        (void)close(fetch->stop);
         free(fetch);
         return NULL;
 }
@@ -220,6 +229,5 @@ Fetch *curl_fetch_base(CurlFetch *fetch) {
 }
 
 void curl_fetch_stop(CurlFetch *fetch) {
-        atomic_store(&fetch->stopped, true);
-        (void)libcurl.multi_wakeup(fetch->multi);
+        (void)eventfd_write(fetch->stop, 1);
 }

@@ -38,7 +38,8 @@ int fetch_once(Fetch *fetch, const char *url, const char *header, size_t max, Bu
 }
 
 static bool is_worth_a_retry(int r) {
-        return r != -ENOENT && r != -EACCES && r != -EINVAL && r != -EMSGSIZE && r != -ENOMEM && r != -ECANCELED;
+        return r != -ENOENT && r != -EACCES && r != -EINVAL && r != -EMSGSIZE && r != -ENOMEM && r != -ECANCELED &&
+               r != -ELIBACC;
 }
 
 int fetch_retry_as(Fetch *fetch, FetchKind kind, const char *url, const char *header, size_t max, Buffer *to, Error *error) {

@@ -53,7 +53,7 @@ int fetch_retry(Fetch *fetch, const char *url, const char *header, size_t max, B
 
 typedef struct CurlFetch CurlFetch;
 
-/* -ENOMEM. */
+/* Without libcurl, each request fails with -ELIBACC. */
 int curl_fetch_new(CurlFetch **ret, Error *error);
 CurlFetch *curl_fetch_free(CurlFetch *fetch);
 CLEANUP_DEFINE(CurlFetch, curl_fetch_free)
