@@ -211,6 +211,7 @@ static void write_general(Writer *writer) {
                             "  hard-stop-after 1h\n"
                             "  mworker-max-reloads 100\n"
                             "  ssl-load-extra-files none\n"
+                            "  httpclient.ssl.verify none\n" /* unused; it would read the system's CAs at each reload */
                             "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
                             "\ndefaults\n"
                             "  mode http\n"
