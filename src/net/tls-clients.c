@@ -47,7 +47,7 @@ bool tls_understands_extensions(X509 *certificate) {
 }
 
 bool tls_context_is_of_worker(const TlsContext *context) {
-        const X509 *own = context->ssl ? SSL_CTX_get0_certificate(context->ssl) : NULL;
+        const X509 *own = SSL_CTX_get0_certificate(context->ssl);
         char name[TLS_PEER_NAME_MAX];
 
         return own && X509_NAME_get_text_by_NID(X509_get_subject_name(own), NID_commonName, name, sizeof(name)) >= 0 &&

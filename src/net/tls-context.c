@@ -128,8 +128,20 @@ static int load_revoked(SSL_CTX *ssl, const char *path, Error *error) {
         return 0;
 }
 
+static bool load_system_authorities(SSL_CTX *ssl) {
+        return SSL_CTX_set_default_verify_file(ssl) == 1 && SSL_CTX_set_default_verify_dir(ssl) == 1;
+}
+
+bool tls_context_prepare_client(TlsContext *context) {
+        if (context->has_system_authorities || context->settings.ca_file || context->settings.trust_any_server)
+                return true;
+        context->has_system_authorities = load_system_authorities(context->ssl);
+        return context->has_system_authorities;
+}
+
 static int load_all(TlsContext *context, SSL_CTX *ssl, Error *error) {
         const TlsSettings *settings = &context->settings;
+        const bool verifies_clients = settings->want_client_cert || settings->need_client_cert;
         int r = 0;
 
         if (settings->cert_file)
@@ -137,9 +149,8 @@ static int load_all(TlsContext *context, SSL_CTX *ssl, Error *error) {
         if (r >= 0 && settings->key_file)
                 r = load_key(ssl, settings->key_file, settings->cert_file, error);
         if (r >= 0 && settings->ca_file)
-                r = load_authorities(ssl, settings->ca_file, settings->want_client_cert || settings->need_client_cert,
-                                     error);
-        else if (r >= 0 && (SSL_CTX_set_default_verify_file(ssl) != 1 || SSL_CTX_set_default_verify_dir(ssl) != 1))
+                r = load_authorities(ssl, settings->ca_file, verifies_clients, error);
+        else if (r >= 0 && verifies_clients && !load_system_authorities(ssl))
                 r = error_set(error, -EINVAL, "the system's CAs: %s", tls_text_reason());
         if (r >= 0 && settings->crl_file)
                 r = load_revoked(ssl, settings->crl_file, error);
@@ -260,30 +271,28 @@ static void reload(TlsContext *context) {
         forget_sessions(context);
         SSL_CTX_free(context->ssl);
         context->ssl = fresh;
+        context->has_system_authorities = false;
         context->reloads++;
         (void)snprintf(text, sizeof(text), "%s changed: new connections use it",
                        settings->cert_file ?: settings->ca_file ?: "a file of certificates");
         tell(context, false, text);
 }
 
-int tls_context_look(TlsContext *context, Usec now) {
+void tls_context_look(TlsContext *context, Usec now) {
         TlsStamp stamps[TLS_FILES];
 
-        if (!context->ssl)
-                return load(context, &context->ssl, NULL);
         if (context->looked && now - context->looked < LOOK_EVERY_SEC * USEC_PER_SEC)
-                return 0;
+                return;
         context->looked = now;
         tls_context_look_at_revoked(context);
         stamp_files(context, stamps);
         if (memcmp(stamps, context->stamps, sizeof(stamps)) == 0)
-                return 0;
+                return;
         for (size_t i = TLS_FILE_CA; i <= TLS_FILE_CRL; i++)
                 if (memcmp(&stamps[i], &context->stamps[i], sizeof(*stamps)) != 0)
                         context->trust_changed = context->reloads + 1;
         memcpy(context->stamps, stamps, sizeof(stamps)); /* a bad one is told of once */
         reload(context);
-        return 0;
 }
 
 /* ---- life ---- */
@@ -315,13 +324,6 @@ static int copy_settings(TlsContext *context, const TlsSettings *settings) {
         if (r >= 0)
                 r = copy_text(&context->ciphers, &own->ciphers, settings->ciphers);
         return r;
-}
-
-static bool names_a_file(const TlsContext *context) {
-        for (size_t i = 0; i < TLS_FILES; i++)
-                if (context->files[i])
-                        return true;
-        return false;
 }
 
 TlsContext *tls_context_free(TlsContext *context) {
@@ -359,8 +361,7 @@ static int context_new(const TlsSettings *settings, TlsContext **ret_context, Er
                                  settings->cert_file ?: settings->key_file,
                                  settings->cert_file ? "key" : "certificate");
         stamp_files(context, context->stamps);
-        /* without a file nothing can be wrong: the system's authorities, a quarter of a megabyte, are read at the first use */
-        r = names_a_file(context) ? load(context, &context->ssl, error) : 0;
+        r = load(context, &context->ssl, error);
         if (r < 0)
                 return r;
         *ret_context = take_ptr(context);

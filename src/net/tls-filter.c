@@ -465,7 +465,7 @@ static bool filter_is_outdated(StreamFilter *base, Usec now) {
         TlsFilter *filter = container_of(base, TlsFilter, filter);
         TlsContext *context = filter->context;
 
-        (void)tls_context_look(context, now);
+        tls_context_look(context, now);
         if (base->client != CLIENT_NONE && (!base->peer_key || string_list_contains(&context->revoked, base->peer_key)))
                 return true; /* this also covers a resumed session, whose certificate is not verified again */
         if (filter->reloads == context->reloads)
@@ -523,9 +523,8 @@ int tls_server_filter(TlsContext *context, Usec now, StreamFilter **ret) {
         TlsFilter *filter;
         int r;
 
-        r = tls_context_look(context, now);
-        if (r >= 0)
-                r = filter_new(context, true, &filter);
+        tls_context_look(context, now);
+        r = filter_new(context, true, &filter);
         if (r < 0)
                 return r;
         SSL_set_accept_state(filter->ssl);
@@ -559,9 +558,10 @@ int tls_client_filter(TlsContext *context, const char *host, uint16_t port, Usec
         int r;
 
         context = context->outgoing ?: context;
-        r = tls_context_look(context, now);
-        if (r >= 0)
-                r = filter_new(context, false, &filter);
+        tls_context_look(context, now);
+        if (!tls_context_prepare_client(context))
+                return -EINVAL;
+        r = filter_new(context, false, &filter);
         if (r < 0)
                 return r;
         SSL_set_connect_state(filter->ssl);

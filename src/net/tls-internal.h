@@ -43,10 +43,11 @@ struct TlsContext {
         Usec looked;
         StringList revoked; /* keys of clients, from the file beside the CA's */
         TlsStamp revoked_stamp;
+        bool has_system_authorities; /* tls_context_prepare_client() has read them into `ssl` */
         unsigned reloads;       /* how often changed files were taken up */
         unsigned trust_changed; /* the last of these reloads with other authorities or revocations */
         StringList warnings; /* what was said of these files */
-        SSL_CTX *ssl; /* NULL: not read yet */
+        SSL_CTX *ssl;
         TlsContext *outgoing; /* makes the filters of clients; NULL: this one does */
         TlsSession sessions[TLS_SESSIONS_MAX];
         size_t next_session;
@@ -75,8 +76,11 @@ static inline TlsContext *tls_context_ref(TlsContext *context) {
         return context;
 }
 
-/* Reads what was left to the first use, and takes up files that have changed, if it is time to look. Errors only of the former. */
-int tls_context_look(TlsContext *context, Usec now);
+/* Takes up files that have changed, if it is time to look. */
+void tls_context_look(TlsContext *context, Usec now);
+
+/* After that, before it connects. Reads the system's CAs if it trusts them, which takes 60 ms and which most servers never need. */
+bool tls_context_prepare_client(TlsContext *context);
 
 /* A file that is not there has a stamp of zeros: its coming is a change. */
 TlsStamp tls_stamp(const char *path);

@@ -69,6 +69,15 @@ def wait_log(log: Path, text: str) -> str:
 # ---- clients ----
 
 
+def test_without_a_ca_file_a_client_trusts_the_systems_cas(tmp_path, ca, server):
+    with tls_cluster(tmp_path, 1, ca, server, None) as cluster:
+        for own in ([], ["--cert-file", str(server.cert), "--key-file", str(server.key)]):
+            words = ["--endpoint", cluster.stores[0].url, *own, "set", "/a", "b"]
+            assert etcdctl(tmp_path, *words, env={"SSL_CERT_FILE": str(ca.cert)}).stdout == "b\n"
+            refused = etcdctl(tmp_path, *words)
+            assert refused.returncode != 0 and "certificate" in refused.stderr
+
+
 def test_one_member_serves_https(tmp_path, ca, server):
     with tls_cluster(tmp_path, 1, ca, server, None) as cluster:
         store = cluster.stores[0]
