@@ -2,6 +2,8 @@
 
 #include <errno.h>
 
+#include "base/hex-value.h"
+
 int encode_hex(Buffer *buffer, const void *bytes, size_t length) {
         static const char digits[] = "0123456789abcdef";
         const uint8_t *p = bytes;
@@ -18,16 +20,6 @@ int encode_hex(Buffer *buffer, const void *bytes, size_t length) {
         }
         buffer_commit(buffer, length * 2);
         return 0;
-}
-
-static int hex_value(char c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        if (c >= 'a' && c <= 'f')
-                return c - 'a' + 10;
-        if (c >= 'A' && c <= 'F')
-                return c - 'A' + 10;
-        return -EINVAL;
 }
 
 int decode_hex(Buffer *buffer, Slice text) {

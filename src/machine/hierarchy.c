@@ -4,6 +4,7 @@
 
 #include "os/cgroup-place.h"
 #include "os/file.h"
+#include "os/mount-line.h"
 
 void hierarchies_deinit(Hierarchies *hierarchies) {
         for (size_t i = 0; i < hierarchies->length; i++) {
@@ -14,32 +15,8 @@ void hierarchies_deinit(Hierarchies *hierarchies) {
         *hierarchies = (Hierarchies){0};
 }
 
-typedef struct Mount {
-        Slice root, point, type, options;
-} Mount;
-
-/* "36 35 98:0 /root /mount/point rw,noatime master:1 - cgroup cgroup rw,memory" */
-static bool parse_mount(Slice line, Mount *ret) {
-        Slice fields[5], field;
-
-        for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
-                if (!line.data || !slice_split(&line, ' ', &fields[i]))
-                        return false;
-        do
-                if (!line.data || !slice_split(&line, ' ', &field))
-                        return false;
-        while (!slice_equals(field, slice_from("-")));
-        if (!line.data || !slice_split(&line, ' ', &ret->type) || !line.data || !slice_split(&line, ' ', &field) ||
-            !line.data)
-                return false;
-        ret->root = fields[3];
-        ret->point = fields[4];
-        ret->options = line;
-        return true;
-}
-
 /* Whether the mount shows the hierarchy of these controllers ("": version 2). */
-static bool shows(const Mount *mount, Slice controllers) {
+static bool shows(const MountLine *mount, Slice controllers) {
         Slice word;
 
         if (controllers.length == 0)
@@ -48,7 +25,7 @@ static bool shows(const Mount *mount, Slice controllers) {
                slice_find_word(mount->options, ',', word) >= 0;
 }
 
-static int add(Hierarchies *all, Slice controllers, const Mount *mount, Slice path) {
+static int add(Hierarchies *all, Slice controllers, const MountLine *mount, Slice path) {
         Slice rest = cgroup_below_mount(path, mount->root);
         Hierarchy *one = &all->items[all->length++];
 
@@ -64,14 +41,14 @@ static int add(Hierarchies *all, Slice controllers, const Mount *mount, Slice pa
 /* One line "N:controllers:path" with the last mount that shows it, if any. */
 static int add_line(Hierarchies *all, Slice line, Slice mountinfo) {
         Slice number, controllers, mount_line;
-        Mount mount, found;
+        MountLine mount, found;
         bool any = false;
 
         if (!slice_split(&line, ':', &number) || !line.data || !slice_split(&line, ':', &controllers) || !line.data)
                 return 0;
         while (mountinfo.data && slice_split(&mountinfo, '\n', &mount_line))
                 /* one with an escape in its path is at no usual place, and not looked at */
-                if (parse_mount(mount_line, &mount) && shows(&mount, controllers) &&
+                if (mount_line_parse(mount_line, &mount) && shows(&mount, controllers) &&
                     !memchr(mount.point.data, '\\', mount.point.length)) {
                         found = mount;
                         any = true;

@@ -5,14 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { URL_LIST_MAX = 256 };
+#include "base/hex-value.h"
 
-static int hex_value(char c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        c = (char)tolower((unsigned char)c);
-        return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
+enum { URL_LIST_MAX = 256 };
 
 int url_decode(Buffer *buffer, Slice text, bool plus_is_space, Slice *ret_bad) {
         size_t start = buffer_length(buffer), i = 0;

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/buffer.h"
+#include "os/mount-line.h"
 
 static const struct {
         const char *controller;
@@ -26,15 +27,6 @@ void cgroup_places_deinit(CgroupPlaces *places) {
         cgroup_place_deinit(&places->unified);
 }
 
-static bool list_has(Slice list, const char *word) {
-        Slice part;
-
-        while (slice_split(&list, ',', &part))
-                if (slice_equals(part, slice_from(word)))
-                        return true;
-        return false;
-}
-
 /* The path of the asking process's group in the hierarchy: of the line "N:controllers:path". "" when there is none. */
 static Slice own_path(Slice self_cgroup, const char *controller) {
         Slice line;
@@ -46,7 +38,7 @@ static Slice own_path(Slice self_cgroup, const char *controller) {
 
                 if (!slice_split(&line, ':', &number) || !line.data || !slice_split(&line, ':', &list) || !line.data)
                         continue;
-                if (controller ? list_has(list, controller) : list.length == 0)
+                if (controller ? slice_find_word(list, ',', slice_from(controller)) >= 0 : list.length == 0)
                         return line;
         }
         return slice_from("");
@@ -98,40 +90,18 @@ static int set_place(CgroupPlace *place, bool unified, Slice root, Slice mount_p
         return 0;
 }
 
-typedef struct Mount {
-        Slice root, point, type, options;
-} Mount;
-
-/* "36 35 98:0 /root /mount/point rw,noatime master:1 - cgroup cgroup rw,memory" */
-static bool split_mount(Slice line, Mount *ret) {
-        Slice fields[5], field, type, source;
-
-        for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
-                if (!line.data || !slice_split(&line, ' ', &fields[i]))
-                        return false;
-        do
-                if (!line.data || !slice_split(&line, ' ', &field))
-                        return false;
-        while (!slice_equals(field, slice_from("-")));
-        if (!line.data || !slice_split(&line, ' ', &type) || !line.data || !slice_split(&line, ' ', &source) ||
-            !line.data)
-                return false;
-        *ret = (Mount){fields[3], fields[4], type, line};
-        return true;
-}
-
 /* Sets `place` if the mount is of the hierarchy with that controller, or for NULL of version 2. */
-static int take_mount(CgroupPlace *place, const Mount *mount, const char *controller, Slice self_cgroup) {
+static int take_mount(CgroupPlace *place, const MountLine *mount, const char *controller, Slice self_cgroup) {
         if (!slice_equals(mount->type, slice_from(controller ? "cgroup" : "cgroup2")) ||
-            (controller && !list_has(mount->options, controller)))
+            (controller && slice_find_word(mount->options, ',', slice_from(controller)) < 0))
                 return 0;
         return set_place(place, !controller, mount->root, mount->point, own_path(self_cgroup, controller));
 }
 
 static int read_mount(CgroupPlaces *places, Slice line, Slice self_cgroup) {
-        Mount mount;
+        MountLine mount;
 
-        if (!split_mount(line, &mount))
+        if (!mount_line_parse(line, &mount))
                 return 0;
         for (size_t i = 0; i < ARRAY_SIZE(controllers); i++) {
                 int r = take_mount(&places->legacy[controllers[i].part], &mount, controllers[i].controller, self_cgroup);
@@ -143,11 +113,11 @@ static int read_mount(CgroupPlaces *places, Slice line, Slice self_cgroup) {
 }
 
 int cgroup_place_read(Slice mountinfo, Slice self_cgroup, const char *controller, CgroupPlace *place) {
-        Mount mount;
+        MountLine mount;
         Slice line;
 
         while (mountinfo.data && slice_split(&mountinfo, '\n', &line))
-                if (split_mount(line, &mount) && take_mount(place, &mount, controller, self_cgroup) < 0)
+                if (mount_line_parse(line, &mount) && take_mount(place, &mount, controller, self_cgroup) < 0)
                         return -ENOMEM;
         return 0;
 }

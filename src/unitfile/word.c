@@ -2,18 +2,10 @@
 
 #include <errno.h>
 
+#include "base/hex-value.h"
+
 static bool is_blank(char c) {
         return c == ' ' || c == '\t' || c == '\n' || c == '\r';
-}
-
-static int hex_value(char c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        if (c >= 'a' && c <= 'f')
-                return c - 'a' + 10;
-        if (c >= 'A' && c <= 'F')
-                return c - 'A' + 10;
-        return -1;
 }
 
 static bool read_digits(Slice text, size_t count, unsigned base, uint32_t *ret) {

@@ -56,10 +56,19 @@ static json_t *pairs_json(const StringList *pairs) {
         return object;
 }
 
-static int inspect_all(ContainersGroup *group, const char *kind, const StringList *names, const char *format) {
+static int inspect_all(ContainersGroup *group, VerbCall *call, const char *kind) {
+        const StringList *names = &call->arguments;
         json_auto_t *found = json_array();
         int code = CLI_OK;
+        _cleanup_free_ char *format = NULL;
+        const Option options[] = {
+                {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Name}}, or json", &format,
+                 NULL},
+                {0},
+        };
 
+        if (!verb_read(call, options))
+                return call->exit_code;
         for (size_t i = 0; i < names->length; i++) {
                 _cleanup_free_ char *target = docker_target(kind, names->items[i], "");
                 _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -232,16 +241,7 @@ static int network_rm(void *userdata, VerbCall *call) {
 }
 
 static int network_inspect(void *userdata, VerbCall *call) {
-        _cleanup_free_ char *format = NULL;
-        const Option options[] = {
-                {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Name}}, or json", &format,
-                 NULL},
-                {0},
-        };
-
-        if (!verb_read(call, options))
-                return call->exit_code;
-        return inspect_all(userdata, "networks", &call->arguments, format);
+        return inspect_all(userdata, call, "networks");
 }
 
 static int network_change(ContainersGroup *group, const char *action, const StringList *names, json_t *endpoint) {
@@ -379,16 +379,7 @@ static int volume_rm(void *userdata, VerbCall *call) {
 }
 
 static int volume_inspect(void *userdata, VerbCall *call) {
-        _cleanup_free_ char *format = NULL;
-        const Option options[] = {
-                {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Name}}, or json", &format,
-                 NULL},
-                {0},
-        };
-
-        if (!verb_read(call, options))
-                return call->exit_code;
-        return inspect_all(userdata, "volumes", &call->arguments, format);
+        return inspect_all(userdata, call, "volumes");
 }
 
 static int volume_prune(void *userdata, VerbCall *call) {

@@ -77,7 +77,7 @@ static int query_signal(HttpRequest *request, const char *what, int *ret) {
         return -EINVAL;
 }
 
-void api_container_stop(ContainersApi *api, HttpRequest *request, const char *argument) {
+static void stop_or_restart(ContainersApi *api, HttpRequest *request, const char *argument, typeof(engine_stop) act) {
         Container *container = api_container(api, request, argument);
         int64_t seconds = STOP_TIMEOUT_UNSET;
         EngineCall *call;
@@ -87,20 +87,15 @@ void api_container_stop(ContainersApi *api, HttpRequest *request, const char *ar
                 return;
         call = api_call(request, 204);
         if (call)
-                engine_stop(container, seconds, signal, call);
+                act(container, seconds, signal, call);
+}
+
+void api_container_stop(ContainersApi *api, HttpRequest *request, const char *argument) {
+        stop_or_restart(api, request, argument, engine_stop);
 }
 
 void api_container_restart(ContainersApi *api, HttpRequest *request, const char *argument) {
-        Container *container = api_container(api, request, argument);
-        int64_t seconds = STOP_TIMEOUT_UNSET;
-        EngineCall *call;
-        int signal = 0;
-
-        if (!container || api_query_number(request, "t", &seconds) < 0 || query_signal(request, "", &signal) < 0)
-                return;
-        call = api_call(request, 204);
-        if (call)
-                engine_restart(container, seconds, signal, call);
+        stop_or_restart(api, request, argument, engine_restart);
 }
 
 void api_container_rename(ContainersApi *api, HttpRequest *request, const char *argument) {

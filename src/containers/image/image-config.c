@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/json-count.h"
+#include "base/time-text.h"
 #include "containers/image/digest.h"
 
 void image_config_deinit(ImageConfig *config) {
@@ -163,12 +164,6 @@ int image_config_parse(Slice json, ImageConfig *ret, Error *error) {
 }
 
 void image_time_format(WallUsec at, char text[static IMAGE_TIME_TEXT_MAX]) {
-        time_t seconds = (time_t)(at / (WallUsec)USEC_PER_SEC);
-        struct tm parts;
-        size_t length;
-
-        if (!gmtime_r(&seconds, &parts))
-                parts = (struct tm){.tm_year = 70, .tm_mday = 1};
-        length = strftime(text, IMAGE_TIME_TEXT_MAX, "%Y-%m-%dT%H:%M:%S", &parts);
-        (void)snprintf(text + length, IMAGE_TIME_TEXT_MAX - length, ".%06lldZ", (long long)(at % (WallUsec)USEC_PER_SEC));
+        (void)snprintf(text, IMAGE_TIME_TEXT_MAX, "%.26s.%06dZ", time_text_utc(at / (WallUsec)USEC_PER_SEC, "%Y-%m-%dT%H:%M:%S").text,
+                       (int)(at % (WallUsec)USEC_PER_SEC));
 }

@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/json-write.h"
+#include "base/time-text.h"
 #include "store/tree/view.h"
 
 #define USEC ((WallUsec)USEC_PER_SEC)
@@ -72,18 +72,13 @@ int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index, cons
 
 void keys_format_time(WallUsec time, char text[static 40]) {
         WallUsec second = time / USEC, fraction = time % USEC;
-        struct tm parts;
-        time_t whole;
         int used;
 
         if (fraction < 0) {
                 fraction += USEC;
                 second--;
         }
-        whole = (time_t)second;
-        if (!gmtime_r(&whole, &parts))
-                parts = (struct tm){.tm_mday = 1};
-        used = (int)strftime(text, 40, "%Y-%m-%dT%H:%M:%S", &parts);
+        used = snprintf(text, 40, "%.30s", time_text_utc(second, "%Y-%m-%dT%H:%M:%S").text);
         if (fraction > 0) {
                 used += snprintf(text + used, 40 - (size_t)used, ".%06u", (unsigned)fraction);
                 while (text[used - 1] == '0')

@@ -6,7 +6,6 @@ store_replica_sources = files(
   'follower-latency.c',
   'force.c',
   'frame.c',
-  'join.c',
   'make-snapshot.c',
   'members.c',
   'persist.c',

@@ -69,7 +69,8 @@ static int bootstrap_entry(Log *log, const ReplicaMember *member, uint64_t index
         return log_append_entry(log, &entry);
 }
 
-int replica_bootstrap(Disk *disk, const ReplicaConfig *config, const ReplicaMember *members, size_t count, Error *error) {
+/* Also without members it writes a batch, because a log is one from its first batch on. */
+static int begin_log(Disk *disk, const ReplicaConfig *config, const ReplicaMember *members, size_t count, Error *error) {
         LogOptions options = {.segment_size = config->segment_size, .random = config->random};
         _cleanup_(log_freep) Log *log = NULL;
         DiskJob *job;
@@ -85,12 +86,20 @@ int replica_bootstrap(Disk *disk, const ReplicaConfig *config, const ReplicaMemb
         for (size_t i = 0; r >= 0 && i < count; i++)
                 r = bootstrap_entry(log, &members[i], i + 1);
         if (r >= 0)
-                r = log_append_hard_state(log, &(RaftHardState){.term = CONF_CHANGES_BOOTSTRAP_TERM, .commit = count});
+                r = log_append_hard_state(log, &(RaftHardState){.term = members ? CONF_CHANGES_BOOTSTRAP_TERM : 0, .commit = count});
         if (r >= 0)
                 r = log_begin_write(log, &job);
         if (r >= 0)
                 r = log_end_write(log, job->run(job));
-        return r < 0 ? error_set_errno(error, r, "cannot write the first entries of the log") : 0;
+        return r < 0 ? error_set_errno(error, r, "cannot write %s", members ? "the first entries of the log" : "the log's beginning") : 0;
+}
+
+int replica_bootstrap(Disk *disk, const ReplicaConfig *config, const ReplicaMember *members, size_t count, Error *error) {
+        return begin_log(disk, config, members, count, error);
+}
+
+int replica_join(Disk *disk, const ReplicaConfig *config, Error *error) {
+        return begin_log(disk, config, NULL, 0, error);
 }
 
 static int load_snapshot(Replica *replica, const char *name, RaftSnapshot **ret_snapshot, Error *error) {

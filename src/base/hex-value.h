@@ -1,0 +1,13 @@
+#pragma once
+/* The value of one hexadecimal digit, in either case. -EINVAL. */
+#include <errno.h>
+
+static inline int hex_value(char c) {
+        if (c >= '0' && c <= '9')
+                return c - '0';
+        if (c >= 'a' && c <= 'f')
+                return c - 'a' + 10;
+        if (c >= 'A' && c <= 'F')
+                return c - 'A' + 10;
+        return -EINVAL;
+}
