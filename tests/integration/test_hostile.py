@@ -7,7 +7,6 @@ import threading
 import time
 
 import pytest
-from sanitizers import SANITIZED
 from stores import Cluster, Store, own_time
 
 FAST = ["--heartbeat-interval", "20", "--election-timeout", "200"]
@@ -58,7 +57,7 @@ class Neighbour:
         times.sort()
         p99 = times[len(times) * 99 // 100]
         print(f"the neighbour: {len(times)} rounds, p99 {p99 * 1000:.1f} ms, longest {times[-1] * 1000:.1f} ms")
-        assert SANITIZED or p99 < self.bound  # the unoptimised build with sanitizers is ten times as slow
+        assert p99 < self.bound
 
 
 def memory(store: Store) -> int:
