@@ -143,14 +143,14 @@ def wait_for(what: str, get, accept=bool, seconds: float = WAIT_SECONDS):
     """What get() gives, once it is accepted; the last that was not is in the failure."""
     end = time.monotonic() + seconds
     value = None
-    while time.monotonic() < end:
+    while (looked := time.monotonic()) < end:
         try:
             value = get()
             if accept(value):
                 return value
         except (AssertionError, ValueError, KeyError) as error:
             value = error
-        pause(end - seconds, 0.1)
+        pause(end - seconds, looked, 0.1)
     raise AssertionError(f"{what}: still {value!r} after {seconds} s")
 
 

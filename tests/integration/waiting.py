@@ -6,20 +6,23 @@ from pathlib import Path
 SECONDS = 60
 
 
-def pause(begun: float, step: float) -> None:
-    """Between two looks at a condition. Most looks start programs, so a long wait looks less often."""
-    time.sleep(max(step, min((time.monotonic() - begun) / 8, 1)))
+def pause(begun: float, looked: float, step: float) -> None:
+    """After a look at a condition that began at `looked`. Most looks start programs, which compete with what is waited for.
+    So a long wait looks less often, and so does one whose looks are slow."""
+    now = time.monotonic()
+    time.sleep(max(step, min((now - begun) / 8, 1), min(2 * (now - looked), 0.5)))
 
 
 def wait_until(what: str | Callable[[], str], condition: Callable[[], object], seconds: float = SECONDS, step: float = 0.05) -> object:
     """What `condition` says once it is true. `what` is for the failure; as a function it can tell how things stand by then."""
     end = time.monotonic() + seconds
     while True:
+        looked = time.monotonic()
         found = condition()
         if found:
             return found
         assert time.monotonic() < end, f"waited {seconds} s in vain: {what() if callable(what) else what}"
-        pause(end - seconds, step)
+        pause(end - seconds, looked, step)
 
 
 def wait_for_line(log: Path, text: str, seconds: float) -> str:
