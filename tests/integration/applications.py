@@ -8,7 +8,7 @@ from fleets import wait_for
 from machines import Machines
 
 BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /root/bb/bin/
-for name in $(busybox --list); do [ -e /root/bb/bin/$name ] || ln -s busybox /root/bb/bin/$name; done
+chroot /root/bb /bin/busybox --install -s /bin
 tar -C /root/bb -c . | docker import - bb"""
 IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
