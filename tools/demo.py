@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import demo_images
-from hostimage.common import Failure
+from hostimage.common import RELEASE_OPTIONS, Failure
 
 ROOT = Path(__file__).resolve().parent.parent
 BUILD = Path(os.environ.get("FAERING_BUILD") or ROOT / "build")
@@ -81,7 +81,7 @@ def build() -> None:
     say("Building release binaries")
     begun = time.monotonic()
     if not (BUILD / "build.ninja").exists():
-        run("meson", "setup", "-Doptimization=2", "-Ddebug=false", str(BUILD), str(ROOT), quiet=True)
+        run("meson", "setup", *RELEASE_OPTIONS, str(BUILD), str(ROOT), quiet=True)
     progress = None if sys.stdout.isatty() else subprocess.DEVNULL
     if subprocess.run(["ninja", "-C", str(BUILD)], stdout=progress).returncode:
         raise Failure("the build failed: run ninja -C build to see why")

@@ -7,6 +7,8 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
+from hostimage.common import RELEASE_OPTIONS
+
 from .commands import CORES, ROOT, run, shown
 from .report import Report
 
@@ -29,7 +31,7 @@ class Build:
         return BUILDS / self.name
 
 
-RELEASE = Build("release", "gcc", ("-Doptimization=2", "-Ddebug=false"), "bfd")  # as the Debian packages, the host image and the demo
+RELEASE = Build("release", "gcc", RELEASE_OPTIONS, "bfd")
 # Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
 SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
                    "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+RELEASE_OPTIONS = ("-Doptimization=2", "-Ddebug=false")  # of meson, for the host image, the demo and ./check; the Debian packages also have -O2
 IMAGE = ROOT / "image"
 MIB = 1 << 20
 

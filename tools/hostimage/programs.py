@@ -2,14 +2,14 @@
 import json
 from pathlib import Path
 
-from .common import ROOT, Failure, put, regular_files, run
+from .common import RELEASE_OPTIONS, ROOT, Failure, put, regular_files, run
 
 
 def compile_release() -> Path:
     """Always in the same place, because assertions name their files relative to it."""
     build = ROOT / "build-image"
     if not (build / "build.ninja").exists():
-        run("meson", "setup", "--prefix=/usr", "-Doptimization=2", "-Ddebug=false", "-Dtests=disabled", build, ROOT)
+        run("meson", "setup", "--prefix=/usr", *RELEASE_OPTIONS, "-Dtests=disabled", build, ROOT)
     run("ninja", "-C", build)
     return build
 
