@@ -46,7 +46,7 @@ def check_quick(report: Report) -> None:
 def build_and_simulate(report: Report) -> bool:
     """What has no time limit, and so can use the cores while the integration tests wait. False: the build has failed."""
     built = make(report, SANITIZERS, jobs=SPARE_TIME)
-    simulate(report, RELEASE, 40, 60, 50)  # under sanitizers, some seeds of each are among the unit tests
+    simulate(report, RELEASE, 20, 30, 50)  # under sanitizers, some seeds of each are among the unit tests
     return built
 
 

@@ -137,6 +137,7 @@ def test_publishing_refuses_what_would_mislead_machines(tmp_path):
     assert not list(tmp_path.glob("www/*/faering_6*"))
 
 
+@pytest.mark.variant
 def test_a_single_machine_updates_in_its_window_and_falls_back(site):
     site.publish(2)
     in_three_days = subprocess.check_output(["date", "-d", "3 days", "+%a %H:%M"], text=True, env={"LC_ALL": "C"}).strip()

@@ -196,6 +196,7 @@ def test_0_2_update_records_and_manifest(site: Site, host: Host) -> None:
 
 
 @needs_hosts
+@pytest.mark.variant
 def test_0_2_cluster_admits_a_machine(site: Site, host: Host) -> None:
     token = re.findall(r"FJ1-\S+", host.ok("faering", "cluster", "token", "--worker"))[0]
     new = site.hosts.add()
@@ -207,6 +208,7 @@ def test_0_2_cluster_admits_a_machine(site: Site, host: Host) -> None:
 
 
 @needs_hosts
+@pytest.mark.variant
 def test_0_2_backup_is_restored(site: Site, host: Host) -> None:
     new = site.hosts.add()
     new.power_on()
@@ -220,8 +222,10 @@ def test_0_2_backup_is_restored(site: Site, host: Host) -> None:
 
 
 @pytest.mark.parametrize("name, line, told", [
-    ("root/cluster.backup", "\ufeffpassphrase\r\n".encode(), ""), ("windows.backup", "\ufeffpassphrase\r\n".encode(), ""),
-    ("windows.backup", b"other\r\n", "wrong passphrase"), ("root/cluster.backup", "passphrase\r\n".encode("utf-16"), "UTF-16")])
+    ("root/cluster.backup", "\ufeffpassphrase\r\n".encode(), ""),
+    pytest.param("windows.backup", "\ufeffpassphrase\r\n".encode(), "", marks=pytest.mark.variant),
+    pytest.param("windows.backup", b"other\r\n", "wrong passphrase", marks=pytest.mark.variant),
+    pytest.param("root/cluster.backup", "passphrase\r\n".encode("utf-16"), "UTF-16", marks=pytest.mark.variant)])
 def test_0_2_backup_with_a_passphrase_file_from_windows(tmp_path: Path, name: str, line: bytes, told: str) -> None:
     unpack_second("machine", tmp_path)
     (tmp_path / "passphrase").write_bytes(line)

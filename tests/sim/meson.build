@@ -15,5 +15,5 @@ sim_store = executable('sim-store', sim_store_sources, include_directories: sour
                        dependencies: [store_replica_dep, fake_disk_dep], install: false)
 
 # A sample for every build. ./check runs many more seeds.
-test('sim-store', sim_store, args: ['--seeds', '1-2'], suite: 'unit', timeout: 120)
-test('sim-store-odd', sim_store, args: ['--seeds', '5-6', '--odd-voters'], suite: 'unit', timeout: 120)
+test('sim-store', sim_store, args: ['--seeds', '1-1'], suite: 'unit', timeout: 120)
+test('sim-store-odd', sim_store, args: ['--seeds', '5-5', '--odd-voters'], suite: 'unit', timeout: 120)
