@@ -26,7 +26,8 @@ static void add_last_words(const char *unit, int r, Error *error) {
                 return;
         last = slice_trim(buffer_slice(&log));
         if (last.length > 0)
-                (void)error_set(error, r, "%s does not start: %.*s", unit,
+                (void)error_set(error, r, "%s %s: %.*s", unit,
+                                r == -ETIMEDOUT ? "has not started within a minute, and last said" : "does not start",
                                 (int)min_of(last.length, (size_t)LAST_WORDS_MAX), last.data);
 }
 
