@@ -297,3 +297,15 @@ def test_unit_tests_that_need_systemd(tmp_path: Path, program: str) -> None:
         finally:
             process.kill()
         assert process.wait() == 0, output.read_text()
+
+
+@pytest.mark.variant
+def test_a_reload_may_take_longer_than_a_call_on_the_bus(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 1) as hosts:
+        (host,) = hosts
+        hosts.power_on()
+        host.write("/etc/systemd/system-generators/slow", "#!/bin/sh\nrm $0; sleep 26\n")  # sd-bus gives a call 25 s
+        host.write("/root/user-data", "#cloud-config\ncoreos:\n  units:\n    - name: late.service\n      command: start\n"
+                                      '      content: "[Service]\\nExecStart=/bin/sleep infinity\\n"\n')
+        host.sh("chmod +x /etc/systemd/system-generators/slow; faering-boot -from-file /root/user-data")
+        assert host.is_active("late") and not host.path("/etc/systemd/system-generators/slow").exists()
