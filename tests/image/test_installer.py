@@ -4,6 +4,7 @@ pytest -s prints the consoles.
 """
 import json
 import re
+import shutil
 import socket
 
 import pytest
@@ -124,8 +125,10 @@ class TestServerFromCd:
         assert server.sh("systemctl show -P ActiveState fstrim.timer qemu-guest-agent").split() == ["active", "inactive"]
         assert "trimmed" in server.sh("sudo systemctl start fstrim; sudo journalctl --sync; journalctl -u fstrim | grep nvme0n1p4")
 
-    def test_it_takes_an_update_and_the_boards_watchdog_ends_a_crash(self, server, releases, unattended):
+    def test_it_takes_an_update_and_the_boards_watchdog_ends_a_crash(self, server, releases, unattended, request):
         assert server.sh("sudo systemctl stop locksmithd; cat /sys/class/watchdog/watchdog0/identity") == "iTCO_wdt"
+        before = shutil.copytree(releases.served, releases.folder / "before")  # the machines of later tests would reboot into the update
+        request.addfinalizer(lambda: shutil.copytree(before, releases.served, dirs_exist_ok=True))
         releases.publish(unattended)
         starts = server.starts()
         server.sh("sudo faering host update; sudo sysctl kernel.panic=0 kernel.unknown_nmi_panic=1; sync")

@@ -26,7 +26,7 @@ class Emulated(Machine):
         super().__init__(lab, number, user_data)
         self.firmware, self.serial = firmware, "stdio"
         self.devices: list[str] = []
-        limits = ("systemd.default_timeout_start_sec", "systemd.default_device_timeout_sec", "faering.trial_seconds")
+        limits = ("systemd.default_timeout_start_sec", "systemd.default_device_timeout_sec", "systemd.setenv=SYSTEMD_BUS_TIMEOUT", "faering.trial_seconds")
         self.kernel_arguments = [EMULATED, *(f"{name}={lab.seconds:.0f}" for name in limits)]
         shutil.copy(FIRMWARE / f"OVMF_VARS_4M{firmware}.fd", self.folder / "variables.fd")
         run(*lab.inside("sh", "-ec", f"ip tuntap add {self.name} mode tap; ip link set {self.name} master br0 up"))
