@@ -44,6 +44,11 @@ def old(released, packages, seconds, request, tmp_path_factory):
         yield guest, releases, guest.sh(FACTS)
 
 
+def explain_restart(guest) -> str:
+    console = guest.console.read_text(errors="replace").split("BdsDxe: starting")[-2]
+    return console[-1500:] + guest.ssh("sudo journalctl -b -1 -n 40 -o short-monotonic; sudo faering host status").stdout
+
+
 def restart(guest, starts: int, *arguments: str) -> dict:
     """Returns the status after that many starts, for which the kernel gets `arguments`."""
     starts += guest.starts()
@@ -55,7 +60,7 @@ def restart(guest, starts: int, *arguments: str) -> dict:
     guest.lab.wait_until(f"the guest has started {starts} times", lambda: guest.starts() >= starts)
     guest.wait_booted()
     guest.wait_for("etcdctl get /kept")
-    assert guest.starts() == starts
+    assert guest.starts() == starts, explain_restart(guest)
     return json.loads(guest.sh("sudo faering host status --json"))
 
 
