@@ -102,15 +102,6 @@ static json_t *describe_network(const FleetApi *api) {
         return take_ptr(answer);
 }
 
-static void release(FleetWrite *write) {
-        free(write);
-}
-
-static void on_mirrored(void *userdata, int r) {
-        (void)r; /* at the registry's end the request is gone long since */
-        fleet_write_end(userdata, NULL);
-}
-
 static void on_written(void *userdata, const StoreReply *reply) {
         FleetWrite *write = userdata;
 
@@ -119,8 +110,8 @@ static void on_written(void *userdata, const StoreReply *reply) {
                 fleet_write_refuse(write, 409, "somebody has changed the settings meanwhile; repeat the command");
         else if (reply->r < 0)
                 fleet_write_end(write, reply);
-        else if (registry_reach(write->api->registry, write->index, on_mirrored, write) < 0)
-                fleet_write_refuse(write, 500, "out of memory");
+        else
+                fleet_write_finish(write);
 }
 
 static int read_change(const FleetApi *api, json_t *body, AddressPlan *plan, Error *error) {
@@ -163,14 +154,8 @@ static void change_network(FleetApi *api, HttpRequest *request) {
                 fleet_fail(request, 400, error.text);
                 return;
         }
-        write = calloc(1, sizeof(*write));
-        if (!write || fleet_write_begin(write, api, request, "network", 204) < 0) {
-                free(write);
-                fleet_fail(request, 500, "out of memory");
-                return;
-        }
-        write->release = release;
-        if (registry_put_address_plan(api->registry, &plan, on_written, write) < 0)
+        write = fleet_write_new(api, request, "network", 204);
+        if (write && registry_put_address_plan(api->registry, &plan, on_written, write) < 0)
                 fleet_write_refuse(write, 500, "out of memory");
 }
 

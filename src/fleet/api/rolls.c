@@ -125,13 +125,6 @@ static void write_step(RollWrite *write, RollStep step) {
         write->steps[write->length++] = step;
 }
 
-static void on_mirrored(void *userdata, int r) {
-        RollWrite *write = userdata;
-
-        (void)r; /* at the registry's end the request is gone long since */
-        fleet_write_end(&write->base, NULL);
-}
-
 static void write_go_on(RollWrite *write);
 
 static void on_written(void *userdata, const StoreReply *reply) {
@@ -163,16 +156,9 @@ static int write_do(RollWrite *write, RollStep step) {
 }
 
 static void write_go_on(RollWrite *write) {
-        int r;
-
-        if (write->next < write->length) {
-                RollStep step = write->steps[write->next++];
-
-                r = write_do(write, step);
-        } else {
-                r = registry_reach(write->base.api->registry, write->base.index, on_mirrored, write);
-        }
-        if (r < 0)
+        if (write->next == write->length)
+                fleet_write_finish(&write->base);
+        else if (write_do(write, write->steps[write->next++]) < 0)
                 fleet_write_refuse(&write->base, 500, "out of memory");
 }
 

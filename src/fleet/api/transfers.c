@@ -109,10 +109,6 @@ static void get_transfer(FleetApi *api, HttpRequest *request, const char *id) {
 
 /* ---- writing ---- */
 
-static void release(FleetWrite *write) {
-        free(write);
-}
-
 static void on_mirrored(void *userdata, int r) {
         FleetWrite *write = userdata;
 
@@ -139,16 +135,10 @@ static void on_written(void *userdata, const StoreReply *reply) {
 }
 
 static void put_transfer(FleetApi *api, HttpRequest *request, const Transfer *transfer, unsigned status) {
-        FleetWrite *write = calloc(1, sizeof(*write));
+        FleetWrite *write = fleet_write_new(api, request, transfer->id, status);
 
-        if (write)
-                write->release = release;
-        if (!write || fleet_write_begin(write, api, request, transfer->id, status) < 0) {
-                free(write);
-                fleet_fail(request, 500, "out of memory");
-        } else if (registry_put_transfer(api->registry, transfer, on_written, write) < 0) {
+        if (write && registry_put_transfer(api->registry, transfer, on_written, write) < 0)
                 fleet_write_refuse(write, 500, "out of memory");
-        }
 }
 
 static void cancel_transfer(FleetApi *api, HttpRequest *request, const char *id) {

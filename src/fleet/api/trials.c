@@ -43,15 +43,6 @@ static void check_sent(TrialWrite *write, int r) {
                 fleet_write_refuse(&write->base, 500, "out of memory");
 }
 
-static void on_mirrored(void *userdata, int r) {
-        (void)r; /* at the registry's end the request is gone long since */
-        fleet_write_end(&((TrialWrite *)userdata)->base, NULL);
-}
-
-static void finish(TrialWrite *write) {
-        check_sent(write, registry_reach(write->base.api->registry, write->base.index, on_mirrored, write));
-}
-
 /* False after it was answered. */
 static bool was_taken(TrialWrite *write, const StoreReply *reply) {
         fleet_write_note(&write->base, reply);
@@ -70,7 +61,7 @@ static void on_swapped(void *userdata, const StoreReply *reply) {
         TrialWrite *write = userdata;
 
         fleet_write_note(&write->base, reply);
-        finish(write);
+        fleet_write_finish(&write->base);
 }
 
 static void on_recorded(void *userdata, const StoreReply *reply) {
@@ -81,7 +72,7 @@ static void on_recorded(void *userdata, const StoreReply *reply) {
         if (str_equals(write->record.from, write->record.to) ||
             registry_swap_text(write->base.api->registry, write->base.name, write->revised, write->hash, on_swapped,
                                write) < 0)
-                finish(write);
+                fleet_write_finish(&write->base);
 }
 
 /* The record is swapped against what the mirror has when it is sent, so this is asked right before that. */
@@ -230,8 +221,10 @@ void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path) 
 /* ---- done ---- */
 
 static void on_undone(void *userdata, const StoreReply *reply) {
-        if (was_taken(userdata, reply))
-                finish(userdata);
+        TrialWrite *write = userdata;
+
+        if (was_taken(write, reply))
+                fleet_write_finish(&write->base);
 }
 
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {

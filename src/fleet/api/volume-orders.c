@@ -11,31 +11,9 @@
 
 enum { STATUS_TOO_EARLY = 425 };
 
-static void release(FleetWrite *write) {
-        free(write);
-}
-
-/* NULL after it was answered that there is no memory. */
-static FleetWrite *write_new(FleetApi *api, HttpRequest *request, const char *name) {
-        FleetWrite *write = calloc(1, sizeof(*write));
-
-        if (write)
-                write->release = release;
-        if (write && fleet_write_begin(write, api, request, name, 204) >= 0)
-                return write;
-        free(write);
-        fleet_fail(request, 500, "out of memory");
-        return NULL;
-}
-
 static void check_sent(FleetWrite *write, int r) {
         if (r < 0)
                 fleet_write_refuse(write, 500, "out of memory");
-}
-
-static void on_mirrored(void *userdata, int r) {
-        (void)r; /* at the registry's end the request is gone long since */
-        fleet_write_end(userdata, NULL);
 }
 
 static void on_written(void *userdata, const StoreReply *reply) {
@@ -48,7 +26,7 @@ static void on_written(void *userdata, const StoreReply *reply) {
         else if (reply->r < 0)
                 fleet_write_end(write, reply);
         else
-                check_sent(write, registry_reach(write->api->registry, write->index, on_mirrored, write));
+                fleet_write_finish(write);
 }
 
 /* ---- forget ---- */
@@ -89,7 +67,7 @@ static void forget(FleetApi *api, HttpRequest *request, const char *id) {
                 fleet_fail(request, 409, "that machine is running; only one that is away can be forgotten");
                 return;
         }
-        write = write_new(api, request, id);
+        write = fleet_write_new(api, request, id, 204);
         if (!write)
                 return;
         if (machine && machine->listed)
@@ -172,7 +150,7 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
                 fleet_fail(request, r == -EAGAIN ? STATUS_TOO_EARLY : 409, error.text);
                 return;
         }
-        write = write_new(api, request, known->name);
+        write = fleet_write_new(api, request, known->name, 204);
         if (!write)
                 return;
         describe_order(write, order, order == VOLUME_ORDER_ADOPT ? next.machine : known->record.machine);

@@ -18,6 +18,22 @@ int fleet_write_begin(FleetWrite *write, FleetApi *api, HttpRequest *request, co
         return 0;
 }
 
+static void release_plain(FleetWrite *write) {
+        free(write);
+}
+
+FleetWrite *fleet_write_new(FleetApi *api, HttpRequest *request, const char *name, unsigned status) {
+        FleetWrite *write = calloc(1, sizeof(*write));
+
+        if (!write || fleet_write_begin(write, api, request, name, status) < 0) {
+                free(write);
+                fleet_fail(request, 500, "out of memory");
+                return NULL;
+        }
+        write->release = release_plain;
+        return write;
+}
+
 void fleet_write_describe(FleetWrite *write, Event event, const char *unit_text) {
         const RegistryUnit *unit = registry_unit(write->api->registry, write->name);
         const ApplicationName application = recorder_application_of(unit_text);
@@ -57,6 +73,16 @@ void fleet_write_end(FleetWrite *write, const StoreReply *failure) {
         request = write_release(write);
         if (request && (!failure || fleet_check_reply(request, failure)))
                 fleet_respond_empty(request, status);
+}
+
+static void on_mirrored(void *userdata, int r) {
+        (void)r; /* at the registry's end the request is gone long since */
+        fleet_write_end(userdata, NULL);
+}
+
+void fleet_write_finish(FleetWrite *write) {
+        if (registry_reach(write->api->registry, write->index, on_mirrored, write) < 0)
+                fleet_write_refuse(write, 500, "out of memory");
 }
 
 void fleet_write_fail(FleetWrite *write, FleetApiFailure failure) {

@@ -21,11 +21,17 @@ struct FleetWrite {
 /* Fills `write`, which is zeroed but for `release`, and has the request from now on. -ENOMEM: it has not. */
 int fleet_write_begin(FleetWrite *write, FleetApi *api, HttpRequest *request, const char *name, unsigned status);
 
+/* The same for a write that is part of no other struct. NULL: the request was answered that there is no memory. */
+FleetWrite *fleet_write_new(FleetApi *api, HttpRequest *request, const char *name, unsigned status);
+
 /* Says what the write does to its unit, as an event of the client's. `unit_text` is NULL unless the unit is new. */
 void fleet_write_describe(FleetWrite *write, Event event, const char *unit_text);
 
 /* Remembers how far the mirror must have come. */
 void fleet_write_note(FleetWrite *write, const StoreReply *reply);
+
+/* Ends the write as a success, once the mirror has come that far. */
+void fleet_write_finish(FleetWrite *write);
 
 /* The end: answers, if somebody is there to hear it, and releases. `failure`: what the store did not take; NULL: all is well. */
 void fleet_write_end(FleetWrite *write, const StoreReply *failure);
