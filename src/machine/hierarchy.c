@@ -4,7 +4,6 @@
 
 #include "os/cgroup-place.h"
 #include "os/file.h"
-#include "os/mount-line.h"
 
 void hierarchies_deinit(Hierarchies *hierarchies) {
         for (size_t i = 0; i < hierarchies->length; i++) {

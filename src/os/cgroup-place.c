@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "base/buffer.h"
-#include "os/mount-line.h"
 
 static const struct {
         const char *controller;
@@ -60,6 +59,23 @@ static int append_unescaped(Buffer *to, Slice text) {
                 }
         }
         return r;
+}
+
+bool mount_line_parse(Slice line, MountLine *ret) {
+        Slice fields[5], field, type, source;
+
+        for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
+                if (!line.data || !slice_split(&line, ' ', &fields[i]))
+                        return false;
+        do
+                if (!line.data || !slice_split(&line, ' ', &field))
+                        return false;
+        while (!slice_equals(field, slice_from("-")));
+        if (!line.data || !slice_split(&line, ' ', &type) || !line.data || !slice_split(&line, ' ', &source) ||
+            !line.data)
+                return false;
+        *ret = (MountLine){fields[3], fields[4], type, line};
+        return true;
 }
 
 Slice cgroup_below_mount(Slice path, Slice root) {

@@ -31,6 +31,14 @@ typedef struct CgroupPlaces {
 void cgroup_places_deinit(CgroupPlaces *places);
 #define _cleanup_cgroup_places_ _cleanup_(cgroup_places_deinit)
 
+/* One line of /proc/self/mountinfo. */
+typedef struct MountLine {
+        Slice root, point, type, options;
+} MountLine;
+
+/* "36 35 98:0 /root /mount/point rw,noatime master:1 - cgroup cgroup rw,memory". Borrows `line`. */
+bool mount_line_parse(Slice line, MountLine *ret);
+
 /* A group's path below a mount, which shows the hierarchy from `root` on. "" for the mount itself, also when the group lies outside of it:
  * then the path begins with "/..", or not with root. Borrows `path`. */
 Slice cgroup_below_mount(Slice path, Slice root);
