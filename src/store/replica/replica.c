@@ -70,7 +70,7 @@ static int bootstrap_entry(Log *log, const ReplicaMember *member, uint64_t index
 }
 
 /* Also without members it writes a batch, because a log is one from its first batch on. */
-static int begin_log(Disk *disk, const ReplicaConfig *config, const ReplicaMember *members, size_t count, Error *error) {
+static int begin_log(Disk *disk, const ReplicaConfig *config, uint64_t term, const ReplicaMember *members, size_t count, Error *error) {
         LogOptions options = {.segment_size = config->segment_size, .random = config->random};
         _cleanup_(log_freep) Log *log = NULL;
         DiskJob *job;
@@ -86,20 +86,20 @@ static int begin_log(Disk *disk, const ReplicaConfig *config, const ReplicaMembe
         for (size_t i = 0; r >= 0 && i < count; i++)
                 r = bootstrap_entry(log, &members[i], i + 1);
         if (r >= 0)
-                r = log_append_hard_state(log, &(RaftHardState){.term = members ? CONF_CHANGES_BOOTSTRAP_TERM : 0, .commit = count});
+                r = log_append_hard_state(log, &(RaftHardState){.term = term, .commit = count});
         if (r >= 0)
                 r = log_begin_write(log, &job);
         if (r >= 0)
                 r = log_end_write(log, job->run(job));
-        return r < 0 ? error_set_errno(error, r, "cannot write %s", members ? "the first entries of the log" : "the log's beginning") : 0;
+        return r < 0 ? error_set_errno(error, r, "cannot write the log's beginning") : 0;
 }
 
 int replica_bootstrap(Disk *disk, const ReplicaConfig *config, const ReplicaMember *members, size_t count, Error *error) {
-        return begin_log(disk, config, members, count, error);
+        return begin_log(disk, config, CONF_CHANGES_BOOTSTRAP_TERM, members, count, error);
 }
 
 int replica_join(Disk *disk, const ReplicaConfig *config, Error *error) {
-        return begin_log(disk, config, NULL, 0, error);
+        return begin_log(disk, config, 0, NULL, 0, error);
 }
 
 static int load_snapshot(Replica *replica, const char *name, RaftSnapshot **ret_snapshot, Error *error) {
