@@ -27,7 +27,7 @@ static void add_last_words(const char *unit, int r, Error *error) {
         last = slice_trim(buffer_slice(&log));
         if (last.length > 0)
                 (void)error_set(error, r, "%s %s: %.*s", unit,
-                                r == -ETIMEDOUT ? "has not started within a minute, and last said" : "does not start",
+                                r == -ETIMEDOUT ? "has not started in time, and last said" : "does not start",
                                 (int)min_of(last.length, (size_t)LAST_WORDS_MAX), last.data);
 }
 
