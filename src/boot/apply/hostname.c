@@ -4,7 +4,8 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "boot/apply/root-files.h"
+#include "base/clock.h"
+#include "boot/apply/unit-manager.h"
 
 #define DESTINATION "org.freedesktop.hostname1"
 #define OBJECT_PATH "/org/freedesktop/hostname1"
@@ -13,20 +14,17 @@ static int call(sd_bus *bus, const char *method, const char *name) {
         return sd_bus_call_method(bus, DESTINATION, OBJECT_PATH, DESTINATION, method, NULL, NULL, "sb", name, 0);
 }
 
-static int set_by_hostnamed(const char *name) {
-        sd_bus *bus = NULL;
-        int r = sd_booted() > 0 ? sd_bus_open_system(&bus) : -ENODATA;
+static bool set_by_hostnamed(const char *name) {
+        _cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
 
-        if (r >= 0)
-                r = call(bus, "SetStaticHostname", name);
-        if (r >= 0)
-                r = call(bus, "SetHostname", name);
-        (void)sd_bus_flush_close_unref(bus);
-        return r;
+        if (sd_booted() <= 0 || sd_bus_open_system(&bus) < 0)
+                return false;
+        (void)sd_bus_set_method_call_timeout(bus, BUS_ANSWER_TIMEOUT);
+        return call(bus, "SetStaticHostname", name) >= 0 && call(bus, "SetHostname", name) >= 0;
 }
 
 int hostname_set(const char *name, Error *error) {
-        if (set_by_hostnamed(name) >= 0)
+        if (set_by_hostnamed(name))
                 return 0;
         return sethostname(name, strlen(name)) < 0 ? error_set_errno(error, -errno, "cannot set the host name") : 0;
 }

@@ -11,7 +11,6 @@
 #define MANAGER_INTERFACE "org.freedesktop.systemd1.Manager"
 
 #define JOBS_MAX ((size_t)20000)
-#define ANSWER_TIMEOUT (180 * USEC_PER_SEC) /* as systemctl waits for a reload, during which systemd answers nobody */
 
 enum { STATE_MAX = 32, RESTART_LOOK_USEC = 100000 };
 
@@ -246,7 +245,7 @@ int systemd_unit_manager_new(UnitManager **ret, Error *error) {
         manager->base.ops = &systemd_ops;
         r = sd_bus_open_system(&manager->bus);
         if (r >= 0)
-                r = sd_bus_set_method_call_timeout(manager->bus, ANSWER_TIMEOUT);
+                r = sd_bus_set_method_call_timeout(manager->bus, BUS_ANSWER_TIMEOUT);
         if (r >= 0)
                 r = subscribe(manager);
         if (r < 0) {

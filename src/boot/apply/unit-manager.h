@@ -3,6 +3,8 @@
 #include "boot/apply/root-files.h"
 
 #define INIT_SOCKET "/run/faering/init.sock"
+/* As long as systemctl waits for a reload, during which systemd answers nobody and starts nothing. */
+#define BUS_ANSWER_TIMEOUT (180 * USEC_PER_SEC)
 
 /* Nobody: units are written and enabled, not started. Borrows `files`. -ENOMEM. */
 int offline_unit_manager_new(const RootFiles *files, UnitManager **ret);
