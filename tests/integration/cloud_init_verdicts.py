@@ -85,6 +85,9 @@ PURPOSES: dict[str, Callable[[Difference], bool]] = {
         and not any(key in d.their_changes for key in ("1 keys admin", "1 keys debian")),
     "a default user who is a system user has a home":
         lambda d: d.has(r'system"?: true') and d.about(r"file /(home|srv)/(admin|debian)(/\.profile)?") and bool(d.ours),
+    "a system user who gets keys has a home":
+        lambda d: d.has(r'system"?: true') and bool(d.ours) and "root:root" not in d.ours
+        and any(d.about(rf"file /(home|srv)/{key[7:]}(/\.profile)?") for key in d.our_changes if key.startswith("1 keys ")),
     "keys under user may be written with dashes":
         lambda d: d.has(r'^ ?"?user"?:') and d.has("ssh-authorized-keys") and d.about("keys admin") and d.adds(),
     "files are written after the users are made, where cloud-init stops at the first unknown owner":

@@ -61,7 +61,8 @@ static int add_keys(Planner *planner, unsigned line, const char *user, char *key
                            .text_length = text ? strlen(text) : 0,
                            .url = url};
 
-        return planner_add(planner, step, step.user && key_name && (text || url));
+        return planner_add(planner, step,
+                           step.user && key_name && (text || url) && planner_give_home(planner, user) >= 0);
 }
 
 static const char *key_name(const Planner *planner) {

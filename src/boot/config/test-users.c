@@ -95,6 +95,27 @@ static void test_default_user_gets_the_keys_wherever_it_is_listed(void **state) 
         check(&facts, "hostname: a", "debian", false);
 }
 
+static void test_system_user_gets_a_home_only_for_its_keys(void **state) {
+        static const char *const home = "user a --system --create-home\n";
+        char key[] = "K", *keys[] = {key};
+        const Metadata metadata = {.keys = {.items = keys, .length = 1}};
+        BootFacts facts = with_debian;
+
+        (void)state;
+        gives("users: [{name: a, system: 'yes'}]", "user a --system\n");
+        gives("users: [{name: a, system: true}]\nssh_authorized_keys: [K]", "user a --system\nkeys debian: K\n");
+        gives("users: [{name: a, system: true, ssh_authorized_keys: [K]}]", home);
+        gives("users: [{name: a, system: true, ssh_import_id: ['gh:a']}]", home);
+        gives("users: [{name: a, system: true, no_create_home: true, ssh_authorized_keys: [K]}]",
+              "user a --no-create-home --system\n");
+        facts.default_user_missing = true;
+        check(&facts, "users: [{name: a, system: true}]\nssh_authorized_keys: [K]", home, true);
+        check(&facts, "users: [{name: a, system: true}]\nssh_import_id: ['gh:a']", home, true);
+        facts.metadata = &metadata;
+        check(&facts, "users: [{name: a, system: true}]", home, true);
+        check(&facts, "users: [default, {name: a, system: true, ssh_redirect_user: true}]", home, true);
+}
+
 static void test_forms_of_users_and_groups(void **state) {
         (void)state;
         gives("users: {an-na: {ssh_authorized_keys: K}, ben: true, carl: false}",
@@ -102,7 +123,6 @@ static void test_forms_of_users_and_groups(void **state) {
         lacks("users: {carl: 'no'}", "carl");
         gives("users: b, a", "user a --create-home\nuser b --create-home\n");
         gives("users: [{name: a, ssh_authorized_keys: {x: K}}, {name: a, ssh_authorized_keys: [L]}]", "keys a: K\nL\n");
-        gives("users: [{name: a, system: 'yes'}]", "user a --no-create-home --system\n");
         gives("users: {name: anna}", "problem: line 2: \"name\" under users is taken for a user's name");
         gives("groups: [{o-p: 'a, root'}]\nusers: [{name: a, primary_group: o-p, create_groups: false}]",
               "group o-p\nuser a --gid o-p --create-home\ngroup o-p a root\n");
@@ -186,6 +206,7 @@ int main(void) {
                 cmocka_unit_test(test_user_names_the_default_user),
                 cmocka_unit_test(test_cloud_names_the_default_user_and_the_images_keeps_the_keys),
                 cmocka_unit_test(test_default_user_gets_the_keys_wherever_it_is_listed),
+                cmocka_unit_test(test_system_user_gets_a_home_only_for_its_keys),
                 cmocka_unit_test(test_forms_of_users_and_groups),
                 cmocka_unit_test(test_odd_value_costs_no_key),
                 cmocka_unit_test(test_passwords),

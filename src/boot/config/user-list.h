@@ -53,6 +53,9 @@ int planner_add_user(Planner *planner, const UserList *list, const ListedUser *u
 /* Those for its SSH keys. */
 int planner_add_user_keys(Planner *planner, const UserList *list, const ListedUser *user);
 
+/* SSH keys need a home. A new system user gets one, unless it has no_create_home. -ENOMEM. */
+int planner_give_home(Planner *planner, const char *name);
+
 /* Plans the keys that the meta-data has for named users. Those of the default user are added to `default_keys`. */
 int planner_take_owned_keys(Planner *planner, StringList *default_keys);
 

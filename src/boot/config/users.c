@@ -188,20 +188,29 @@ static bool has_key(const ListedUser *user, const char *key) {
 static int add_switches(Planner *planner, const ListedUser *user, StringList *options) {
         static const UserOption switches[] = {
                 {"no_user_group", "--no-user-group"}, {"system", "--system"}, {"no_log_init", "--no-log-init"}};
-        int r = is_set(planner, user, "no_create_home");
+        const int homeless = is_set(planner, user, "no_create_home");
+        int r = homeless;
 
-        /* cloud-init makes no home for a system user. SSH keys need one. */
-        if (r == 0 && planner->cloud_init && !user->is_default && !has_key(user, "ssh_authorized_keys") &&
-            !has_key(user, "ssh_import_id"))
+        /* cloud-init makes no home for a system user, and neither does useradd unless it is told to. */
+        if (!homeless && planner->cloud_init && !user->is_default)
                 r = is_set(planner, user, "system");
-        if (r >= 0)
-                r = string_list_add(options, r ? "--no-create-home" : "--create-home");
+        if (homeless > 0 || r == 0)
+                r = string_list_add(options, homeless ? "--no-create-home" : "--create-home");
         for (size_t i = 0; i < ARRAY_SIZE(switches) && r >= 0; i++) {
                 r = is_set(planner, user, switches[i].key);
                 if (r > 0)
                         r = string_list_add(options, switches[i].option);
         }
         return r;
+}
+
+int planner_give_home(Planner *planner, const char *name) {
+        const Step *account = plan_find_account(planner->plan, STEP_USER, name);
+
+        if (!account || string_list_contains(&account->options, "--create-home") ||
+            string_list_contains(&account->options, "--no-create-home"))
+                return 0;
+        return string_list_add(&planner->plan->steps[account - planner->plan->steps].options, "--create-home");
 }
 
 /* ---- password and sudo ---- */
