@@ -2,6 +2,7 @@
 import json
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -22,7 +23,6 @@ def post(engine: Engine, target: str, body: object = None) -> tuple[int, str]:
 
 
 def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
-    # The loop starts no processes: with cgroup v1, runc may give up freezing a container in which new ones keep appearing.
     id = engine.start_container("sh", "-c", "mkfifo /dev/shm/none; while :; do echo x >>/dev/shm/work; read -t 0.01 <>/dev/shm/none; done",
                                 name="busy")
     work = Path(f"/proc/{engine.inspect(id)['State']['Pid']}/root/dev/shm/work")  # the shim may write the log after the pause
@@ -43,17 +43,55 @@ def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 
-def test_a_container_that_waits_for_the_processor_is_paused(engine: Engine):
+def start_starved(engine: Engine) -> str:
     """It uses up its time at the start of each second. A machine that is busy with other work looks the same to the freezer."""
     id = engine.start_container("sh", "-c", "while :; do :; done")
     assert post(engine, f"/containers/{id}/update", {"CpuPeriod": 1_000_000, "CpuQuota": 5000})[0] == 200
-    pid = engine.inspect(id)["State"]["Pid"]
     stats = f"/containers/{id}/stats?stream=0&one-shot=1"
     wait_until("it has had its time", lambda: engine.json("GET", stats)["cpu_stats"]["throttling_data"]["throttled_periods"])
+    return id
+
+
+def test_a_container_that_waits_for_the_processor_is_paused(engine: Engine):
+    id = start_starved(engine)
+    pid = engine.inspect(id)["State"]["Pid"]
     for _ in range(2):
         assert post(engine, f"/containers/{id}/pause") == (204, "")
         wait_until("it is frozen", lambda: "\nState:\tR" not in Path(f"/proc/{pid}/status").read_text())
         assert post(engine, f"/containers/{id}/unpause") == (204, "")
+    engine.request("DELETE", f"/containers/{id}?force=1")
+
+
+def test_a_container_is_killed_that_is_frozen_before_the_engine_knows(tmp_path: Path):
+    runtime, go_on = tmp_path / "late-crun", tmp_path / "go-on"
+    runtime.write_text(f'#!/bin/sh\ncase " $* " in *" pause "*) crun "$@"; mkfifo {go_on}; read line <{go_on} ;; *) exec crun "$@" ;; esac\n')
+    runtime.chmod(0o755)
+    (tmp_path / "engine").mkdir()
+    with Engine(tmp_path / "engine", "--runtime", str(runtime)) as engine, ThreadPoolExecutor(2) as pool:
+        id = engine.start_container("sleep", "1000")
+        pool.submit(post, engine, f"/containers/{id}/pause")
+        wait_until("it is frozen", go_on.exists)
+        kill = pool.submit(post, engine, f"/containers/{id}/kill")
+        wait_until("the signal is sent", lambda: b'"kill"' in engine.request("GET", f"/events?since=1&until={time.time()}")[1])
+        go_on.write_text("\n")
+        assert kill.result() == (204, "")
+        assert engine.inspect(id)["State"]["ExitCode"] == 137
+
+
+@pytest.mark.variant
+@pytest.mark.parametrize("ending", ["kill", "stop?t=0"])
+def test_a_container_ends_although_a_pause_is_under_way(engine: Engine, ending: str):
+    id = start_starved(engine)
+    with ThreadPoolExecutor(1) as pool:
+        pause = pool.submit(post, engine, f"/containers/{id}/pause")
+        wait_until("the pause has begun", lambda: pause.done() or "being paused" in post(engine, f"/containers/{id}/unpause")[1])
+        assert post(engine, f"/containers/{id}/{ending}")[0] == 204
+    state = engine.inspect(id)["State"]
+    assert (state["Status"], state["Paused"], state["ExitCode"]) == ("exited", False, 137)
+    assert post(engine, f"/containers/{id}/update", {"CpuQuota": 1_000_000})[0] == 200
+    assert post(engine, f"/containers/{id}/start")[0] == 204
+    assert post(engine, f"/containers/{id}/pause") == (204, "")
+    assert engine.inspect(id)["State"]["Paused"]
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 

@@ -57,7 +57,7 @@ static void end_pause(Container *container, int r, const Error *error) {
         container->pausing = false;
         if (r >= 0)
                 set_paused(container, true);
-        if (container->stop_sent || container->removing) /* that came while the runtime was at it */
+        if (container->woken || container->stop_sent || container->removing)
                 container_wake(container);
         end(container, r, error);
 }
@@ -81,9 +81,11 @@ static void on_freezing_closed(uv_handle_t *timer) {
 
 static void on_freezing_step(uv_timer_t *timer) {
         Freezing *freezing = timer->data;
-        const int state = freezer_set(freezing->folder, true) < 0 ? FREEZER_THAWED : freezer_state(freezing->folder);
+        const bool runs = !freezing->engine->stopping && container_is_running(freezing->container);
+        const int state =
+                runs && freezer_set(freezing->folder, true) >= 0 ? freezer_state(freezing->folder) : FREEZER_THAWED;
 
-        if (state == FREEZER_FREEZING && !freezing->engine->stopping && clock_monotonic() < freezing->deadline)
+        if (state == FREEZER_FREEZING && clock_monotonic() < freezing->deadline)
                 return;
         uv_close((uv_handle_t *)timer, on_freezing_closed);
         if (state != FREEZER_FROZEN)
@@ -163,6 +165,7 @@ static void on_woken(Container *container, void *userdata, int r, const Error *e
 void container_wake(Container *container) {
         static const char *const argv[] = {"resume", NULL};
 
+        container->woken = container->pausing;
         if (container->paused)
                 (void)runtime_command(container, argv, on_woken, NULL, NULL);
 }
