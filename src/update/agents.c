@@ -36,11 +36,8 @@ static bool pause_for(Usec time, const sigset_t *signals) {
 /* Each boot's cloud-config writes the window anew and may start the store; nothing is decided before that. The units
  * cannot be ordered after it, as it restarts them. */
 static bool waits_for_cloud_config(bool *applied, Error *message) {
-        static const char *const target = "faering-boot.target";
-        Daemon boot;
-
-        *applied = *applied || (units_read_daemons(&target, 1, &boot, NULL) >= 0 && boot.state != DAEMON_STARTING);
-        return !*applied && error_set(message, true, "waiting for %s", target);
+        *applied = *applied || units_cloud_config_is_done();
+        return !*applied && error_set(message, true, "waiting for faering-boot.target");
 }
 
 /* ---- update-engine.service ---- */

@@ -56,6 +56,17 @@ static void observe_network(const UpdateSettings *settings, const Baseline *base
                 seen->contact = probe(settings->server) != ANSWER_NONE;
 }
 
+/* A daemon that only its socket starts may have no client for days. The cloud-config may still change its settings. */
+static void start_idle_daemons(const BootCheck *check) {
+        for (size_t i = 0; i < DAEMONS_OF_CLUSTER; i++) {
+                Error error = ERROR_NONE;
+
+                if (check->before[i] == DAEMON_UP && check->last[i].state == DAEMON_OFF &&
+                    units_cloud_config_is_done() && units_start_if_listening(daemon_units[i], &error) < 0)
+                        log_warning("%s", error.text);
+        }
+}
+
 static Verdict watch(const UpdateSettings *settings, const Baseline *baseline, Error *why) {
         BootCheck check = {.stable_time = settings->stable_time, .timeout = settings->check_timeout};
         Usec begin = clock_monotonic();
@@ -72,6 +83,7 @@ static Verdict watch(const UpdateSettings *settings, const Baseline *baseline, E
                         verdict = VERDICT_BAD;
                 if (verdict != VERDICT_OPEN)
                         return verdict;
+                start_idle_daemons(&check);
                 uv_sleep((unsigned)(settings->poll / USEC_PER_MSEC));
         }
 }

@@ -67,6 +67,27 @@ int units_read_daemons(const char *const *units, size_t count, Daemon *ret, Erro
         return r;
 }
 
+bool units_cloud_config_is_done(void) {
+        static const char *const target = "faering-boot.target";
+        Daemon boot;
+
+        return units_read_daemons(&target, 1, &boot, NULL) >= 0 && boot.state != DAEMON_STARTING;
+}
+
+int units_start_if_listening(const char *unit, Error *error) {
+        _cleanup_string_list_ StringList sockets = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r = systemctl("show --value --property=TriggeredBy", &unit, 1, &text, error);
+
+        if (r < 0)
+                return r;
+        r = word_split(buffer_text(&text), WORD_ESCAPES_KEEP, &sockets, error);
+        if (r < 0 || sockets.length == 0 ||
+            systemctl("is-active", (const char *const *)sockets.items, sockets.length, NULL, NULL) < 0)
+                return r;
+        return systemctl("start --no-block", &unit, 1, NULL, error);
+}
+
 int units_read_environment(StringList *variables, Error *error) {
         static const char *const units[] = {"update-engine.service", "locksmithd.service"};
         _cleanup_buffer_ Buffer text = BUFFER_INIT, plain = BUFFER_INIT;

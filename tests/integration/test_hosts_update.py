@@ -3,12 +3,14 @@ import json
 import re
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from hosts import NET, Host, needs_hosts, wait_until
 from updates import BROKEN_KERNEL, BROKEN_NETWORK, BROKEN_STORE, PUBLISH, SETTINGS, SOUND, UNITS, Site, entries, make_key, make_site, status
 
 pytestmark = needs_hosts
+IMAGE_UNITS = Path(__file__).resolve().parents[2] / "image/files/usr/lib/systemd/system"
 SEMAPHORE = "/coreos.com/updateengine/rebootlock/semaphore"
 
 
@@ -162,6 +164,23 @@ def test_a_single_machine_updates_in_its_window_and_falls_back(site):
     site.until_rests(host, 4, ["2", "4"])
     assert [version for _, version in site.boots] == [1, 2, 3, 3, 2, 4, 2, 4]
     assert host.read("/boot/installed").split() == ["2", "3", "4"] and outcomes(host) == {3: "bad"}
+
+
+@pytest.mark.variant
+def test_an_engine_that_only_its_socket_starts_is_tried(site):
+    (host,) = start_hosts(site, "    reboot-strategy: reboot\n")
+    host.write(f"{UNITS}/docker.socket", (IMAGE_UNITS / "docker.socket").read_text().replace("SocketGroup=docker", ""))
+    host.sh("systemctl daemon-reload; systemctl enable --now docker.socket; curl -sf --unix-socket /run/docker.sock http://engine/_ping")
+    site.publish(2)
+    update(host)
+    site.until_rests(host, 2, ["1", "2"])
+    assert host.is_active("faering-containers")
+
+    host.ok("systemctl", "disable", "docker.socket")
+    site.publish(3, "sound, with a short trial")
+    update(host)
+    site.until_rests(host, 2, ["2", "3+0-0"])
+    assert "faering-containers.service ran before the reboot and was not started" in host.ok("faering", "host", "status")
 
 
 @pytest.mark.variant
