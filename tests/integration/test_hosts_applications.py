@@ -18,7 +18,7 @@ from test_deploy import (  # pylint: disable=unused-import
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 for further in (test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
-                test_all_come_back_in_order_after_a_power_cut_of_all_machines):
+                test_the_verbs_for_services_that_run, test_all_come_back_in_order_after_a_power_cut_of_all_machines):
     pytest.mark.variant(further)
 
 

@@ -326,6 +326,7 @@ def test_renewal_survives_a_look_between_key_and_certificate(hosts):
         assert follower.wait(timeout=20) == 0
 
 
+@pytest.mark.variant
 def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     one, two, three = hosts
     make_fresh(three)

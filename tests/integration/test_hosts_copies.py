@@ -2,6 +2,7 @@
 import json
 from pathlib import Path
 
+import pytest
 from copies import SHELF
 from hosts import Host, Hosts, needs_hosts, wait_until
 from test_hosts_sealed import join, start
@@ -9,6 +10,7 @@ from test_hosts_sealed import join, start
 pytestmark = needs_hosts
 
 
+@pytest.mark.variant
 def test_a_worker_holds_only_its_own_data_unless_it_is_named(tmp_path: Path) -> None:
     def volume(name: str) -> dict:
         return next((row for row in json.loads(voter.ok("faering", "volume", "list", "-o", "json")) if row["name"] == f"/srv/{name}"), {})

@@ -135,6 +135,7 @@ def restored(reader: HostsReader) -> Host:
     return reader.hosts[3]
 
 
+@pytest.mark.variant
 def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReader, restored: Host) -> None:
     one, three, four = reader.hosts[0], reader.hosts[2], restored
     names = one.sh("ls /srv").split()

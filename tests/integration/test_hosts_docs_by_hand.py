@@ -31,14 +31,17 @@ def reader(machines: HostsReader) -> HostsReader:
     return machines
 
 
+@pytest.mark.variant
 def test_store_operation(reader: HostsReader) -> None:
     reader.follow("store-operation")
 
 
+@pytest.mark.variant
 def test_tls(reader: HostsReader) -> None:
     reader.follow("tls")
 
 
+@pytest.mark.variant
 def test_coming_from(reader: HostsReader) -> None:
     """The imported store on m1 then stands for the etcd of m2's fleet; test_fleet_scenarios.py runs fleet on a real one."""
     one, two = reader.host("m1"), reader.host("m2")
