@@ -143,14 +143,6 @@ static const ImageJobEvents job_events = {on_progress, on_done};
 
 /* ---- pulling ---- */
 
-/* {"username":…,"password":…}, or "identitytoken", or "registrytoken" */
-static RegistryOptions credentials_of(const json_t *object) {
-        return (RegistryOptions){.username = json_string_value(json_object_get(object, "username")),
-                                 .password = json_string_value(json_object_get(object, "password")),
-                                 .identity_token = json_string_value(json_object_get(object, "identitytoken")),
-                                 .registry_token = json_string_value(json_object_get(object, "registrytoken"))};
-}
-
 static void pull_begin(ImageRequest *one, const StringList *peers) {
         json_t *credentials = images_read_header(one->request, "X-Registry-Auth");
         _cleanup_free_ char *platform = images_query(one->request, "platform");
@@ -160,10 +152,7 @@ static void pull_begin(ImageRequest *one, const StringList *peers) {
                 .name = one->name,
                 .peers = peers,
                 .certificates = one->api->certificates,
-                .username = json_string_value(json_object_get(credentials, "username")),
-                .password = json_string_value(json_object_get(credentials, "password")),
-                .identity_token = json_string_value(json_object_get(credentials, "identitytoken")),
-                .registry_token = json_string_value(json_object_get(credentials, "registrytoken")),
+                .credentials = login_credentials(credentials),
         };
         Error error = ERROR_NONE;
         int r = image_pull_start(one->api->store, &options, &job_events, one, &one->job, &error);
@@ -398,7 +387,7 @@ static const ImageJobEvents push_events = {on_pushing, on_done};
 void images_api_push(ImagesApi *api, HttpRequest *request, const char *name) {
         _cleanup_free_ char *tag = images_query(request, "tag"), *full = images_join_name(name, tag);
         json_t *credentials = images_read_header(request, "X-Registry-Auth");
-        const PushOptions options = {.name = full, .credentials = credentials_of(credentials)};
+        const PushOptions options = {.name = full, .credentials = login_credentials(credentials)};
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;
         int r = full ? 0 : -ENOMEM;
@@ -446,7 +435,7 @@ static const ImageJobEvents question_events = {on_answer, on_asked};
 
 void images_api_distribution(ImagesApi *api, HttpRequest *request, const char *name) {
         json_auto_t *credentials = images_read_header(request, "X-Registry-Auth");
-        const RegistryOptions options = credentials_of(credentials);
+        const RegistryOptions options = login_credentials(credentials);
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;
         int r = one ? image_describe_start(api->store, name, &options, &question_events, one, &one->job, &error) : 0;
@@ -459,7 +448,7 @@ void images_api_login(ImagesApi *api, HttpRequest *request, const char *name) {
         Slice body = http_request_body(request);
         json_auto_t *sent = json_loadb(body.data ?: "", body.length, 0, NULL);
         json_t *credentials = login_normalize(sent);
-        const RegistryOptions options = credentials_of(credentials);
+        const RegistryOptions options = login_credentials(credentials);
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;
         int r;

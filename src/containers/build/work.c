@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "containers/image/image-pull.h"
+#include "containers/image/login.h"
 #include "containers/image/reference.h"
 
 void build_say(Build *build, const char *format, ...) {
@@ -89,10 +90,7 @@ static int pull(Build *build, const Reference *reference, Error *error) {
                                      .platform = build->pull_platform,
                                      .peers = &build->peers,
                                      .certificates = build->engine->settings->certificates,
-                                     .username = json_string_value(json_object_get(login, "username")),
-                                     .password = json_string_value(json_object_get(login, "password")),
-                                     .identity_token = json_string_value(json_object_get(login, "identitytoken")),
-                                     .registry_token = json_string_value(json_object_get(login, "registrytoken"))};
+                                     .credentials = login_credentials(login)};
 
         return image_pull_start(build->engine->images, &options, &build_job_events, build, &build->job, error);
 }

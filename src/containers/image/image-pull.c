@@ -6,10 +6,10 @@
 
 #include "base/app-labels.h"
 #include "base/array.h"
+#include "containers/image/login.h"
 #include "containers/image/manifest.h"
 #include "containers/image/parallel.h"
 #include "containers/image/reference.h"
-#include "containers/image/registry.h"
 #include "os/file.h"
 
 enum {
@@ -30,7 +30,8 @@ typedef struct Pull {
         char full[REFERENCE_TEXT_MAX], brief[REFERENCE_TEXT_MAX];
         StringList peers;
         PeerCertificates certificates;
-        char *username, *password, *identity_token, *registry_token;
+        RegistryOptions credentials;
+        StringList secrets; /* its strings */
         char present[DIGEST_TEXT_MAX]; /* manifest of the image that has this name now; "": none */
         char present_id[DIGEST_TEXT_MAX];
         Fetched *known; /* the images of this repository and platform that are here */
@@ -61,10 +62,7 @@ static void pull_free(void *input) {
 
         string_list_deinit(&pull->peers);
         free(pull->known);
-        free(pull->username);
-        free(pull->password);
-        free(pull->identity_token);
-        free(pull->registry_token);
+        string_list_deinit(&pull->secrets);
         free(pull);
 }
 
@@ -354,15 +352,13 @@ static int fetch_with_peers(Registry *registry, void *userdata, Error *error) {
 }
 
 static RegistryOptions registry_options(ImageJob *job, const Pull *pull) {
-        return (RegistryOptions){.username = pull->username,
-                                 .password = pull->password,
-                                 .identity_token = pull->identity_token,
-                                 .registry_token = pull->registry_token,
-                                 .only_reads = true,
-                                 .retrying = image_job_say_retry,
-                                 .client = {.connect_seconds = pull->present[0] ? PRESENT_CONNECT_SEC : 0,
-                                            .cancelled = is_cancelled,
-                                            .userdata = job}};
+        RegistryOptions options = pull->credentials;
+
+        options.only_reads = true;
+        options.retrying = image_job_say_retry;
+        options.client = (ExchangeClient){
+                .connect_seconds = pull->present[0] ? PRESENT_CONNECT_SEC : 0, .cancelled = is_cancelled, .userdata = job};
+        return options;
 }
 
 static int fetch_from_registry(ImageJob *job, const Pull *pull, Fetched *ret, Error *error) {
@@ -462,21 +458,6 @@ static int pull_run(ImageJob *job, void *input, Error *error) {
         return r;
 }
 
-static int copy_secrets(const PullOptions *options, Pull *pull) {
-        const struct {
-                const char *from;
-                char **to;
-        } rows[] = {{options->username, &pull->username},
-                    {options->password, &pull->password},
-                    {options->identity_token, &pull->identity_token},
-                    {options->registry_token, &pull->registry_token}};
-
-        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-                if (rows[i].from && rows[i].from[0] && !(*rows[i].to = strdup(rows[i].from)))
-                        return -ENOMEM;
-        return 0;
-}
-
 static int add_known(Pull *pull, const Image *image, const char *named) {
         Fetched *known;
 
@@ -528,7 +509,7 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
         if (r >= 0)
                 r = platform_parse(options->platform, pull->platform, error);
         if (r >= 0)
-                r = copy_secrets(options, pull);
+                r = login_copy_credentials(&options->credentials, &pull->credentials, &pull->secrets);
         if (r < 0) {
                 pull_free(pull);
                 return r == -ENOMEM ? error_set_errno(error, r, "cannot pull") : r;

@@ -4,6 +4,7 @@
  * registry answers, an image that is here stays, and else a peer's is taken.
  */
 #include "containers/image/image-job.h"
+#include "containers/image/registry.h"
 
 #define PULL_PEERS_MAX 64
 
@@ -19,8 +20,7 @@ typedef struct PullOptions {
         bool all_tags;                   /* if the name has none */
         const StringList *peers;         /* base URLs of engines that serve images; may be empty */
         PeerCertificates certificates;
-        const char *username, *password; /* for the registry; NULL: none */
-        const char *identity_token, *registry_token; /* as docker login keeps them; NULL: none */
+        RegistryOptions credentials; /* username, password and tokens; the rest is ignored */
 } PullOptions;
 
 /* Copies the options. Progress and end come through `events`: the last lines are docker's "Digest: …" and "Status: …". -EINVAL: not a name. */

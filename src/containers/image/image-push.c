@@ -16,7 +16,8 @@ typedef struct Push {
         Reference reference;
         char host[LOGIN_HOST_MAX];   /* of a log-in */
         StringList names, manifests; /* pair by pair */
-        char *username, *password, *identity_token, *registry_token;
+        RegistryOptions credentials;
+        StringList secrets; /* its strings */
 } Push;
 
 /* One upload. */
@@ -34,10 +35,7 @@ static void push_free(void *input) {
 
         string_list_deinit(&push->names);
         string_list_deinit(&push->manifests);
-        free(push->username);
-        free(push->password);
-        free(push->identity_token);
-        free(push->registry_token);
+        string_list_deinit(&push->secrets);
         free(push);
 }
 
@@ -48,12 +46,11 @@ static bool is_cancelled(void *job) {
 }
 
 static RegistryOptions registry_options(ImageJob *job, const Push *push) {
-        return (RegistryOptions){.username = push->username,
-                                 .password = push->password,
-                                 .identity_token = push->identity_token,
-                                 .registry_token = push->registry_token,
-                                 .retrying = image_job_say_retry,
-                                 .client = {.cancelled = is_cancelled, .userdata = job}};
+        RegistryOptions options = push->credentials;
+
+        options.retrying = image_job_say_retry;
+        options.client = (ExchangeClient){.cancelled = is_cancelled, .userdata = job};
+        return options;
 }
 
 /* ---- push ---- */
@@ -158,21 +155,6 @@ static int push_run(ImageJob *job, void *input, Error *error) {
         return image_registry_reach(push->reference.host, &options, push_all, &upload, error);
 }
 
-static int copy_credentials(const RegistryOptions *options, Push *push) {
-        const struct {
-                const char *from;
-                char **to;
-        } rows[] = {{options->username, &push->username},
-                    {options->password, &push->password},
-                    {options->identity_token, &push->identity_token},
-                    {options->registry_token, &push->registry_token}};
-
-        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-                if (rows[i].from && rows[i].from[0] && !(*rows[i].to = strdup(rows[i].from)))
-                        return -ENOMEM;
-        return 0;
-}
-
 int image_push_start(ImageStore *store, const PushOptions *options, const ImageJobEvents *events, void *userdata,
                      ImageJob **ret, Error *error) {
         _cleanup_(push_freep) Push *push = calloc(1, sizeof(*push));
@@ -183,7 +165,7 @@ int image_push_start(ImageStore *store, const PushOptions *options, const ImageJ
         if (r >= 0 && push->reference.digest[0])
                 r = error_set(error, -EINVAL, "cannot push a digest reference");
         if (r >= 0)
-                r = copy_credentials(&options->credentials, push);
+                r = login_copy_credentials(&options->credentials, &push->credentials, &push->secrets);
         if (r < 0)
                 return r;
         reference_format(&push->reference, full);
@@ -269,7 +251,7 @@ int image_describe_start(ImageStore *store, const char *name, const RegistryOpti
         int r = push ? reference_parse(name, &push->reference, error) : -ENOMEM;
 
         if (r >= 0)
-                r = copy_credentials(credentials, push);
+                r = login_copy_credentials(credentials, &push->credentials, &push->secrets);
         return r < 0 ? r
                      : image_job_start_remote(store, describe_run, take_ptr(push), push_free, events, userdata, ret,
                                               error);
@@ -294,7 +276,7 @@ int image_login_start(ImageStore *store, const char *server, const RegistryOptio
                       const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
         _cleanup_(push_freep) Push *push = calloc(1, sizeof(*push));
 
-        if (!push || copy_credentials(credentials, push) < 0)
+        if (!push || login_copy_credentials(credentials, &push->credentials, &push->secrets) < 0)
                 return -ENOMEM;
         login_host(server, push->host);
         return image_job_start_remote(store, login_run, take_ptr(push), push_free, events, userdata, ret, error);

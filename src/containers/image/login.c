@@ -1,6 +1,7 @@
 /* Log-ins in the forms that dockerd takes; see login.h. */
 #include "containers/image/login.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "containers/image/reference.h"
@@ -42,4 +43,25 @@ json_t *login_normalize_all(json_t *logins) {
                         (void)json_object_set_new(result, host, login_normalize(login));
         }
         return result;
+}
+
+RegistryOptions login_credentials(const json_t *login) {
+        return (RegistryOptions){.username = json_string_value(json_object_get(login, "username")),
+                                 .password = json_string_value(json_object_get(login, "password")),
+                                 .identity_token = json_string_value(json_object_get(login, "identitytoken")),
+                                 .registry_token = json_string_value(json_object_get(login, "registrytoken"))};
+}
+
+int login_copy_credentials(const RegistryOptions *from, RegistryOptions *ret, StringList *strings) {
+        const char *const texts[] = {from->username, from->password, from->identity_token, from->registry_token};
+        const char **const copies[] = {&ret->username, &ret->password, &ret->identity_token, &ret->registry_token};
+
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                if (!texts[i] || !texts[i][0])
+                        continue;
+                if (string_list_add(strings, texts[i]) < 0)
+                        return -ENOMEM;
+                *copies[i] = strings->items[strings->length - 1];
+        }
+        return 0;
 }
