@@ -68,8 +68,9 @@ class TestServerFromCd:
     CARDS = ["e1000", "vmxnet3", "igb"]
 
     @pytest.fixture(scope="class")
-    def server(self, lab, out, member, key):
+    def server(self, lab, out, member, key, request):
         computer = Computer(lab, 2)
+        request.addfinalizer(computer.pull_plug)
         computer.cards = [card for card in self.CARDS if f'name "{card}"' in run("qemu-system-x86_64", "-device", "help")]  # igb: from QEMU 8
         computer.devices += ["-global", "ICH9-LPC.noreboot=off"]
         computer.attach(out / "faering.iso", "ide-cd", read_only=True)
@@ -96,8 +97,7 @@ class TestServerFromCd:
         assert '"Faering"' in computer.expect("BdsDxe: starting .*\n")
         computer.wait_booted()
         computer.sh("sudo loginctl enable-linger core")
-        yield computer
-        computer.pull_plug()
+        return computer
 
     def test_the_disks_were_listed(self, server):
         for row in (r"nvme0n1 +4.29 GB +QEMU NVMe Ctrl", r"sd[ab] +4.29 GB +QEMU HARDDISK .*ext4.*photos", r"mmcblk0 +4.29 GB .*2 partitions"):
