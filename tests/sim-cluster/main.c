@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "../sim/seed-limit.h"
 #include "base/options.h"
 #include "world.h"
 
@@ -63,9 +64,9 @@ static void print_failure(const Report *report) {
         printf("seed %" PRIu64 ": %s\n", report->seed, report->violation);
         if (fflush(stdout) != 0)
                 return;
-        (void)alarm(SEED_SECONDS_MAX);
+        seed_limit_set(SEED_SECONDS_MAX);
         world_run(report->seed, false);
-        (void)alarm(0);
+        seed_limit_set(0);
         for (size_t i = world.told > STORY_LINES ? world.told - STORY_LINES : 0; i < world.told; i++)
                 printf("    %s\n", world.story[i % STORY_LINES]);
         printf("    all of it: sim-cluster --seeds %" PRIu64 "-%" PRIu64 " --verbose\n", report->seed, report->seed);
@@ -88,7 +89,7 @@ static _Noreturn void worker_run(int pipe, const Arguments *arguments, uint64_t 
         Report report;
 
         for (uint64_t seed = arguments->from + place; seed <= arguments->to; seed += arguments->jobs) {
-                (void)alarm(SEED_SECONDS_MAX); /* a call that never comes back ends the worker */
+                seed_limit_set(SEED_SECONDS_MAX); /* a call that never comes back ends the worker */
                 run_seed(seed, arguments->verbose, &report);
                 if (seed == arguments->from)
                         check_replay(&report);

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/options.h"
+#include "seed-limit.h"
 #include "world.h"
 
 enum { JOBS_MAX = 64, SEED_SECONDS_MAX = 300 };
@@ -96,7 +97,7 @@ static void worker_run(int pipe, const Arguments *arguments, uint64_t place) {
         Report report;
 
         for (uint64_t seed = arguments->from + place; seed <= arguments->to; seed += arguments->jobs) {
-                (void)alarm(SEED_SECONDS_MAX); /* a server that never comes back from a call ends the worker */
+                seed_limit_set(SEED_SECONDS_MAX); /* a server that never comes back from a call ends the worker */
                 worker_send(pipe, &(Report){.seed = seed, .begun = true});
                 run_seed(arguments, seed, false, &report);
                 if (seed == arguments->from)
@@ -135,8 +136,8 @@ static void worker_ended(Worker *worker, const Arguments *arguments, Totals *tot
         if (worker->seed == 0)
                 return;
         totals->failures++;
-        if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
-                printf("seed %" PRIu64 ": takes more than %d seconds\n", worker->seed, SEED_SECONDS_MAX);
+        if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)
+                printf("seed %" PRIu64 ": takes more than %d seconds of processor time\n", worker->seed, SEED_SECONDS_MAX);
         else
                 printf("seed %" PRIu64 ": the process ended by %s %d (an assertion, or damaged memory)\n", worker->seed,
                        WIFSIGNALED(status) ? "signal" : "status",
