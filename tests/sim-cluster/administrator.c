@@ -4,6 +4,16 @@
 
 enum { ADVICE_MAX = 8, USER_KEYS_MAX = 64 };
 
+/* The machine does not forget another unfinished command over "readdress", so the administrator must not either. */
+static bool is_to_repeat(const Order *order) {
+        const char *noted = disk_read(order->host, MACHINE_UNFINISHED);
+
+        if (order->verb == VERB_TOKEN || (!order->outcome.was_interrupted && order->outcome.r >= 0))
+                return false;
+        return order->verb != VERB_READDRESS || !order->host->unfinished || !noted ||
+               str_starts_with(noted, "readdress");
+}
+
 void administrator_give(Order *order) {
         Host *host = order->host;
         const struct Outcome *outcome = &order->outcome;
@@ -22,7 +32,7 @@ void administrator_give(Order *order) {
                      : outcome->r > 0         ? COUNT_REFUSED
                                               : COUNT_DONE + order->verb]++;
         world.counts[COUNT_ANSWERS_LOST] += outcome->has_lost_answer;
-        if (order->verb != VERB_TOKEN && (outcome->was_interrupted || outcome->r < 0))
+        if (is_to_repeat(order))
                 host->unfinished = order;
         else if (outcome->r == 0 && host->unfinished &&
                  (host->unfinished->verb == order->verb || order->verb == VERB_LEAVE))
