@@ -59,8 +59,10 @@ class Entrance:
         return json.loads(self.sh("faering status --json || true"))
 
     def curl(self, url: str, *options: str, through: str = "m1", sender: str = "m1") -> tuple[int, str]:
-        """It verifies the certificate only if the options have --cacert. The status is 0 without an answer."""
-        words = ["curl", "-s", "-m", "20", "--path-as-is", "-w", "\n%{http_code}", "--connect-to", f"::{address_of(through)}:",
+        """It verifies the certificate only if the options have --cacert. The status is 0 without an answer.
+        The limits end only a request that stands still, because a large one takes its time on a busy machine."""
+        limits = ["--connect-timeout", "20", "--speed-limit", "1", "--speed-time", "20"]
+        words = ["curl", "-s", *limits, "--path-as-is", "-w", "\n%{http_code}", "--connect-to", f"::{address_of(through)}:",
                  *([] if "--cacert" in options else ["-k"]), *options, url]
         body, _, status = self.machines.sh(sender, f"{shlex.join(words)} || true").rpartition("\n")
         return int(status), body
