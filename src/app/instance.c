@@ -2,7 +2,7 @@
 #include "app/instance.h"
 
 #include "base/json.h"
-#include "fleet/unit/progress.h"
+#include "fleet/unit/state.h"
 
 enum {
         STEADY_MSEC = 500,

@@ -93,6 +93,12 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_string(&json, "ended", record->ended);
         if (record->retries > 0)
                 json_field_u64(&json, "retries", record->retries);
+        if (record->interrupted)
+                json_field_bool(&json, "interrupted", true);
+        if (record->round > 0)
+                json_field_u64(&json, "round", record->round);
+        if (record->closed_port > 0)
+                json_field_u64(&json, "closedPort", record->closed_port);
         if (record->awaits && *record->awaits)
                 json_field_string(&json, "awaits", record->awaits);
         if (record->since > 0)
@@ -302,6 +308,9 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.retries = read_amount(object, "retries");
                 record.since = read_amount(object, "since");
                 record.finished = read_amount(object, "finished");
+                record.round = read_amount(object, "round");
+                record.closed_port = (uint16_t)read_amount(object, "closedPort");
+                record.interrupted = json_is_true(json_object_get(object, "interrupted"));
                 record.leaving = json_is_true(json_object_get(object, "leaving"));
                 record.launched = json_is_true(json_object_get(object, "launched"));
                 *ret = record;

@@ -5,6 +5,7 @@
  */
 #include "base/buffer.h"
 #include "fleet/schedule/picture.h"
+#include "fleet/unit/state.h"
 
 typedef struct MachineRecord {
         char *id;
@@ -19,36 +20,6 @@ typedef struct MachineRecord {
         size_t n_metadata;
         unsigned applications; /* what its release knows: 0, or up to APPLICATIONS_NETWORK */
 } MachineRecord;
-
-/* The progress of a unit that has failed, while its agent looks for the reason. */
-#define PROGRESS_READING_LOG "reading its log"
-
-/* The sub-state of a unit that is "activating" while its agent holds its start back. */
-#define SUB_WAITING "waiting"
-
-/* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
-#define LOAD_WAITING "waiting"
-
-/* A unit as an agent sees it on its machine. */
-typedef struct StateRecord {
-        const char *load, *active, *sub;
-        const char *hash;     /* hexadecimal */
-        const char *text;     /* why it failed, or what it says of itself; may be "" */
-        bool launched;  /* fleet has started it there */
-        const char *health;   /* what its HealthCheck= came to: "pending", "passing", "failing"; "" or NULL: it has none, or is not active */
-        const char *health_text; /* why it is failing; may be "" */
-        uint64_t failures; /* within the unit's FailuresWithin=; told only of units with MoveAfterFailures= */
-        const char *progress; /* what it does while it is not known yet whether its start has worked; "" or NULL: that is known */
-        const char *ended;    /* why it last failed or was restarted since fleet started it; may be "" or NULL */
-        uint64_t retries;     /* attempts in a row that failed for want of an image or the engine; fleet makes another */
-        /* Only of units with application keys: */
-        const char *awaits;   /* the unit that its start waits for; may be "" or NULL */
-        uint64_t since;       /* seconds since 1970 at which it became active; 0: not known, or it is not */
-        uint64_t finished;    /* Once=: it has finished in round `finished` - 1 of its DoneRecord; 0: it has not */
-        const char *address;  /* of its container in the cluster network; may be "" or NULL */
-        bool leaving;         /* it is about to be stopped, and takes no new connections */
-        char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
-} StateRecord;
 
 /* Where a unit is placed, and why there. */
 typedef struct PlacementRecord {

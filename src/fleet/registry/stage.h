@@ -2,7 +2,7 @@
 /* What a unit's state means to those who wait for it: units with Needs=, and the judge of a trial. Pure. */
 
 #include "fleet/registry/records.h"
-#include "fleet/unit/progress.h"
+#include "fleet/unit/state.h"
 
 bool state_meets_need(const StateRecord *state, NeedKind kind, bool is_oneshot);
 

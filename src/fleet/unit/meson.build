@@ -17,19 +17,21 @@ fleet_unit_sources = files(
         'programs.c',
   'resources.c',
   'run-mounts.c',
+  'state.c',
   'text-files.c',
   'unit.c',
   'validate.c',
+  'verdict.c',
   'volume-name.c',
 )
-libfleet_unit = static_library('fleet-unit', fleet_unit_sources, dependencies: [unitfile_dep, libcrypto])
-fleet_unit_dep = declare_dependency(link_with: libfleet_unit, dependencies: [unitfile_dep, libcrypto])
+libfleet_unit = static_library('fleet-unit', fleet_unit_sources, dependencies: [unitfile_dep, jansson, libcrypto])
+fleet_unit_dep = declare_dependency(link_with: libfleet_unit, dependencies: [unitfile_dep, jansson, libcrypto])
 
 fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},

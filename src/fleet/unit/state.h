@@ -1,0 +1,51 @@
+#pragma once
+/* What an agent says of a unit on its machine, and the words in that which others act on. verdict.h judges it. */
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* How every progress begins that is not the unit's own doing. */
+#define PROGRESS_WAITING "waiting for "
+#define PROGRESS_NETWORK PROGRESS_WAITING "the cluster network" /* a part of each start, and no trouble */
+#define PROGRESS_PULLING "pulling image "
+
+/* The progress of a unit that has failed, while its agent looks for the reason. */
+#define PROGRESS_READING_LOG "reading its log"
+
+/* The sub-state of a unit that is "activating" while its agent holds its start back. */
+#define SUB_WAITING "waiting"
+
+/* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
+#define LOAD_WAITING "waiting"
+
+/* Why a unit has ended that the supervisor did not run at all. */
+#define ENDED_BY_CONDITION "one of its conditions is not met"
+
+/* A unit as an agent sees it on its machine. */
+typedef struct StateRecord {
+        const char *load, *active, *sub;
+        const char *hash; /* hexadecimal */
+        const char *text; /* why it failed, or what it says of itself; may be "" */
+        bool launched;    /* fleet has started it there */
+        const char *
+                health; /* what its HealthCheck= came to: "pending", "passing", "failing"; "" or NULL: it has none, or is not active */
+        const char *health_text; /* why it is failing; may be "" */
+        uint64_t failures;       /* within the unit's FailuresWithin=; told only of units with MoveAfterFailures= */
+        const char *
+                progress; /* what it does while it is not known yet whether its start has worked; "" or NULL: that is known */
+        const char *ended; /* why it last failed or was restarted since fleet started it; may be "" or NULL */
+        uint64_t retries;  /* attempts in a row that failed for want of an image or the engine; fleet makes another */
+        bool interrupted;  /* it was started, and has been told to stop since */
+        /* Only of units with application keys: */
+        const char *awaits;   /* the unit that its start waits for; may be "" or NULL */
+        uint64_t since;       /* seconds since 1970 at which it became active; 0: not known, or it is not */
+        uint64_t finished;    /* Once=: it has finished in round `finished` - 1 of its DoneRecord; 0: it has not */
+        uint64_t round;       /* its run belongs to round `round` - 1 of its DoneRecord; 0: its agent does not say */
+        uint16_t closed_port; /* a port of its Publish= that has accepted no connection in this run; 0: there is none */
+        const char *address;  /* of its container in the cluster network; may be "" or NULL */
+        bool leaving;         /* it is about to be stopped, and takes no new connections */
+        char *room;           /* what was read, and the strings lie in; NULL: they are somebody else's */
+} StateRecord;
+
+/* From a row of /faering/v1/states or /faering/v1/instances, or from NULL. The strings are the row's, and never NULL. */
+StateRecord state_record_borrow(const json_t *row);
