@@ -4,6 +4,7 @@
 #include "fleet/engine-internal.h"
 #include "fleet/schedule/move.h"
 #include "fleet/unit/application-keys.h"
+#include "fleet/unit/verdict.h"
 
 enum { MOVE_SEC_MAX = 120 }; /* a start that takes longer is given up */
 
@@ -13,10 +14,10 @@ typedef enum Arrival {
         ARRIVAL_FAILED,
 } Arrival;
 
-static bool is_healthy_on(const Engine *engine, const PictureMachine *machine, const char *name) {
+static bool works_on(const Engine *engine, const PictureMachine *machine, const char *name) {
         const RegistryState *state = machine ? registry_state(engine->registry, machine->id, name) : NULL;
 
-        return state && str_equals(state->record.health, "passing");
+        return state && unit_verdict(&state->record, false).kind == VERDICT_WORKS;
 }
 
 /* How a unit does on the machine that it is to run on. */
@@ -24,20 +25,17 @@ static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
         const char *name = picture_unit_name(unit);
         const RegistryUnit *known = registry_unit(engine->registry, name);
         const RegistryState *state = registry_state(engine->registry, unit->target->id, name);
+        UnitVerdict verdict;
 
         if (!known || !known->hash || !state || !str_equals(state->record.hash, known->hash))
                 return ARRIVAL_PENDING;
-        if (str_equals(state->record.active, "failed") || !str_equals(state->record.load, "loaded"))
+        verdict = unit_verdict(&state->record, false);
+        if (verdict.reason > REASON_RESTARTING || verdict.reason == REASON_NOT_LOADED)
                 return ARRIVAL_FAILED;
-        if (*(state->record.progress ?: "")) /* only the client of its container runs so far */
-                return ARRIVAL_PENDING;
         /* the old instance takes the connections until the new one can */
-        if (unit_network_key(unit->requirements) && is_healthy_on(engine, unit->source, name) && !is_healthy_on(engine, unit->target, name))
+        if (unit_network_key(unit->requirements) && works_on(engine, unit->source, name) && verdict.kind != VERDICT_WORKS)
                 return ARRIVAL_PENDING;
-        if (unit->desired == UNIT_LOADED || str_equals(state->record.active, "active"))
-                return ARRIVAL_THERE;
-        /* one that runs to its end is there when it has */
-        return state->record.launched && str_equals(state->record.active, "inactive") ? ARRIVAL_THERE : ARRIVAL_PENDING;
+        return unit->desired == UNIT_LOADED || verdict_is_running(&verdict) || verdict.kind == VERDICT_DONE ? ARRIVAL_THERE : ARRIVAL_PENDING;
 }
 
 static void forget_moving(Engine *engine) {

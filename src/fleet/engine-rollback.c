@@ -7,7 +7,6 @@
 #include <errno.h>
 
 #include "fleet/engine-internal.h"
-#include "fleet/registry/stage.h"
 
 enum { HANDOVER_SEC = 2 }; /* the API has so long to replace the text after it has written the trial's record */
 
@@ -49,37 +48,31 @@ static int undo(Engine *engine, const RegistryRuns *runs, const RegistryUnit *un
         return why ? conclude(engine, runs, trial->machine, TRIAL_UNDONE, why, trial->unit_failed) : -ENOMEM;
 }
 
-static TrialStep look_at(const Engine *engine, const Picture *picture, const RegistryUnit *unit, uint64_t *ret_run,
-                         Buffer *why) {
-        const PictureUnit *pictured = picture_unit(picture, unit->name);
-        _cleanup_unitfile_ UnitFile file = {0};
+/* `room` keeps the text of a verdict that no state has given. */
+static UnitVerdict look_at(const Engine *engine, const Picture *picture, const PictureUnit *pictured,
+                           const RegistryUnit *unit, Buffer *room) {
         const RegistryState *state;
-        TrialStep step;
+        UnitVerdict verdict;
 
-        if (!pictured || unit->desired != UNIT_LAUNCHED) {
-                (void)buffer_append_string(why, "it was stopped");
-                return TRIAL_STEP_FAILS;
-        }
         if (registry_is_done(engine->registry, unit))
-                return TRIAL_STEP_PASSES;
+                return verdict_of_reason(REASON_FINISHED, "");
         if (!pictured->target) {
                 Decision decision = schedule_decide(picture, pictured);
 
-                (void)schedule_describe(&decision, why);
-                return schedule_is_hopeless(&decision) ? TRIAL_STEP_FAILS : TRIAL_STEP_WAITS;
+                (void)schedule_describe(&decision, room);
+                return verdict_of_reason(schedule_is_hopeless(&decision) ? REASON_UNPLACEABLE : REASON_WAITS,
+                                         buffer_string(room) ?: "");
         }
         /* There is no state while its machine is away, or checks its volumes. */
         state = registry_live_state(engine->registry, pictured->target->id, unit);
-        if (!state || *state->record.awaits || unitfile_parse(&file, slice_from(unit->text), NULL, NULL) < 0)
-                return TRIAL_STEP_WAITS;
-        if (!str_equals(state->record.hash, unit->hash)) {
-                (void)buffer_append_string(why, "the earlier version has not stopped");
-                return TRIAL_STEP_STARTS;
-        }
-        *ret_run = state->record.since;
-        step = state_judge_trial(&state->record, unit_is_oneshot(&file), pictured->requirements->health_check, why);
-        return step == TRIAL_STEP_PASSES && pictured->requirements->once ? TRIAL_STEP_STARTS
-                                                                         : step; /* its record comes first */
+        if (!state || *state->record.awaits)
+                return verdict_of_reason(REASON_WAITS, "");
+        if (!str_equals(state->record.hash, unit->hash))
+                return verdict_of_reason(REASON_BEGINS, "the earlier version has not stopped");
+        verdict = registry_verdict(unit, &state->record);
+        if (verdict.kind == VERDICT_DONE && pictured->requirements->once) /* its record comes first */
+                return verdict_of_reason(REASON_ENDING, "");
+        return verdict;
 }
 
 /* Whether the time has come; if not, the engine will run then. */
@@ -92,30 +85,27 @@ static bool is_due(Engine *engine, Usec at) {
 static int judge(Engine *engine, const Picture *picture, RegistryRuns *runs, const RegistryUnit *unit) {
         const PictureUnit *pictured = picture_unit(picture, unit->name);
         const char *machine = pictured && pictured->target ? pictured->target->id : "";
-        _cleanup_buffer_ Buffer why = BUFFER_INIT;
-        const TrialRecord *trial = &runs->trial;
-        TrialClock *clock = &runs->clock;
-        uint64_t run = 0;
-        TrialStep step = look_at(engine, picture, unit, &run, &why);
+        _cleanup_buffer_ Buffer why = BUFFER_INIT, room = BUFFER_INIT;
+        WatchTerms terms = runs->trial.terms;
+        Watch *watch = &runs->clock.watch;
+        WatchOutcome outcome;
+        UnitVerdict verdict;
 
-        clock->spent += clock->counts_since ? engine->now - clock->counts_since : 0;
-        clock->counts_since = step == TRIAL_STEP_WAITS ? 0 : engine->now;
-        clock->steady_since = step != TRIAL_STEP_RUNS                    ? 0
-                              : clock->steady_since && run == clock->run ? clock->steady_since
-                                                                         : engine->now;
-        clock->run = run;
-        if (step == TRIAL_STEP_PASSES ||
-            (step == TRIAL_STEP_RUNS && is_due(engine, clock->steady_since + trial->steady)))
-                return conclude(engine, runs, machine, TRIAL_PASSED, "", false);
-        /* a unit that runs is given the time that it needs to be steady */
-        if (step == TRIAL_STEP_STARTS && trial->timeout > 0 &&
-            is_due(engine, engine->now + trial->timeout - min_of(trial->timeout, clock->spent)))
-                (void)buffer_printf(&why, ", after %g s", (double)trial->timeout / USEC_PER_SEC);
-        else if (step != TRIAL_STEP_FAILS && step != TRIAL_STEP_UNIT_FAILED)
+        if (!pictured || unit->desired != UNIT_LAUNCHED)
+                return conclude(engine, runs, machine, TRIAL_UNDOING, "it was stopped", false);
+        terms.has_check = pictured->requirements->health_check;
+        terms.check_is_final = str_starts_with(pictured->requirements->health_check ?: "", "container:");
+        verdict = look_at(engine, picture, pictured, unit, &room);
+        outcome = verdict_watch(watch, &terms, &verdict, engine->now, &why);
+        if (outcome == WATCH_OPEN) {
+                if (watch->next > 0)
+                        (void)is_due(engine, watch->next);
                 return 0;
-        return buffer_string(&why) ? conclude(engine, runs, machine, TRIAL_UNDOING, buffer_string(&why),
-                                              step == TRIAL_STEP_UNIT_FAILED)
-                                   : -ENOMEM;
+        }
+        if (!buffer_string(&why))
+                return -ENOMEM;
+        return conclude(engine, runs, machine, outcome == WATCH_PASSED ? TRIAL_PASSED : TRIAL_UNDOING,
+                        buffer_string(&why), verdict.reason == REASON_FAILED || verdict.reason == REASON_RETRYING);
 }
 
 int engine_tend_trial(Engine *engine, const Picture *picture, RegistryRuns *runs) {

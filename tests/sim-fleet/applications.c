@@ -57,7 +57,7 @@ static void put_text(World *world, int index, unsigned version, char hash[UNIT_H
 static void begin_trial(World *world, int index) {
         const RegistryUnit *unit = registry_unit(world->seen, names[index]);
         const TrialRecord *before = registry_trial(world->seen, names[index]);
-        TrialRecord trial = {.steady = 3 * USEC_PER_SEC, .timeout = 60 * USEC_PER_SEC};
+        TrialRecord trial = {.terms = {.steady = VERDICT_STEADY, .timeout = 60 * USEC_PER_SEC}};
 
         /* While the store is away, writes only queue up, and a trial that has begun is not seen. */
         if ((before && trial_is_under_way(before)) || unit->desired != UNIT_LAUNCHED ||

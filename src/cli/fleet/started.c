@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "cli/fleet/log-tail.h"
+#include "fleet/unit/verdict.h"
 
 enum {
         PAUSE_MSEC = 20,   /* between two rounds, so that a busy cluster does not keep the command busy */
@@ -41,22 +42,20 @@ static void starts_deinit(Starts *starts) {
 
 /* ---- one unit on one machine ---- */
 
-static Outcome judge(const Started *unit, const json_t *state) {
-        const char *active = json_text(state, "active");
-        bool has_ended = *json_text(state, "ended") || str_starts_with(json_text(state, "sub"), "auto-restart");
+/* A start has succeeded once the program runs. Only "faering fleet update" and a deploy wait for its health. */
+static Outcome judge(const Started *unit, const json_t *row) {
+        const StateRecord state = state_record_borrow(row);
+        const UnitVerdict verdict = unit_verdict(&state, unit->oneshot);
+        const bool has_crashed =
+                unit->fresh && *verdict.crash && (verdict.is_up || verdict.kind != VERDICT_DONE || !unit->oneshot);
 
-        if (!json_flag(state, "launched"))
+        if (!verdict.is_launched || verdict.reason == REASON_WAITS || str_equals(state.progress, PROGRESS_READING_LOG))
                 return OUTCOME_PENDING;
-        if (*json_text(state, "progress")) /* a unit in a loop of restarts hardly ever shows anything else */
-                return unit->fresh && has_ended && str_starts_with(json_text(state, "progress"), "starting")
-                               ? OUTCOME_FAILED
-                               : OUTCOME_PENDING;
-        if (str_equals(active, "inactive")) /* it has done its work, unless it could not begin */
-                return *json_text(state, "text") || (has_ended && !unit->oneshot) ? OUTCOME_FAILED : OUTCOME_RUNS;
-        if (str_equals(active, "failed") || str_starts_with(json_text(state, "sub"), "auto-restart") ||
-            (unit->fresh && has_ended))
+        if (has_crashed) /* a unit in a loop of restarts hardly ever shows anything but its start */
                 return OUTCOME_FAILED;
-        return str_equals(active, "active") || str_equals(active, "reloading") ? OUTCOME_RUNS : OUTCOME_PENDING;
+        if (verdict.kind == VERDICT_DONE || (verdict.is_up && verdict_is_running(&verdict)))
+                return OUTCOME_RUNS;
+        return verdict.kind == VERDICT_STARTING ? OUTCOME_PENDING : OUTCOME_FAILED;
 }
 
 static void name_machine(FleetLook *look, const char *id, Buffer *to) {

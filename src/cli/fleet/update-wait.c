@@ -6,8 +6,9 @@
 #include "base/json.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
+#include "fleet/unit/verdict.h"
 
-enum { LOOK_MSEC = 100, STEADY_SEC = 3 };
+enum { LOOK_MSEC = 100 };
 
 static volatile sig_atomic_t interrupted;
 
@@ -39,29 +40,14 @@ static json_t *find_state(json_t *answer, const UpdateTarget *target, const char
         return NULL;
 }
 
-static bool has_ended_well(const Update *update, json_t *state) {
-        return update->oneshot && str_equals(json_text(state, "active"), "inactive") &&
-               str_equals(json_text(state, "sub"), "dead") && json_is_true(json_object_get(state, "launched")) &&
-               !*json_text(state, "text");
+static bool is_well(const UnitVerdict *verdict) {
+        return verdict->kind == VERDICT_WORKS || verdict->reason == REASON_FINISHED;
 }
 
-static bool is_well(const Update *update, json_t *state) {
-        const char *health = json_text(state, "health");
-
-        if (has_ended_well(update, state))
-                return true;
-        if (*json_text(state, "progress")) /* only the docker client runs */
-                return false;
-        return str_equals(json_text(state, "active"), "active") && (!*health || str_equals(health, "passing"));
-}
-
-/* What will not become better by waiting. Between the old text and the new one a unit is "not-found" for a moment. */
-static bool has_failed(json_t *state) {
-        const char *load = json_text(state, "load");
-
-        if (*json_text(state, "progress")) /* its machine is still finding out why */
-                return false;
-        return str_equals(json_text(state, "active"), "failed") || str_equals(load, "error") || str_equals(load, "bad-setting");
+/* What will not become better by waiting. A unit that is unhealthy, or is restarted, has time until the timeout. */
+static bool has_failed(const UnitVerdict *verdict) {
+        return verdict->reason == REASON_FAILED || verdict->reason == REASON_RETRYING ||
+               verdict->reason == REASON_UNLOADABLE;
 }
 
 static void describe(json_t *state, Buffer *why) {
@@ -80,12 +66,14 @@ static void describe(json_t *state, Buffer *why) {
                 (void)buffer_printf(why, ", its health check is %s", health);
         if (*json_text(state, "healthText"))
                 (void)buffer_printf(why, ": %s", json_text(state, "healthText"));
+        if (json_int(state, "closedPort") > 0)
+                (void)buffer_printf(why, ", and nothing accepts connections at its port %lld", (long long)json_int(state, "closedPort"));
 }
 
-static Usec steady_time(const Update *update, json_t *state) {
+static Usec steady_time(const Update *update, const UnitVerdict *verdict) {
         if (update->healthy_for != USEC_INFINITY)
                 return update->healthy_for;
-        return *json_text(state, "health") || has_ended_well(update, state) ? 0 : STEADY_SEC * USEC_PER_SEC;
+        return verdict->reason == REASON_HEALTHY || !verdict->is_up ? 0 : VERDICT_STEADY;
 }
 
 /* A unit has no state while it waits for a volume. True: it does, and `why` says for what. */
@@ -102,6 +90,8 @@ static bool describe_wait(Update *update, const UpdateTarget *target, Buffer *wh
 /* One look. 1: well for long enough, 0: not yet, -EREMOTEIO: it has failed, -EIO: nobody answers. */
 static int look(Update *update, const UpdateTarget *target, const char *hash, Usec now, Usec *well_since, Buffer *why) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
+        UnitVerdict verdict;
+        StateRecord record;
         json_t *state;
 
         if (fleet_ask_of(update->group, "/faering/v1/states", target->unit, &answer) != 0) {
@@ -109,11 +99,13 @@ static int look(Update *update, const UpdateTarget *target, const char *hash, Us
                 return -EIO;
         }
         state = find_state(answer.json, target, hash);
-        if (state && has_failed(state)) {
+        record = state_record_borrow(state);
+        verdict = unit_verdict(&record, update->oneshot);
+        if (has_failed(&verdict)) {
                 describe(state, why);
                 return -EREMOTEIO;
         }
-        if (!state || !is_well(update, state)) {
+        if (!is_well(&verdict)) {
                 *well_since = USEC_INFINITY;
                 if (state || !describe_wait(update, target, why))
                         describe(state, why);
@@ -121,7 +113,7 @@ static int look(Update *update, const UpdateTarget *target, const char *hash, Us
         }
         *well_since = min_of(*well_since, now);
         describe(state, why);
-        return now - *well_since >= steady_time(update, state);
+        return now - *well_since >= steady_time(update, &verdict);
 }
 
 /* On a terminal: how far it is, in a line that the next one takes the place of. */

@@ -9,7 +9,7 @@
 
 #include "fleet/agent/agent-internal.h"
 #include "fleet/registry/runs.h"
-#include "fleet/registry/stage.h"
+#include "fleet/unit/verdict.h"
 
 typedef struct UnitText {
         UnitRequirements requirements;
@@ -40,6 +40,14 @@ static bool is_instance_of(const char *name, const char *template) {
 }
 
 /* ---- Needs= ---- */
+
+static bool state_meets_need(const StateRecord *state, NeedKind kind, bool oneshot) {
+        const UnitVerdict verdict = unit_verdict(state, oneshot);
+
+        if (kind == NEED_DONE)
+                return verdict.kind == VERDICT_DONE;
+        return verdict_is_ready(&verdict) || (kind == NEED_STARTED && verdict_is_running(&verdict));
+}
 
 static bool is_met_on(const Agent *agent, const char *machine, const RegistryUnit *unit, NeedKind kind, bool oneshot) {
         const RegistryMachine *self = registry_machine(agent->registry, agent->machine);

@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "fleet/agent/agent-internal.h"
-#include "fleet/registry/stage.h"
 
 #define WITHDRAWAL (2 * USEC_PER_SEC)
 

@@ -357,7 +357,7 @@ void agent_attempt_started(AgentUnit *unit, int r) {
         if (!host || !unit->start_asked || unit->has_begun || !is_at_rest(unit) || unit->ended)
                 return;
         if (r >= 0) {
-                unit->ended = unit->state.exit_code == 0 ? strdup("one of its conditions is not met") : NULL;
+                unit->ended = unit->state.exit_code == 0 ? strdup(ENDED_BY_CONDITION) : NULL;
         } else if (attempt && attempt->use.requires_engine && !host->engine_is_up(host)) {
                 attempt_miss_engine(attempt);
                 return;

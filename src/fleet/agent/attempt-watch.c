@@ -1,6 +1,5 @@
 /* Follows a unit from its start until its container runs, and says what it does meanwhile. */
 #include "fleet/agent/attempt.h"
-#include "fleet/registry/stage.h"
 
 enum {
         LOOK_MSEC_MIN = 100,

@@ -1,11 +1,12 @@
 /* Judges units by the mirror and the scheduler's picture. */
 #include "fleet/api/conditions.h"
 
-#include "fleet/registry/stage.h"
-
 #include <errno.h>
 
 #include "fleet/api/volume-waits.h"
+#include "fleet/registry/runs.h"
+
+enum { PORT_SEC = 180 }; /* a published port that is still closed then is a trouble */
 
 const char *condition_name(Condition condition) {
         static const char *const names[CONDITIONS] = {
@@ -19,44 +20,48 @@ const char *condition_name(Condition condition) {
         return names[condition];
 }
 
-static bool is_held(const StateRecord *state) {
-        return *(state->awaits ?: "") && !str_equals(state->progress ?: "", PROGRESS_NETWORK);
-}
-
-Condition condition_of_state(const StateRecord *state, bool is_oneshot) {
-        const bool is_refused = str_equals(state->load, "error") || str_equals(state->load, "bad-setting") ||
-                                str_equals(state->load, "masked");
-
-        if (is_refused || str_equals(state->active, "failed") || str_starts_with(state->sub, "auto-restart"))
-                return CONDITION_FAILED;
-        if (is_held(state))
+/* Of a unit that is to run, on one machine. */
+static Condition condition_of_verdict(const UnitVerdict *verdict) {
+        switch (verdict->reason) {
+        case REASON_HELD:
                 return CONDITION_HELD;
-        if (*(state->progress ?: "")) /* its container does not run yet */
-                return state->retries > 0 || *(state->ended ?: "") ? CONDITION_FAILED : CONDITION_STARTING;
-        if (str_equals(state->active, "active") || str_equals(state->active, "reloading"))
-                return str_equals(state->health ?: "", "failing") ? CONDITION_UNHEALTHY : CONDITION_RUNNING;
-        if (!state->launched || !str_equals(state->active, "inactive"))
+        case REASON_UNHEALTHY:
+                return CONDITION_UNHEALTHY;
+        case REASON_UNCHECKED:
+                return CONDITION_RUNNING;
+        case REASON_PORT_CLOSED:
+                return verdict->run > 0 && (uint64_t)clock_wall() / USEC_PER_SEC >= verdict->run + PORT_SEC
+                               ? CONDITION_UNHEALTHY
+                               : CONDITION_STARTING;
+        case REASON_AT_WORK:
+        case REASON_NOT_STARTED:
                 return CONDITION_STARTING;
-        return is_oneshot ? CONDITION_FINISHED : CONDITION_ENDED;
-}
-
-static bool is_oneshot(const RegistryUnit *unit) {
-        _cleanup_unitfile_ UnitFile file = {0};
-
-        return unitfile_parse(&file, slice_from(unit->text), NULL, NULL) >= 0 && unit_is_oneshot(&file);
+        case REASON_FINISHED:
+                return verdict->is_up ? CONDITION_RUNNING : CONDITION_FINISHED;
+        case REASON_EXITED:
+        case REASON_INTERRUPTED:
+        case REASON_NOT_RUN:
+                return CONDITION_ENDED;
+        default:
+                break;
+        }
+        if (verdict->kind == VERDICT_STARTING) /* it may be between two attempts */
+                return *verdict->crash ? CONDITION_FAILED : CONDITION_STARTING;
+        return verdict->kind == VERDICT_WORKS ? CONDITION_RUNNING : CONDITION_FAILED;
 }
 
 /* Keeps the worse of what `found` has and of what the machine reports. */
 static void look_at_machine(const Registry *registry, const RegistryUnit *unit, const char *machine,
                             UnitCondition *found, const char **why) {
         const RegistryState *state = registry_state(registry, machine, unit->name);
-        Condition condition = CONDITION_STARTING;
+        UnitVerdict verdict = state ? registry_verdict(unit, &state->record) : verdict_of_reason(REASON_BEGINS, "");
+        Condition condition;
 
-        if (state && str_equals(state->record.hash, registry_unit_hash_on(registry, unit, machine)))
-                condition = condition_of_state(&state->record,
-                                               str_equals(state->record.active, "inactive") && is_oneshot(unit));
-        if (state && is_held(&state->record)) /* also while the earlier text runs on */
-                condition = CONDITION_HELD;
+        /* A unit is held also while its earlier text runs on. */
+        if (state && verdict.reason != REASON_HELD &&
+            !str_equals(state->record.hash, registry_unit_hash_on(registry, unit, machine)))
+                verdict = verdict_of_reason(REASON_BEGINS, "");
+        condition = condition_of_verdict(&verdict);
         if (condition < found->condition)
                 return;
         found->machines = condition == found->condition ? found->machines + 1 : 1;
@@ -64,11 +69,14 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
                 return;
         found->condition = condition;
         found->machine = machine;
-        *why = condition == CONDITION_HELD        ? state->record.progress
-               : condition < CONDITION_UNHEALTHY  ? NULL
-               : condition == CONDITION_UNHEALTHY ? state->record.health_text
-               : *state->record.text              ? state->record.text
-                                                  : state->record.ended;
+        if (condition < CONDITION_HELD)
+                *why = NULL;
+        else if (verdict.reason == REASON_PORT_CLOSED)
+                *why = "nothing accepts connections at a port that it publishes";
+        else if (verdict.kind == VERDICT_STARTING && condition == CONDITION_FAILED)
+                *why = *state->record.text ? state->record.text : verdict.crash;
+        else
+                *why = verdict.why;
 }
 
 static int judge_homeless(const Picture *picture, const PictureUnit *unit, UnitCondition *ret) {

@@ -19,9 +19,6 @@ typedef enum Condition {
 
 const char *condition_name(Condition condition);
 
-/* Of a unit that is to run, on one machine. */
-Condition condition_of_state(const StateRecord *state, bool is_oneshot);
-
 typedef struct UnitCondition {
         Condition condition; /* of a global unit: the worst of its machines */
         const char *machine; /* where it has that condition; borrowed from the picture. NULL: nowhere */

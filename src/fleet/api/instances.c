@@ -11,6 +11,7 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
 
         json_field_string(json, "stateHash", record->hash ?: "");
         json_field_bool(json, "launched", record->launched);
+        json_field_string(json, "load", record->load ?: "");
         json_field_string(json, "active", record->active ?: "");
         json_field_string(json, "sub", record->sub ?: "");
         json_field_string(json, "why", record->text ?: "");
@@ -20,6 +21,8 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
         json_field_string(json, "ended", record->ended ?: "");
         json_field_u64(json, "retries", record->retries);
         json_field_u64(json, "since", record->since);
+        json_field_bool(json, "interrupted", record->interrupted);
+        json_field_u64(json, "closedPort", record->closed_port);
 }
 
 static int write_wait(JsonWriter *json, const Registry *registry, const Picture *picture, const PictureUnit *unit) {

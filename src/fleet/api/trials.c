@@ -8,7 +8,7 @@
 #include "fleet/api/write.h"
 #include "fleet/registry/runs.h"
 
-enum { STEADY_MSEC = 3000, TIMEOUT_MSEC = 120000 };
+enum { STEADY_MSEC = VERDICT_STEADY / USEC_PER_MSEC, TIMEOUT_MSEC = 120000 };
 
 typedef struct TrialWrite {
         FleetWrite base;
@@ -153,8 +153,8 @@ static int read_body(TrialWrite *write, Slice text, Error *error) {
                         error, -EINVAL,
                         "machine %.8s (%s) runs a release that does not know trials. Upgrade all machines first",
                         old->id, old->record.address);
-        if ((r = read_time(body, "steadyMsec", STEADY_MSEC, &write->record.steady, error)) < 0 ||
-            (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.timeout, error)) < 0 ||
+        if ((r = read_time(body, "steadyMsec", STEADY_MSEC, &write->record.terms.steady, error)) < 0 ||
+            (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.terms.timeout, error)) < 0 ||
             (r = fleet_parse_options(json_object_get(body, "options"), &file, error)) < 0 ||
             (r = unit_validate_options(&file, error)) < 0 ||
             (r = fleet_admit_keys(write->base.api, &file, write->base.name, error)) < 0 ||

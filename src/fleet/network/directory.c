@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "fleet/registry/runs.h"
+#include "fleet/unit/verdict.h"
 
 /* ---- texts ---- */
 
@@ -97,10 +98,11 @@ static Instance *add_instance(DirectoryUnit *unit, const char *machine) {
 }
 
 static Fitness judge(const StateRecord *state) {
-        if (state->leaving || (!str_equals(state->active, "active") && !str_equals(state->active, "reloading")))
+        const UnitVerdict verdict = unit_verdict(state, false);
+
+        if (state->leaving || !verdict.is_up)
                 return FITNESS_NONE;
-        return *state->progress || (*state->health && !str_equals(state->health, "passing")) ? FITNESS_RUNNING
-                                                                                             : FITNESS_HEALTHY;
+        return verdict.kind == VERDICT_WORKS || verdict.kind == VERDICT_DONE ? FITNESS_HEALTHY : FITNESS_RUNNING;
 }
 
 /* The store forgets a text some time after its unit has got another. The unit's present one is then the best guess. */

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "fleet/registry/internal.h"
 #include "fleet/registry/runs.h"
+#include "fleet/unit/verdict.h"
 
 enum { ENDED_SEC = 3600 };
 
@@ -152,18 +153,16 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
 static bool is_well(const Registry *registry, const RegistryUnit *unit, const char *machine) {
         const RegistryState *known = registry_live_state(registry, machine, unit);
         const StateRecord *state = known ? &known->record : NULL;
-        _cleanup_unitfile_ UnitFile file = {0};
+        UnitVerdict verdict;
 
         if (registry_is_done(registry, unit))
                 return true;
-        if (!state || !state->launched || *state->progress || *state->awaits)
+        if (!state || !state->launched)
                 return false;
         if (!str_equals(state->hash, registry_unit_hash_on(registry, unit, machine))) /* it is about to be replaced */
                 return false;
-        if (str_equals(state->active, "active"))
-                return !*state->health || str_equals(state->health, "passing");
-        return str_equals(state->active, "inactive") &&
-               unitfile_parse(&file, slice_from(unit->text), NULL, NULL) >= 0 && unit_is_oneshot(&file);
+        verdict = registry_verdict(unit, state);
+        return verdict_is_ready(&verdict) && verdict.reason != REASON_EXITED;
 }
 
 Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine) {

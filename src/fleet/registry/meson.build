@@ -20,7 +20,6 @@ fleet_registry_sources = files(
   'registry.c',
   'roll.c',
         'runs.c',
-        'stage.c',
   'sweep-parts.c',
   'sweep.c',
   'text-guard.c',
@@ -32,4 +31,4 @@ libfleet_registry = static_library('fleet-registry', fleet_registry_sources, inc
 fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]
 fuzzers += [{'name': 'volume-records', 'dependencies': [fleet_registry_dep]}]
-unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['stage']}]
+unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['runs']}]

@@ -66,8 +66,8 @@ static bool read_hash(const json_t *object, const char *key, char ret[UNIT_HASH_
 int trial_record_read(const char *json, TrialRecord *ret) {
         json_auto_t *object = json_loads(json, 0, NULL);
         TrialRecord record = {
-                .steady = number_of(object, "steadyMsec") * USEC_PER_MSEC,
-                .timeout = number_of(object, "timeoutMsec") * USEC_PER_MSEC,
+                .terms.steady = number_of(object, "steadyMsec") * USEC_PER_MSEC,
+                .terms.timeout = number_of(object, "timeoutMsec") * USEC_PER_MSEC,
                 .why = strdup(json_text(object, "why")),
                 .machine = strdup(json_text(object, "machine")),
                 .unit_failed = json_flag(object, "unitFailed"),
@@ -96,8 +96,8 @@ int trial_record_write(const TrialRecord *record, Buffer *to) {
         json_field_string(&json, "state", trial_states[record->state]);
         json_field_string(&json, "from", record->from);
         json_field_string(&json, "to", record->to);
-        json_field_u64(&json, "steadyMsec", record->steady / USEC_PER_MSEC);
-        json_field_u64(&json, "timeoutMsec", record->timeout / USEC_PER_MSEC);
+        json_field_u64(&json, "steadyMsec", record->terms.steady / USEC_PER_MSEC);
+        json_field_u64(&json, "timeoutMsec", record->terms.timeout / USEC_PER_MSEC);
         json_field_string(&json, "why", record->why ?: "");
         json_field_string(&json, "machine", record->machine ?: "");
         if (record->unit_failed)
@@ -207,6 +207,15 @@ const RegistryState *registry_live_state(const Registry *registry, const char *i
             str_equals(state->record.hash, unit->hash ?: "")) /* of an earlier time with this text */
                 return NULL;
         return state->index > machine->registered ? state : NULL;
+}
+
+/* The text is read only where it makes a difference, since "faering status" asks this of every unit. */
+UnitVerdict registry_verdict(const RegistryUnit *unit, const StateRecord *state) {
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        return unit_verdict(state, !str_equals(state->sub, "running") &&
+                                           unitfile_parse(&file, slice_from(unit->text), NULL, NULL) >= 0 &&
+                                           unit_is_oneshot(&file));
 }
 
 /* ---- writes ---- */

@@ -7,6 +7,7 @@
  */
 
 #include "fleet/registry/registry.h"
+#include "fleet/unit/verdict.h"
 
 #define DONE_HASHES_MAX 16
 
@@ -27,19 +28,16 @@ typedef enum TrialState {
 typedef struct TrialRecord {
         TrialState state;
         char from[UNIT_HASH_HEX_SIZE], to[UNIT_HASH_HEX_SIZE];
-        Usec steady, timeout; /* timeout 0: none */
-        char *why, *machine;  /* of the verdict; NULL is written as "" */
-        bool unit_failed;     /* `why` only says so, and has the unit's own reason after its first colon */
+        WatchTerms terms;    /* what the unit's text says is not stored, and neither is `crashing` */
+        char *why, *machine; /* of the verdict; NULL is written as "" */
+        bool unit_failed;    /* `why` only says so, and has the unit's own reason after its first colon */
 } TrialRecord;
 
 /* How far a trial has come by the clock of the engine that leads. Another leader begins again. */
 typedef struct TrialClock {
-        uint64_t lease;    /* that it was counted under */
-        Usec seen;         /* when the engine first saw the trial */
-        Usec spent;        /* of its timeout, before `counts_since` */
-        Usec counts_since; /* 0: it waits, which does not count */
-        Usec steady_since; /* 0: the unit does not run */
-        uint64_t run;      /* StateRecord.since of that run */
+        uint64_t lease; /* that it was counted under */
+        Usec seen;      /* when the engine first saw the trial */
+        Watch watch;
 } TrialClock;
 
 typedef struct RegistryRuns {
@@ -79,6 +77,8 @@ bool registry_text_has_keys(const RegistryUnit *unit);
 bool registry_state_is_dated(const Registry *registry, const RegistryUnit *unit);
 /* The unit's state on the machine, unless that is away or has booted since. `machine` may be NULL. */
 const RegistryState *registry_live_state(const Registry *registry, const char *machine, const RegistryUnit *unit);
+/* unit_verdict() of one of the unit's states. */
+UnitVerdict registry_verdict(const RegistryUnit *unit, const StateRecord *state);
 
 /* ---- writes, as in registry.h. Each succeeds only if its key still is as the mirror has it ---- */
 
