@@ -20,7 +20,7 @@ subdir('fake')
 
 # The list of tests that every supervisor must pass.
 if with_tests
-  libsupervisor_tests = static_library('supervisor-tests', 'test-supervisor-list.c', include_directories: source_root,
+  libsupervisor_tests = static_library('supervisor-tests', 'test-sequences.c', 'test-supervisor-list.c', include_directories: source_root,
                                        dependencies: [supervisor_dep, cmocka])
   supervisor_tests_dep = declare_dependency(link_with: libsupervisor_tests, dependencies: [supervisor_dep, supervisor_fake_dep])
   unit_tests += [

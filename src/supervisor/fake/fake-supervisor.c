@@ -10,13 +10,16 @@
 #include "unitfile/name.h"
 #include "unitfile/unitfile.h"
 
+enum { STOP_POST_MSEC = 20, FIRST_WITH_QUEUED = 254 };
+
 /* What is told later. */
 typedef struct Pending {
         ListNode link; /* by due time, then by age */
         Usec due;
         FakeOperation operation;
         char *unit;
-        bool cancelled;
+        bool is_carried_out; /* only its end has yet to be told */
+        bool is_own; /* the next step of a unit with FAKE_FOLLOWS_TEXT, which nobody has asked for */
         int r;
         Error error;
         SupervisorDone done;
@@ -36,6 +39,8 @@ typedef struct FakeUnit {
         SupervisorState state;
         StringList log;
         pid_t last_pid;
+        bool is_oneshot, remains, restarts_always, restarts_on_failure; /* by its text */
+        Usec restart_delay;
 } FakeUnit;
 
 struct SupervisorLog {
@@ -59,6 +64,7 @@ struct FakeSupervisor {
         unsigned failure_counts[FAKE_OPERATIONS];
         uint64_t counts[FAKE_OPERATIONS];
         pid_t next_pid;
+        unsigned systemd;
         bool forgetful;
         bool closing;
         void (*closed)(void *userdata);
@@ -169,6 +175,92 @@ static int check_loaded(FakeSupervisor *fake, Pending *pending) {
         return pending->r;
 }
 
+/* ---- units that follow their text ---- */
+
+static void tell_changes(FakeSupervisor *fake);
+
+static const char *setting_of(const UnitFile *file, const char *key) {
+        const UnitOption *option = unitfile_next(file, "Service", key, NULL);
+
+        return option ? option->value : "";
+}
+
+static void read_settings(FakeUnit *unit, const UnitFile *file) {
+        unit->is_oneshot = str_equals(setting_of(file, "Type"), "oneshot");
+        unit->remains = str_equals(setting_of(file, "RemainAfterExit"), "yes");
+        unit->restarts_always = str_equals(setting_of(file, "Restart"), "always");
+        unit->restarts_on_failure = unit->restarts_always || str_equals(setting_of(file, "Restart"), "on-failure");
+        if (str_parse_duration(slice_from(setting_of(file, "RestartSec")), &unit->restart_delay) < 0)
+                unit->restart_delay = 100 * USEC_PER_MSEC;
+}
+
+/* Without memory, the unit stays in its state. */
+static void plan_step(FakeUnit *unit, Usec delay) {
+        Pending *pending = calloc(1, sizeof(*pending));
+
+        if (!pending || !(pending->unit = strdup(unit->name))) {
+                free(pending);
+                return;
+        }
+        pending->operation = FAKE_START; /* so that a stop cancels it */
+        pending->is_own = true;
+        enqueue(unit->fake, pending, delay);
+}
+
+/* The start of a oneshot is over when its program has ended. */
+static void end_start(FakeUnit *unit) {
+        list_foreach(&unit->fake->pending, node) {
+                Pending *pending = container_of(node, Pending, link);
+
+                if (pending->due != USEC_INFINITY || !str_equals(pending->unit, unit->name))
+                        continue;
+                if (!str_equals(unit->state.result, "success"))
+                        pending->r = error_set(&pending->error, -EREMOTEIO, "%s failed (exit-code)", unit->name);
+                pending->is_carried_out = true;
+                list_unlink(&pending->link);
+                enqueue(unit->fake, pending, 0);
+                return;
+        }
+}
+
+static void run_program(FakeUnit *unit) {
+        unit->state.main_pid = unit->last_pid = ++unit->fake->next_pid;
+        unit->state.since = (WallUsec)unit->fake->now;
+        set_state(unit, unit->is_oneshot ? "activating" : "active", unit->is_oneshot ? "start" : "running", "success");
+}
+
+static void end_program(FakeUnit *unit, int status) {
+        unit->state.main_pid = 0;
+        unit->state.exit_code = CLD_EXITED;
+        unit->state.exit_status = status;
+        if (status == 0 && unit->remains) {
+                set_state(unit, "active", "exited", "success");
+                end_start(unit);
+                return;
+        }
+        set_state(unit, "deactivating", "stop-post", status == 0 ? "success" : "exit-code");
+        plan_step(unit, STOP_POST_MSEC * USEC_PER_MSEC);
+}
+
+static void take_step(FakeUnit *unit) {
+        const bool has_failed = !str_equals(unit->state.result, "success");
+        const char *result = has_failed ? "exit-code" : "success";
+
+        if (str_equals(unit->state.sub, "auto-restart") && unit->fake->systemd >= FIRST_WITH_QUEUED) {
+                set_state(unit, "activating", "auto-restart-queued", result);
+                plan_step(unit, USEC_PER_MSEC);
+        } else if (str_starts_with(unit->state.sub, "auto-restart")) {
+                unit->state.restarts++;
+                run_program(unit);
+        } else if (has_failed ? unit->restarts_on_failure : unit->restarts_always) {
+                set_state(unit, "activating", "auto-restart", result);
+                plan_step(unit, unit->restart_delay);
+        } else {
+                set_state(unit, has_failed ? "failed" : "inactive", has_failed ? "failed" : "dead", result);
+                end_start(unit);
+        }
+}
+
 /* ---- operations ---- */
 
 static void fake_load(Supervisor *supervisor, const char *name, Slice text, const char *tag, SupervisorDone done,
@@ -193,6 +285,7 @@ static void fake_load(Supervisor *supervisor, const char *name, Slice text, cons
                         unit->text = copy;
                         unit->text_length = text.length;
                         supervisor_set_word(unit->tag, sizeof(unit->tag), tag);
+                        read_settings(unit, &file);
                         unit->loaded = true;
                         set_state(unit, unit->state.active, unit->state.sub, unit->state.result);
                 } else {
@@ -244,9 +337,14 @@ static void fake_start(Supervisor *supervisor, const char *name, SupervisorDone 
         unit = loaded_unit(fake, name);
         unit->start_asked = true;
         cancel(fake, FAKE_STOP, name);
-        if (!is(unit, "active"))
+        if (unit->outcome == FAKE_FOLLOWS_TEXT && !is(unit, "active")) {
+                cancel(fake, FAKE_START, name);
+                run_program(unit);
+                pending->is_carried_out = true;
+        } else if (!is(unit, "active")) {
                 set_state(unit, "activating", "start", "success");
-        enqueue(fake, pending, unit->outcome == FAKE_HANGS ? USEC_INFINITY - fake->now : unit->start_delay);
+        }
+        enqueue(fake, pending, unit->outcome == FAKE_HANGS || (pending->is_carried_out && unit->is_oneshot) ? USEC_INFINITY - fake->now : unit->start_delay);
 }
 
 static void fake_stop(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata) {
@@ -325,11 +423,18 @@ static void finish_start(FakeSupervisor *fake, FakeUnit *unit, Pending *pending)
                 pending->r = error_set(&pending->error, -EREMOTEIO, "%s failed (exit-code)", unit->name);
                 break;
         case FAKE_HANGS:
+        case FAKE_FOLLOWS_TEXT:
                 break;
         }
 }
 
 static void finish_stop(FakeUnit *unit) {
+        if (unit->outcome == FAKE_FOLLOWS_TEXT && unit->state.main_pid > 0 && is(unit, "deactivating")) {
+                unit->state.main_pid = unit->state.exit_status = 0;
+                unit->state.exit_code = CLD_EXITED;
+                set_state(unit, "deactivating", "stop-post", "success");
+                tell_changes(unit->fake);
+        }
         if (is(unit, "deactivating")) {
                 unit->state.main_pid = 0;
                 set_state(unit, "inactive", "dead", "success");
@@ -362,11 +467,14 @@ static void finish_list(FakeSupervisor *fake, const Pending *pending) {
 static void finish(FakeSupervisor *fake, Pending *pending) {
         FakeUnit *unit = pending->unit ? map_get(&fake->units, slice_from(pending->unit)) : NULL;
 
-        if (pending->r < 0)
+        if (pending->r < 0 || pending->is_carried_out)
                 return;
         switch (pending->operation) {
         case FAKE_START:
-                finish_start(fake, unit, pending);
+                if (pending->is_own)
+                        take_step(unit);
+                else
+                        finish_start(fake, unit, pending);
                 break;
         case FAKE_STOP:
                 if (unit)
@@ -590,6 +698,10 @@ FakeSupervisor *fake_supervisor_new(const SupervisorEvents *events, void *userda
 
 /* ---- scripting ---- */
 
+void fake_supervisor_set_systemd(FakeSupervisor *fake, unsigned version) {
+        fake->systemd = version;
+}
+
 int fake_supervisor_script(FakeSupervisor *fake, const char *name, FakeOutcome outcome, Usec delay) {
         FakeUnit *unit = get_unit(fake, name);
 
@@ -635,7 +747,10 @@ void fake_supervisor_fail(FakeSupervisor *fake, FakeOperation operation, int r, 
 void fake_supervisor_unit_exits(FakeSupervisor *fake, const char *name, int status) {
         FakeUnit *unit = loaded_unit(fake, name);
 
-        if (unit && is(unit, "active"))
+        if (unit && unit->outcome == FAKE_FOLLOWS_TEXT) {
+                if (unit->state.main_pid > 0 && !is(unit, "deactivating"))
+                        end_program(unit, status);
+        } else if (unit && is(unit, "active"))
                 unit_ended(unit, CLD_EXITED, status, status == 0 ? "success" : "exit-code");
 }
 

@@ -10,6 +10,9 @@ typedef enum FakeOutcome {
         FAKE_COMPLETES, /* a oneshot: inactive again at once, with success */
         FAKE_FAILS,     /* failed, exit-code, status 1 */
         FAKE_HANGS,     /* stays in activating until it is stopped */
+        /* As systemd, by Type=oneshot, RemainAfterExit= and Restart=. Its program runs until fake_supervisor_unit_exits(),
+         * and exits with status 0 when it is stopped. It passes through the states of supervisor/test-sequences.c. */
+        FAKE_FOLLOWS_TEXT,
 } FakeOutcome;
 
 typedef enum FakeOperation {
@@ -40,6 +43,9 @@ Supervisor *fake_supervisor_return(FakeSupervisor *fake, const SupervisorEvents 
 
 /* From now on list() does not know what was started, as systemd's after a restart. */
 void fake_supervisor_forget_starts(FakeSupervisor *fake);
+
+/* The version of systemd whose states FAKE_FOLLOWS_TEXT has; at first 252. */
+void fake_supervisor_set_systemd(FakeSupervisor *fake, unsigned version);
 
 /* When the next thing is due; USEC_INFINITY: nothing is under way. */
 Usec fake_supervisor_next(const FakeSupervisor *fake);

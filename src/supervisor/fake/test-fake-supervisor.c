@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "supervisor/fake/fake-supervisor.h"
+#include "supervisor/test-sequences.h"
 #include "supervisor/test-supervisor-list.h"
 
 typedef struct FakeBackend {
@@ -103,8 +104,33 @@ static void test_scripted_failures_and_delays(void **state) {
         (void)fake_supervisor_run(fake, 100);
 }
 
+static unsigned systemd_version;
+
+static void prepare_sequence(void *backend, const char *unit) {
+        FakeSupervisor *fake = ((FakeBackend *)backend)->fake;
+
+        fake_supervisor_set_systemd(fake, systemd_version);
+        assert_int_equal(fake_supervisor_script(fake, unit, FAKE_FOLLOWS_TEXT, 50), 0);
+}
+
+static void script_sequence(void *backend, const char *unit, SequenceEnd end) {
+        FakeSupervisor *fake = ((FakeBackend *)backend)->fake;
+
+        if (end == SEQUENCE_IS_STOPPED)
+                supervisor_stop(fake_supervisor_base(fake), unit, NULL, NULL);
+        else
+                fake_supervisor_unit_exits(fake, unit, end == SEQUENCE_CRASHES);
+}
+
+static void test_programs_end_through_the_states_of_systemd(void **state) {
+        (void)state;
+        for (systemd_version = 252; systemd_version <= 257; systemd_version += 5)
+                check_sequences(&fake_backend, systemd_version, prepare_sequence, script_sequence);
+}
+
 int main(void) {
-        const struct CMUnitTest tests[] = {cmocka_unit_test(test_scripted_failures_and_delays)};
+        const struct CMUnitTest tests[] = {cmocka_unit_test(test_scripted_failures_and_delays),
+                                           cmocka_unit_test(test_programs_end_through_the_states_of_systemd)};
 
         return cmocka_run_group_tests(tests, NULL, NULL) + run_supervisor_tests(&fake_backend);
 }

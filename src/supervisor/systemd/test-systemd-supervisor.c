@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "os/run-program.h"
 #include "supervisor/systemd/systemd-supervisor.h"
+#include "supervisor/test-sequences.h"
 #include "supervisor/test-supervisor-list.h"
 
 static uv_loop_t loop;
@@ -293,8 +295,22 @@ static void test_a_file_of_somebody_else_is_not_replaced(void **state) {
         shell("test \"$(cat " LINKS "taken.service)\" = '[Unit]' && rm " LINKS "taken.service");
 }
 
+static const TestBackend real_backend = {list_open, list_unit, list_turn, list_reopen, NULL, list_release};
+
+static void test_programs_end_through_the_recorded_states(void **state) {
+        _cleanup_buffer_ Buffer version = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(run_program_output((const char *[]){"systemctl", "--version", NULL}, slice_from(""),
+                                            RUN_PROGRAM_OUTPUT_MAX, &version, NULL),
+                         0);
+        check_sequences(&real_backend, (unsigned)strtoul(buffer_string(&version) + strlen("systemd "), NULL, 10), NULL,
+                        NULL);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_programs_end_through_the_recorded_states),
                 cmocka_unit_test(test_links_come_and_go_with_their_unit),
                 cmocka_unit_test(test_a_file_of_somebody_else_is_not_replaced),
                 cmocka_unit_test(test_a_new_systemd_is_followed),
@@ -303,12 +319,12 @@ int main(void) {
         };
         int failed;
 
-        static const TestBackend backend = {list_open, list_unit, list_turn, list_reopen, NULL, list_release};
-
         if (!getenv("FAERING_TEST_SYSTEMD") || !systemd_is_running()) {
                 printf("skipped: needs a machine with systemd to try on, and FAERING_TEST_SYSTEMD=1\n");
                 return 77;
         }
-        failed = run_supervisor_tests(&backend);
+        if (getenv("FAERING_TEST_ONLY"))
+                cmocka_set_test_filter(getenv("FAERING_TEST_ONLY"));
+        failed = run_supervisor_tests(&real_backend);
         return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -215,9 +215,8 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
         (void)error;
         if (!unit || libsystemd.sd_bus_message_read(m, "s", &interface) < 0)
                 return 0;
-        /* what a unit has passed through is told, too: each signal of the common part is a state of its own */
-        if (str_equals(interface, SYSTEMD_DESTINATION ".Unit"))
-                tell_unit(s, unit);
+        /* What a unit has passed through is told, too, before this signal gives it the next state's process and result. */
+        tell_unit(s, unit);
         was_at_rest = is_at_rest(&unit->state);
         if (read_properties(unit, m) < 0)
                 return 0;
