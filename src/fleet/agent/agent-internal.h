@@ -58,6 +58,7 @@ typedef struct AgentUnit {
         WallUsec started_at;  /* when the agent last started it */
         bool has_begun;       /* the supervisor has run it since then */
         char *ended;          /* why it last failed or was restarted since then, or NULL */
+        bool interrupted;     /* it was told to stop since then, by fleet or by somebody else */
         AgentHold hold;
         AgentNetwork network;
 } AgentUnit;

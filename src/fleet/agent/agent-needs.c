@@ -152,7 +152,7 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitRequirements *requirem
 /* ---- Once= ---- */
 
 static bool has_run_to_its_end(const AgentUnit *unit) {
-        if (!unit->start_asked || unit->in_flight != TASK_NONE || unit->failure)
+        if (!unit->start_asked || unit->in_flight != TASK_NONE || unit->failure || unit->interrupted)
                 return false;
         return str_equals(unit->state.active, "active") ||
                (str_equals(unit->state.active, "inactive") && str_equals(unit->state.result, "success") &&
@@ -169,6 +169,8 @@ void agent_recall_run(AgentUnit *unit) {
         unit_hash_to_hex(&unit->hash, hash);
         unit->hold.finished = state && wanted && state->record.finished > 0 && state->index > wanted->order &&
                               str_equals(state->record.hash, hash);
+        unit->interrupted = state && state->record.interrupted && str_equals(state->record.hash, hash) &&
+                            !str_equals(unit->state.active, "active");
         unit->hold.round =
                 unit->hold.finished ? state->record.finished - 1 : registry_done(registry, unit->name)->round;
 }

@@ -158,6 +158,7 @@ void agent_do(Agent *agent, const ReconcileTask *task) {
                 touched_add(&agent->touched, NULL); /* without memory: with the next run */
                 return;
         }
+        unit->interrupted = task->kind == TASK_STOP || task->kind == TASK_UNLOAD;
         agent_attempt_task(unit, task->kind);
         if (task->kind == TASK_UNLOAD)
                 agent_remember(agent, unit);

@@ -75,6 +75,14 @@ void agent_note(Agent *agent, const char *format, ...) {
 
 /* ---- what the supervisor tells ---- */
 
+/* A program that ends by itself is gone before its unit stops, and a timeout has set the result by then. */
+static void note_interruption(AgentUnit *unit, const SupervisorState *state) {
+        if (str_equals(state->active, "deactivating"))
+                unit->interrupted |= state->main_pid > 0 && str_equals(state->result, "success");
+        else if (str_equals(state->active, "activating") || str_equals(state->active, "active"))
+                unit->interrupted &= unit->in_flight == TASK_STOP || unit->in_flight == TASK_UNLOAD;
+}
+
 static void on_changed(void *userdata, const char *name, const SupervisorState *state) {
         Agent *agent = userdata;
         AgentUnit *unit = agent_unit(agent, name);
@@ -86,6 +94,7 @@ static void on_changed(void *userdata, const char *name, const SupervisorState *
         if (failures_are_more(&before, state) && !agent_is_retrying(unit))
                 agent_count_failure(unit);
         (void)kept_state_set(&unit->state, &agent->words, state);
+        note_interruption(unit, state);
         agent_attempt_changed(unit, &before, state);
         agent_follow_health(unit);
         touched_add(&agent->touched, name);

@@ -440,6 +440,7 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
                 record->load = "loaded";
                 record->active = record->sub = "failed";
                 record->launched = true;
+                record->interrupted = false;
                 record->text = attempt->text ?: "";
                 record->ended = attempt->cause;
                 return;
