@@ -43,6 +43,7 @@ void agent_follow_health(AgentUnit *unit) {
         Agent *agent = unit->agent;
         bool active = unit->loaded && str_equals(unit->state.active, "active");
 
+        agent_follow_ports(unit);
         if (!agent->health || active == unit->watched || !registry_is_loaded(agent->registry))
                 return;
         unit->watched = active;
@@ -87,7 +88,11 @@ static void on_health_failed(void *userdata, const char *name) {
 
 int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober) {
         agent->health = health_new(ops, prober, on_health, on_health_failed, agent);
-        return agent->health ? 0 : -ENOMEM;
+        agent->ports = health_new(ops, prober, agent_ports_changed, NULL, agent);
+        if (!agent->health || !agent->ports)
+                return -ENOMEM;
+        health_set_eager(agent->ports);
+        return 0;
 }
 
 void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec now) {
@@ -97,6 +102,7 @@ void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec n
 
 void agent_disable_health(Agent *agent) {
         agent->health = health_free(agent->health);
+        agent->ports = health_free(agent->ports);
 }
 
 /* ---- failures ---- */

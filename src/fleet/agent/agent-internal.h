@@ -27,6 +27,8 @@ typedef struct AgentNetwork {
         AddressText address_text;
         uint64_t ticket;      /* that its start waits for; 0: none */
         Usec withdrawn_until; /* it is stopped then; 0: it is not withdrawn */
+        size_t open_ports;    /* so many of its published ports have accepted a connection in this run */
+        bool asks_port;       /* the next one is being asked */
 } AgentNetwork;
 
 typedef struct AgentUnit {
@@ -100,6 +102,7 @@ struct Agent {
         Usec forget;     /* when to look for old failures; 0: there are none */
         Usec now;        /* of the last run */
         Health *health;  /* NULL: nothing is asked */
+        Health *ports; /* asks published ports; NULL without `health` */
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
         SecretService *sealing;   /* NULL: no bundles are unpacked */
@@ -211,6 +214,12 @@ void agent_tend_disks(Agent *agent);
 
 /* agent-health.c: begins or ends the unit's check, as the unit is active or not. */
 void agent_follow_health(AgentUnit *unit);
+
+/* agent-ports.c */
+void agent_follow_ports(AgentUnit *unit);
+void agent_ports_changed(void *userdata, const char *name, HealthState state, const char *why);
+void agent_ports_adopt(AgentUnit *unit);
+void agent_ports_describe(const AgentUnit *unit, StateRecord *record);
 
 /* Makes an event of a failure. `why` is NULL if it is not known. */
 void agent_record_failure(AgentUnit *unit, const char *why);

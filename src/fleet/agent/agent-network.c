@@ -29,6 +29,8 @@ static void set_address(AgentUnit *unit, uint32_t address) {
 void agent_network_forget(AgentUnit *unit) {
         if (unit->agent->networking && unit->network.keys.n_networks > 0)
                 networking_part(unit->agent->networking, unit->name);
+        if (unit->network.asks_port && unit->agent->ports)
+                health_forget(unit->agent->ports, unit->name);
         unit_networking_deinit(&unit->network.keys);
         unit->network = (AgentNetwork){0};
 }

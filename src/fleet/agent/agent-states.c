@@ -61,6 +61,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         agent_hold_describe(unit, &record);
         agent_files_describe(unit, &record);
         agent_network_describe(unit, &record);
+        agent_ports_describe(unit, &record);
         return record;
 }
 

@@ -318,6 +318,8 @@ void agent_run(Agent *agent, Usec now) {
                 networking_run(agent->networking, now);
         if (agent->health)
                 health_run(agent->health, now);
+        if (agent->ports)
+                health_run(agent->ports, now);
         agent_settle_leave(agent);
 }
 
@@ -336,6 +338,7 @@ Usec agent_next(const Agent *agent) {
                 again = min_of(again, agent->disks.next);
                 again = min_of(again, agent->attempts_next);
         }
+        again = min_of(again, agent->ports ? health_next(agent->ports) : USEC_INFINITY);
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
 }
 
@@ -398,13 +401,16 @@ static void agent_meet(Agent *agent) {
                         agent_attempt_adopt(entry->value);
                         agent_recall_run(entry->value);
                         agent_network_adopt(entry->value);
+                        agent_ports_adopt(entry->value);
                 }
         if (!agent->met)
                 agent_adopt_files(agent);
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
-        map_foreach(&agent->units, entry)
+        map_foreach(&agent->units, entry) {
+                agent_follow_ports(entry->value);
                 agent_meet_state(entry->value);
+        }
         map_foreach(registry_machines(agent->registry), entry)
                 agent_answer_machine(agent, entry->value);
         agent_touch_all(agent);
@@ -494,7 +500,7 @@ Agent *agent_free(Agent *agent) {
                 agent_unit_free(entry->value);
         map_deinit(&agent->units);
         words_deinit(&agent->words);
-        health_free(agent->health);
+        agent_disable_health(agent);
         touched_deinit(&agent->touched);
         free(agent->disks.full);
         free(agent);

@@ -140,6 +140,7 @@ void attempt_succeed(Attempt *attempt) {
                 revive_dependents(attempt->unit);
         }
         forget_transients(attempt);
+        agent_follow_ports(attempt->unit);
         agent_touch_state(attempt->unit);
 }
 

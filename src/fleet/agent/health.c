@@ -36,6 +36,7 @@ struct Health {
         Map units; /* name → HealthUnit */
         Heap due;  /* HealthUnit */
         Usec now;  /* of the last run */
+        bool is_eager;
 };
 
 const char *health_state_to_string(HealthState state) {
@@ -54,6 +55,10 @@ Health *health_new(const HealthProbeOps *ops, void *prober, HealthChanged change
         if (health)
                 *health = (Health){.ops = ops, .prober = prober, .changed = changed, .failed = failed, .userdata = userdata};
         return health;
+}
+
+void health_set_eager(Health *health) {
+        health->is_eager = true;
 }
 
 static void unit_free(HealthUnit *unit) {
@@ -139,6 +144,8 @@ static Usec unit_pause(const HealthUnit *unit, HealthState state) {
         Usec age = unit->health->now - unit->begun;
         Usec pause = min_of(max_of(age / 16, QUICK_MSEC_MIN * USEC_PER_MSEC), QUICK_MSEC_MAX * USEC_PER_MSEC);
 
+        if (unit->health->is_eager)
+                return min_of(unit->interval, max_of(age / 64, pause));
         if (unit->check.kind != HEALTH_CONTAINER || age > (state == HEALTH_PENDING ? QUICK_SEC : NEW_SEC) * USEC_PER_SEC)
                 return unit->interval;
         return min_of(unit->interval, max_of(pause, unit->health->units.length * USEC_PER_MSEC));

@@ -53,6 +53,10 @@ typedef struct Health Health;
 /* All is borrowed; `failed` may be NULL. NULL without memory. */
 Health *health_new(const HealthProbeOps *ops, void *prober, HealthChanged changed, HealthFailed failed, void *userdata);
 
+/* From now on, a new unit is asked often, and less often as it gets older, down to its interval. `changed` may then forget
+ * a unit that passes, or watch it anew. */
+void health_set_eager(Health *health);
+
 /* Cancels what is under way. */
 Health *health_free(Health *health);
 
