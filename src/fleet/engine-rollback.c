@@ -104,6 +104,7 @@ static int judge(Engine *engine, const Picture *picture, RegistryRuns *runs, con
         }
         if (!buffer_string(&why))
                 return -ENOMEM;
+        runs->trial.is_too_slow = outcome == WATCH_TOO_SLOW;
         return conclude(engine, runs, machine, outcome == WATCH_PASSED ? TRIAL_PASSED : TRIAL_UNDOING,
                         buffer_string(&why), verdict.reason == REASON_FAILED || verdict.reason == REASON_RETRYING);
 }

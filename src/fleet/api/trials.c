@@ -15,6 +15,7 @@ typedef struct TrialWrite {
         TrialRecord record;
         char *text, *hash;
         uint64_t revised; /* of the unit when the request came */
+        bool renews;      /* it gives new times to the trial that is under way */
 } TrialWrite;
 
 static void write_release(FleetWrite *base) {
@@ -69,7 +70,7 @@ static void on_recorded(void *userdata, const StoreReply *reply) {
 
         if (!was_taken(write, reply))
                 return;
-        if (str_equals(write->record.from, write->record.to) ||
+        if (write->renews || str_equals(write->record.from, write->record.to) ||
             registry_swap_text(write->base.api->registry, write->base.name, write->revised, write->hash, on_swapped,
                                write) < 0)
                 fleet_write_finish(&write->base);
@@ -136,6 +137,23 @@ static int read_time(const json_t *body, const char *key, json_int_t otherwise, 
         return 0;
 }
 
+static int read_terms(const json_t *body, WatchTerms *terms, Error *error) {
+        const struct {
+                const char *key;
+                json_int_t otherwise;
+                Usec *value;
+        } times[] = {{"steadyMsec", STEADY_MSEC, &terms->steady},
+                     {"timeoutMsec", TIMEOUT_MSEC, &terms->timeout},
+                     {"patienceMsec", 0, &terms->patience},
+                     {"undecidedMsec", 0, &terms->undecided}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(times); i++)
+                if (read_time(body, times[i].key, times[i].otherwise, times[i].value, error) < 0)
+                        return -EINVAL;
+        terms->lasts = json_flag(body, "lasts");
+        return 0;
+}
+
 static int read_body(TrialWrite *write, Slice text, Error *error) {
         const Registry *registry = write->base.api->registry;
         const RegistryMachine *old = fleet_machine_below(registry, APPLICATIONS_KEYS);
@@ -153,8 +171,7 @@ static int read_body(TrialWrite *write, Slice text, Error *error) {
                         error, -EINVAL,
                         "machine %.8s (%s) runs a release that does not know trials. Upgrade all machines first",
                         old->id, old->record.address);
-        if ((r = read_time(body, "steadyMsec", STEADY_MSEC, &write->record.terms.steady, error)) < 0 ||
-            (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.terms.timeout, error)) < 0 ||
+        if ((r = read_terms(body, &write->record.terms, error)) < 0 ||
             (r = fleet_parse_options(json_object_get(body, "options"), &file, error)) < 0 ||
             (r = unit_validate_options(&file, error)) < 0 ||
             (r = fleet_admit_keys(write->base.api, &file, write->base.name, error)) < 0 ||
@@ -180,6 +197,36 @@ static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
                 check_sent(write, registry_put_text(api->registry, write->hash, write->text, on_text, write));
 }
 
+/* ---- PATCH: other times, which count from now on ---- */
+
+static int read_renewal(TrialWrite *write, Slice text, Error *error) {
+        const TrialRecord *trial = registry_trial(write->base.api->registry, write->base.name);
+        json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
+
+        if (!json_is_object(body))
+                return error_set(error, -EINVAL, "the body must be a JSON object with the trial's times");
+        if (!trial || trial->state != TRIAL_RUNNING)
+                return error_set(error, -EBUSY, "no trial of %s is under way", write->base.name);
+        memcpy(write->record.from, trial->from, sizeof(trial->from));
+        memcpy(write->record.to, trial->to, sizeof(trial->to));
+        return read_terms(body, &write->record.terms, error);
+}
+
+static void renew_trial(FleetApi *api, HttpRequest *request, const char *name) {
+        TrialWrite *write = write_new(api, request, name);
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!write)
+                return;
+        write->renews = true;
+        r = read_renewal(write, http_request_body(request), &error);
+        if (r < 0)
+                refuse(write, r, &error);
+        else
+                check_sent(write, registry_put_trial(api->registry, name, &write->record, on_recorded, write));
+}
+
 /* ---- GET ---- */
 
 void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
@@ -195,6 +242,8 @@ void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
                                                            : trial->why);
         if (colon)
                 json_field_string(json, "detail", colon + strlen(": "));
+        if (trial->is_too_slow)
+                json_field_bool(json, "tooSlow", true);
         json_field_string(json, "from", trial->from);
         json_field_string(json, "to", trial->to);
         json_field_string(json, "machine", trial->machine);
@@ -208,8 +257,10 @@ void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path) 
 
         if (http_request_method(request) == HTTP_METHOD_PUT) {
                 put_trial(api, request, path);
+        } else if (http_request_method(request) == HTTP_METHOD_PATCH) {
+                renew_trial(api, request, path);
         } else if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET and PUT supported against this resource");
+                fleet_fail(request, 405, "only GET, PUT and PATCH supported against this resource");
         } else if (!trial) {
                 fleet_fail(request, 404, "the unit has had no trial");
         } else {

@@ -68,6 +68,10 @@ int trial_record_read(const char *json, TrialRecord *ret) {
         TrialRecord record = {
                 .terms.steady = number_of(object, "steadyMsec") * USEC_PER_MSEC,
                 .terms.timeout = number_of(object, "timeoutMsec") * USEC_PER_MSEC,
+                .terms.patience = number_of(object, "patienceMsec") * USEC_PER_MSEC,
+                .terms.undecided = number_of(object, "undecidedMsec") * USEC_PER_MSEC,
+                .terms.lasts = json_flag(object, "lasts"),
+                .is_too_slow = json_flag(object, "tooSlow"),
                 .why = strdup(json_text(object, "why")),
                 .machine = strdup(json_text(object, "machine")),
                 .unit_failed = json_flag(object, "unitFailed"),
@@ -98,6 +102,14 @@ int trial_record_write(const TrialRecord *record, Buffer *to) {
         json_field_string(&json, "to", record->to);
         json_field_u64(&json, "steadyMsec", record->terms.steady / USEC_PER_MSEC);
         json_field_u64(&json, "timeoutMsec", record->terms.timeout / USEC_PER_MSEC);
+        if (record->terms.patience > 0) {
+                json_field_u64(&json, "patienceMsec", record->terms.patience / USEC_PER_MSEC);
+                json_field_u64(&json, "undecidedMsec", record->terms.undecided / USEC_PER_MSEC);
+        }
+        if (record->terms.lasts)
+                json_field_bool(&json, "lasts", true);
+        if (record->is_too_slow)
+                json_field_bool(&json, "tooSlow", true);
         json_field_string(&json, "why", record->why ?: "");
         json_field_string(&json, "machine", record->machine ?: "");
         if (record->unit_failed)

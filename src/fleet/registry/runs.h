@@ -31,6 +31,7 @@ typedef struct TrialRecord {
         WatchTerms terms;    /* what the unit's text says is not stored, and neither is `crashing` */
         char *why, *machine; /* of the verdict; NULL is written as "" */
         bool unit_failed;    /* `why` only says so, and has the unit's own reason after its first colon */
+        bool is_too_slow;    /* it was undone because its time was over */
 } TrialRecord;
 
 /* How far a trial has come by the clock of the engine that leads. Another leader begins again. */
