@@ -16,6 +16,7 @@ typedef struct AgentHold {
         bool skipped;   /* it has Once=, and has finished before */
         bool remains;   /* it has RemainAfterExit= */
         bool finished;  /* it has Once=, and has finished here */
+        bool restarts;  /* it is being stopped for the next round */
         uint64_t round; /* of its DoneRecord, that its run here belongs to */
 } AgentHold;
 

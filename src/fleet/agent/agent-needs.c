@@ -1,6 +1,7 @@
 /*
  * Holds a unit's start back: until its Needs= are met, until its group has stopped on the machine that it comes from,
- * until the cluster network is ready, and for good if it has Once= and has finished before. Nothing here stops a unit that runs.
+ * until the cluster network is ready, and for good if it has Once= and has finished before. A unit that runs is stopped
+ * here only when people have asked for another run.
  *
  * After a power cut the store still has the states from before it, and for a while the machines' registrations, too.
  * So a state counts only if it was written after this machine last registered. A waiting unit's state names the unit
@@ -149,7 +150,7 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitRequirements *requirem
         return agent_network_holds(unit, &progress) && wait_for(unit, unit->name, progress);
 }
 
-/* ---- Once= ---- */
+/* ---- Once= and restarts ---- */
 
 static bool has_run_to_its_end(const AgentUnit *unit) {
         if (!unit->start_asked || unit->in_flight != TASK_NONE || unit->failure || unit->interrupted)
@@ -171,8 +172,27 @@ void agent_recall_run(AgentUnit *unit) {
                               str_equals(state->record.hash, hash);
         unit->interrupted = state && state->record.interrupted && str_equals(state->record.hash, hash) &&
                             !str_equals(unit->state.active, "active");
-        unit->hold.round =
-                unit->hold.finished ? state->record.finished - 1 : registry_done(registry, unit->name)->round;
+        if (unit->hold.finished)
+                unit->hold.round = state->record.finished - 1;
+        else if (state && state->record.round > 0) /* a restart may have been asked for while no agent was there */
+                unit->hold.round = state->record.round - 1;
+        else
+                unit->hold.round = registry_done(registry, unit->name)->round;
+}
+
+/* Whether the unit must stop, because people want another run. */
+static bool follow_round(AgentUnit *unit) {
+        const DoneRecord *record = registry_done(unit->agent->registry, unit->name);
+
+        if (record->unreadable || unit->hold.round == record->round)
+                return false;
+        unit->hold.finished = false;
+        unit->hold.restarts = unit->start_asked;
+        if (unit->hold.restarts)
+                return true;
+        agent_drop_attempt(unit); /* it need not wait for its next attempt */
+        unit->hold.round = record->round;
+        return false;
 }
 
 /* Whether the unit must not be running now. */
@@ -183,12 +203,6 @@ static bool follow_once(AgentUnit *unit, const RegistryUnit *wanted, bool launch
                 return launches && !unit->start_asked &&
                        wait_for(unit, unit->name,
                                 str_printf(PROGRESS_WAITING "a release that can read the record done/%s", unit->name));
-        if (unit->hold.round != record->round) { /* people want another run */
-                unit->hold.finished = false;
-                if (unit->start_asked)
-                        return true;
-                unit->hold.round = record->round;
-        }
         unit->hold.finished |= has_run_to_its_end(unit);
         unit->hold.skipped = launches && !unit->start_asked &&
                              (unit->hold.finished || registry_is_done(unit->agent->registry, wanted));
@@ -202,7 +216,7 @@ void agent_release_hold(AgentUnit *unit) {
         list_unlink(&unit->hold.link);
         free(take_ptr(unit->hold.awaits));
         free(take_ptr(unit->hold.progress));
-        unit->hold.skipped = false;
+        unit->hold.skipped = unit->hold.restarts = false;
 }
 
 void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesired *desired) {
@@ -228,7 +242,7 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
                         desired->hash = unit->hash;
                 return;
         }
-        if ((text.requirements.once && follow_once(unit, wanted, launches)) ||
+        if (follow_round(unit) || (text.requirements.once && follow_once(unit, wanted, launches)) ||
             (launches && !unit->start_asked && must_wait_to_start(unit, &text.requirements)))
                 desired->state = UNIT_LOADED;
 }
@@ -239,6 +253,8 @@ void agent_hold_describe(const AgentUnit *unit, StateRecord *record) {
 
         if (wanted && registry_state_is_dated(unit->agent->registry, wanted) && str_equals(record->active, "active"))
                 record->since = (uint64_t)unit->state.since / USEC_PER_SEC;
+        if (wanted && registry_text_has_keys(wanted))
+                record->round = unit->hold.round + 1;
         record->finished = unit->hold.finished ? unit->hold.round + 1 : 0;
         record->launched |= unit->hold.skipped || unit->hold.awaits;
         if (unit->hold.skipped) { /* as if it had just finished */

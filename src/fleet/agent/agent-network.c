@@ -114,7 +114,7 @@ static bool must_stop_at_once(const AgentUnit *unit, const RegistryUnit *wanted,
         if (!wanted || wanted->desired != UNIT_LAUNCHED)
                 return false;
         if (desired) /* it rests, or waits for its next attempt */
-                return desired->state != UNIT_LAUNCHED;
+                return desired->state != UNIT_LAUNCHED && !unit->hold.restarts;
         return unit->network.is_exclusive || unit->volumes.length > 0;
 }
 

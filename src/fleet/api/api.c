@@ -259,6 +259,7 @@ static const Route routes[] = {
         {"/faering/v1", "done", .handle = fleet_done_handle, .only = "DELETE"},
         {"/faering/v1", "instances", .handle = fleet_instances_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "transfers", .handle = fleet_transfers_handle},
+        {"/faering/v1", "restarts", .handle = fleet_restarts_handle, .only = "POST"},
         {"/faering/v1", "trials", .handle = fleet_trials_handle},
         {"/faering/v1", "events", .handle = fleet_events_handle},
         {"/faering/v1", "explain", .handle = fleet_explain_handle, .only = "GET"},

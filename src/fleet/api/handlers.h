@@ -117,6 +117,7 @@ void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *pa
 void fleet_rolls_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_restarts_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volumes_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -51,6 +51,7 @@ static int write_wait(JsonWriter *json, const Registry *registry, const Picture 
 static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit,
                           bool with_text) {
         const RegistryMachine *machine = unit->machine ? registry_machine(registry, unit->machine) : NULL;
+        const RegistryState *state = registry_live_state(registry, unit->machine, unit);
         const TrialRecord *trial = registry_trial(registry, unit->name);
 
         json_begin_object(json);
@@ -63,7 +64,11 @@ static int write_instance(JsonWriter *json, const Registry *registry, const Pict
         json_field_string(json, "hostname", machine ? registry_hostname(registry, machine) : "");
         json_field_string(json, "address", machine ? machine->record.address ?: "" : "");
         json_field_bool(json, "present", machine && machine->present);
-        write_state(json, registry_live_state(registry, unit->machine, unit));
+        write_state(json, state);
+        json_field_bool(json, "restartable", state && state->record.round > 0);
+        json_field_bool(json, "restarting",
+                        state && state->record.round > 0 &&
+                                state->record.round != registry_done(registry, unit->name)->round + 1);
         json_field_bool(json, "done", registry_is_done(registry, unit));
         if (write_wait(json, registry, picture, picture_unit(picture, unit->name)) < 0)
                 return -ENOMEM;

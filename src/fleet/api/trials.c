@@ -1,4 +1,4 @@
-/* trials: a new text that the engine takes back if it fails; done: another run of a unit with Once=. See
+/* trials: a new text that the engine takes back if it fails; done and restarts: another run of a unit. See
  * docs/formats/fleet-applications.md. */
 
 #include <errno.h>
@@ -278,21 +278,41 @@ static void on_undone(void *userdata, const StoreReply *reply) {
                 fleet_write_finish(&write->base);
 }
 
+static void begin_round(FleetApi *api, HttpRequest *request, const RegistryUnit *unit, const char *phrase) {
+        TrialWrite *write;
+
+        if (registry_done(api->registry, unit->name)->unreadable) {
+                fleet_fail(request, 409, "a later release wrote the unit's record in done/; upgrade this machine");
+                return;
+        }
+        write = write_new(api, request, unit->name);
+        if (!write)
+                return;
+        fleet_write_describe(&write->base, (Event){.action = "restarted", .phrase = phrase}, NULL);
+        check_sent(write, registry_undo_done(api->registry, unit->name, unit->hash, on_undone, write));
+}
+
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const RegistryUnit *unit = fleet_find_unit(api, path);
         const Picture *picture = api->picture(api->userdata);
         const PictureUnit *pictured = unit && picture ? picture_unit(picture, path) : NULL;
-        TrialWrite *write;
 
         if (!picture)
                 fleet_fail(request, 500, "out of memory");
         else if (!pictured || !pictured->requirements->once)
                 fleet_fail(request, 404, pictured ? "the unit does not have Once=" : "unit does not exist");
-        else if (registry_done(api->registry, path)->unreadable)
-                fleet_fail(request, 409, "a later release wrote the unit's record in done/; upgrade this machine");
-        else if ((write = write_new(api, request, path))) {
-                fleet_write_describe(&write->base, (Event){.action = "restarted", .phrase = "is to run once more"},
-                                     NULL);
-                check_sent(write, registry_undo_done(api->registry, path, unit->hash, on_undone, write));
-        }
+        else
+                begin_round(api, request, unit, "is to run once more");
+}
+
+/* One write, so a client that dies cannot leave the unit stopped. instances tells whether the unit's agent would act on it. */
+void fleet_restarts_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const RegistryUnit *unit = fleet_find_unit(api, path);
+
+        if (!unit)
+                fleet_fail(request, 404, "unit does not exist");
+        else if (!registry_text_has_keys(unit))
+                fleet_fail(request, 400, "only a unit with keys such as Files= or Needs= can be restarted this way");
+        else
+                begin_round(api, request, unit, "was restarted");
 }

@@ -2,7 +2,7 @@
 /*
  * What the cluster remembers of a unit's runs: docs/formats/fleet-applications.md. Both keys go with their unit.
  *
- *     done/NAME                    the texts of a unit with Once= that have finished    by the engine, and by the API
+ *     done/NAME                    finished texts with Once=, and requests to restart   by the engine, and by the API
  *     trial/NAME                   a new text on trial, or the verdict                  by the API, and by the engine
  */
 
