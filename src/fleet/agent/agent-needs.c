@@ -14,11 +14,13 @@
 
 typedef struct UnitText {
         UnitRequirements requirements;
+        StringList optional; /* the units of its Needs= that it does without while their machine is away */
         bool oneshot, remains;
 } UnitText;
 
 static void unit_text_deinit(UnitText *text) {
         unit_requirements_deinit(&text->requirements);
+        string_list_deinit(&text->optional);
 }
 
 static bool read_text(const char *text, const char *name, UnitText *ret) {
@@ -30,6 +32,10 @@ static bool read_text(const char *text, const char *name, UnitText *ret) {
         ret->oneshot = unit_is_oneshot(&file);
         for (const UnitOption *option = NULL; (option = unitfile_next(&file, "Service", "RemainAfterExit", option));)
                 (void)str_parse_bool(slice_from(option->value), &ret->remains);
+        /* The key is not in [X-Fleet], where 0.3.0 would refuse the whole unit for it. */
+        for (const UnitOption *option = NULL; (option = unitfile_next(&file, "X-Faering", "Optional", option));)
+                if (string_list_add(&ret->optional, option->value) < 0)
+                        return false;
         return true;
 }
 
@@ -80,8 +86,14 @@ static bool is_met(Agent *agent, const RegistryUnit *unit, NeedKind kind) {
         return false;
 }
 
+static bool is_away(const Agent *agent, const RegistryUnit *unit) {
+        const RegistryMachine *machine = unit->machine ? registry_machine(agent->registry, unit->machine) : NULL;
+
+        return unit->machine && !(machine && machine->present);
+}
+
 /* The name of a unit that is not as far as the need asks; NULL: all are. */
-static const char *find_unmet(Agent *agent, const UnitNeed *need) {
+static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_optional) {
         bool any = false;
 
         if (unit_name_split(slice_from(need->unit)).kind != UNIT_NAME_TEMPLATE)
@@ -92,6 +104,8 @@ static const char *find_unmet(Agent *agent, const UnitNeed *need) {
                 if (!unit->hash || !is_instance_of(unit->name, need->unit))
                         continue;
                 any = true;
+                if (is_optional && is_away(agent, unit))
+                        continue;
                 /* what is wanted of a new unit may not have arrived yet */
                 if ((unit->desired != UNIT_INACTIVE || !unit->desired_index) && !is_met(agent, unit, need->kind))
                         return unit->name;
@@ -110,9 +124,10 @@ static bool wait_for(AgentUnit *unit, const char *name, char *progress) {
         return true;
 }
 
-static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
+static bool must_wait(AgentUnit *unit, const UnitText *text) {
         static const char *const goals[] = {
                 [NEED_STARTED] = "to start", [NEED_HEALTHY] = "to be healthy", [NEED_DONE] = "to finish"};
+        const UnitRequirements *requirements = &text->requirements;
         Agent *agent = unit->agent;
         const char *name = requirements->together.length > 0 && agent->events->lingers
                                    ? agent->events->lingers(agent->userdata, unit->name)
@@ -124,7 +139,7 @@ static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
         for (size_t i = 0; i < requirements->n_needs; i++) {
                 const RegistryUnit *other;
 
-                name = find_unmet(agent, &requirements->needs[i]);
+                name = find_unmet(agent, &requirements->needs[i], string_list_contains(&text->optional, requirements->needs[i].unit));
                 if (!name)
                         continue;
                 other = registry_unit(agent->registry, name);
@@ -140,10 +155,10 @@ static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
 }
 
 /* The network comes last: its document must know what the unit has waited for. */
-static bool must_wait_to_start(AgentUnit *unit, const UnitRequirements *requirements) {
+static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
         char *progress;
 
-        if (must_wait(unit, requirements)) {
+        if (must_wait(unit, text)) {
                 unit->network.ticket = 0;
                 return true;
         }
@@ -238,12 +253,12 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
         unit->hold.remains = text.remains;
         if (!same) { /* the earlier text runs on for as long as the new one could not start */
                 if (launches && unit->start_asked && str_equals(unit->state.sub, "running") &&
-                    must_wait(unit, &text.requirements))
+                    must_wait(unit, &text))
                         desired->hash = unit->hash;
                 return;
         }
         if (follow_round(unit) || (text.requirements.once && follow_once(unit, wanted, launches)) ||
-            (launches && !unit->start_asked && must_wait_to_start(unit, &text.requirements)))
+            (launches && !unit->start_asked && must_wait_to_start(unit, &text)))
                 desired->state = UNIT_LOADED;
 }
 
