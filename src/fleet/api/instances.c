@@ -80,14 +80,14 @@ static int write_instance(JsonWriter *json, const Registry *registry, const Pict
         return 0;
 }
 
-static int write_instances(const FleetApi *api, const char *prefix, bool with_text, Buffer *body) {
-        const Picture *picture = api->picture(api->userdata);
+int fleet_write_instances(const Registry *registry, const Picture *picture, uint64_t changes, const char *prefix,
+                          bool with_text, Buffer *body) {
         _cleanup_string_list_ StringList names = {0};
         JsonWriter json = json_writer(body);
 
         if (!picture)
                 return -ENOMEM;
-        map_foreach (registry_units(api->registry), entry) {
+        map_foreach (registry_units(registry), entry) {
                 const RegistryUnit *unit = entry->value;
 
                 if (registry_unit_is_complete(unit) && str_starts_with(unit->name, prefix) &&
@@ -96,11 +96,10 @@ static int write_instances(const FleetApi *api, const char *prefix, bool with_te
         }
         string_list_sort(&names);
         json_begin_object(&json);
-        json_field_u64(&json, "changes", api->changes);
+        json_field_u64(&json, "changes", changes);
         json_field_array(&json, "units");
         for (size_t i = 0; i < names.length; i++)
-                if (write_instance(&json, api->registry, picture, registry_unit(api->registry, names.items[i]),
-                                   with_text) < 0)
+                if (write_instance(&json, registry, picture, registry_unit(registry, names.items[i]), with_text) < 0)
                         return -ENOMEM;
         json_end_array(&json);
         json_end_object(&json);
@@ -116,7 +115,8 @@ void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *pat
             (url_query_get(http_request_query(request), "text", &text) > 0 &&
              str_parse_bool(buffer_slice(&text), &with_text) < 0))
                 fleet_fail(request, 400, "prefix must be percent-encoded, and text must be true or false");
-        else if (write_instances(api, buffer_string(&prefix) ?: "", with_text, &body) < 0)
+        else if (fleet_write_instances(api->registry, api->picture(api->userdata), api->changes,
+                                       buffer_string(&prefix) ?: "", with_text, &body) < 0)
                 fleet_fail(request, 500, "out of memory");
         else
                 fleet_respond_json(request, &body);
