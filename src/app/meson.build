@@ -4,6 +4,8 @@ app_sources = files(
   'diff.c',
   'draft.c',
   'instance.c',
+  'model/pairs.c',
+  'model/version.c',
   'mounts.c',
   'names.c',
   'networks.c',

@@ -1,0 +1,185 @@
+/* Makes and frees versions, and answers what follows from one version alone. */
+#include "app/model/version.h"
+
+#include <errno.h>
+
+#include "base/array.h"
+#include "base/json.h"
+
+const char *const copy_key_names[COPY_KEYS] = {"every", "keep", "pause", "to"};
+
+Version *version_new(const char *name) {
+        _cleanup_version_ Version *version = calloc(1, sizeof(*version));
+
+        if (!version)
+                return NULL;
+        *version = (Version){
+                .references = 1, .by = "", .folder = "", .commit = "", .bound = "", .networks = json_object()};
+        if (!version->networks || keep_text(&version->room, name, &version->name) < 0)
+                return NULL;
+        return take_ptr(version);
+}
+
+Version *version_ref(Version *version) {
+        if (version)
+                version->references++;
+        return version;
+}
+
+static void service_free(Service *service) {
+        StringList *lists[] = {&service->image.volumes, &service->ports,   &service->bridges,     &service->replaced,
+                               &service->together,      &service->volumes, &service->own_volumes, &service->room};
+
+        for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+                string_list_deinit(lists[i]);
+        for (size_t i = 0; i < service->n_cluster; i++)
+                string_list_deinit(&service->cluster[i].names);
+        json_decref(service->image.health);
+        pairs_deinit(&service->publish);
+        pairs_deinit(&service->data);
+        free(service->cluster);
+        free(service->needs);
+        free(service);
+}
+
+Version *version_unref(Version *version) {
+        if (!version || --version->references > 0)
+                return NULL;
+        for (size_t i = 0; i < version->n_services; i++)
+                service_free(version->services[i]);
+        free(version->services);
+        map_deinit(&version->by_name);
+        json_decref(version->networks);
+        string_list_deinit(&version->uploads);
+        string_list_deinit(&version->room);
+        free(version);
+        return NULL;
+}
+
+Service *version_add_service(Version *version, const char *name) {
+        Service *service = calloc(1, sizeof(*service));
+
+        if (!service)
+                return NULL;
+        *service = (Service){.unit = "",
+                             .timer = "",
+                             .bundle = "",
+                             .schedule = "",
+                             .cleaned = "",
+                             .image = {.name = "", .use = "", .tag = "", .platform = ""}};
+        if (keep_text(&service->room, name, &service->name) < 0 ||
+            array_reserve(&version->services, &version->capacity, version->n_services + 1) < 0 ||
+            map_put(&version->by_name, slice_from(service->name), service, NULL) < 0) {
+                service_free(service);
+                return NULL;
+        }
+        version->services[version->n_services++] = service;
+        return service;
+}
+
+Service *version_service(const Version *version, const char *name) {
+        return version ? map_get(&version->by_name, slice_from(name)) : NULL;
+}
+
+bool version_is_tied(const Version *version) {
+        version_foreach (version, service)
+                if (service->volumes.length > 0)
+                        return true;
+        return false;
+}
+
+static bool share_machine(const Service *a, const Service *b) {
+        for (size_t i = 0; i < a->together.length; i++)
+                if (string_list_contains(&b->together, a->together.items[i]))
+                        return true;
+        return !a->is_spread && !b->is_spread;
+}
+
+int version_group_of(const Version *version, const char *service, StringList *members) {
+        if (!version_service(version, service))
+                return 0;
+        if (string_list_add(members, service) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < members->length && members->length < version->n_services; i++) {
+                const Service *member = version_service(version, members->items[i]);
+
+                version_foreach (version, other)
+                        if (share_machine(member, other) && list_add_once(members, other->name) < 0)
+                                return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Without memory for the whole group, it judges by a part. */
+bool version_stays_with_data(const Version *version, const char *service) {
+        _cleanup_string_list_ StringList members = {0};
+
+        (void)version_group_of(version, service, &members);
+        for (size_t i = 0; i < members.length; i++)
+                if (version_service(version, members.items[i])->volumes.length > 0)
+                        return true;
+        return false;
+}
+
+bool bridge_changes(const json_t *from, const json_t *to, const char *name) {
+        const json_t *old = json_object_get(from, name), *new = json_object_get(to, name);
+
+        return old && new &&
+               !str_equals(json_text(json_object_get(old, "Labels"), APP_SETTINGS_LABEL),
+                           json_text(json_object_get(new, "Labels"), APP_SETTINGS_LABEL));
+}
+
+/* ---- a service ---- */
+
+int service_add_need(Service *service, const char *other, NeedKind kind, bool is_optional) {
+        Dependency need = {.kind = kind, .is_optional = is_optional};
+
+        if (array_reserve(&service->needs, &service->needs_capacity, service->n_needs + 1) < 0 ||
+            keep_text(&service->room, other, &need.service) < 0)
+                return -ENOMEM;
+        service->needs[service->n_needs++] = need;
+        return 0;
+}
+
+const ServiceNetwork *service_membership(const Service *service, const char *network) {
+        for (size_t i = 0; i < service->n_cluster; i++)
+                if (str_equals(service->cluster[i].network, network))
+                        return &service->cluster[i];
+        return NULL;
+}
+
+ServiceNetwork *service_join(Service *service, const char *network) {
+        const ServiceNetwork *known = service_membership(service, network);
+        ServiceNetwork membership = {0};
+
+        if (known)
+                return &service->cluster[known - service->cluster];
+        if (array_reserve(&service->cluster, &service->cluster_capacity, service->n_cluster + 1) < 0 ||
+            keep_text(&service->room, network, &membership.network) < 0)
+                return NULL;
+        service->cluster[service->n_cluster] = membership;
+        return &service->cluster[service->n_cluster++];
+}
+
+bool service_unit_has(const Service *service, const char *key, const char *value) {
+        for (const char *at = strchr(service->unit, '\n'); at; at = strchr(at, '\n')) {
+                at++;
+                if (!str_starts_with(at, key) || at[strlen(key)] != '=')
+                        continue;
+                at += strlen(key) + 1;
+                if (str_starts_with(at, value) && strchr(" \n", at[strlen(value)]))
+                        return true;
+        }
+        return false;
+}
+
+int service_check_replicas(const Service *service, uint64_t replicas, Error *error) {
+        if (replicas > APP_REPLICAS_MAX)
+                return error_set(error, -EINVAL, "a service can have 0 to %d instances", APP_REPLICAS_MAX);
+        if (replicas > 1 && service->ports.length > 0 && service_shares_machine(service))
+                return error_set(error, -EINVAL,
+                                 "%s can have only one instance, because it publishes the port %s and its instances "
+                                 "share a machine. Use --publish instead of the port, or give a range of ports",
+                                 service->name, service->ports.items[0]);
+        return 0;
+}

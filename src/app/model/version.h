@@ -1,0 +1,169 @@
+#pragma once
+/*
+ * A version of an application: its services with their units, images and bundles, and never data. A draft fills one, and
+ * it does not change once it has a number. version-json.c has its stored form (docs/formats/applications.md). Pure.
+ *
+ * No text is ever NULL. One that a version or a service lacks is "".
+ */
+#include "app/model/pairs.h"
+#include "app/names.h"
+#include "base/map.h"
+#include "fleet/unit/fleet-options.h"
+
+typedef enum ServiceKind {
+        SERVICE_LASTING,
+        SERVICE_JOB,       /* it runs once, to its end */
+        SERVICE_SCHEDULED, /* a timer starts it */
+} ServiceKind;
+
+typedef enum CopyKey { COPY_KEY_EVERY, COPY_KEY_KEEP, COPY_KEY_PAUSE, COPY_KEY_TO, COPY_KEYS } CopyKey;
+
+extern const char *const copy_key_names[COPY_KEYS];
+
+/* An entry of depends_on. */
+typedef struct Dependency {
+        const char *service;
+        NeedKind kind;
+        bool is_optional; /* it is not waited for while its machine is away */
+} Dependency;
+
+/* A service's place in one network of the cluster network. */
+typedef struct ServiceNetwork {
+        const char *network;
+        bool is_internal;
+        StringList names;
+} ServiceNetwork;
+
+typedef struct ServiceImage {
+        const char *name; /* as people read it */
+        const char *use;  /* for the container: a digest, or `tag` */
+        const char *tag, *platform;
+        bool is_built;
+        StringList volumes; /* the paths of its VOLUME lines */
+        json_t *health;     /* the times of its check, as the engine describes them; may be NULL */
+} ServiceImage;
+
+typedef struct Service {
+        const char *name;
+        ServiceKind kind;
+        unsigned replicas;
+        const char *unit, *timer; /* the text of all its instances, without the settings for copies */
+        const char *bundle, *schedule;
+        ServiceImage image;
+        bool has_buildkit_rules; /* its image was built by them */
+        bool has_old_unit;       /* its unit is still the one that 0.3.0 has written */
+        uint64_t health_msec;    /* how long its health check may take to decide; 0: it has none */
+        Dependency *needs;
+        size_t n_needs, needs_capacity;
+
+        StringList ports, bridges;
+        ServiceNetwork *cluster;
+        size_t n_cluster, cluster_capacity;
+        Pairs publish;       /* HOST[/PATH] → the container's port */
+        StringList replaced; /* the ports of the file that the entrance replaces */
+        uint16_t link_port;  /* for a browser; 0: none */
+        bool link_is_https;
+
+        bool is_spread;      /* fleet places it by itself. Otherwise it is on bridges, with its whole application */
+        StringList together; /* the words of its Together= */
+        StringList volumes, own_volumes;
+        Pairs data;                    /* path in the container → its source */
+        bool writes_data;              /* it has data, or a device, that two containers must not write to at once */
+        const char *copies[COPY_KEYS]; /* as the file has them; NULL: not set */
+        const char *cleaned;           /* the digest of its files, if it removes those that their source has lost */
+
+        StringList room; /* owns the texts */
+} Service;
+
+typedef struct Version {
+        unsigned references;
+        const char *name;
+        unsigned number, previous; /* 0: none */
+        int64_t time;              /* seconds since 1970 */
+        const char *by;
+        const char *folder, *commit; /* that it was deployed from */
+        const char *bound;           /* why it needs bridges */
+        Service **services;          /* each comes after those that it depends on */
+        size_t n_services, capacity;
+        Map by_name;
+        json_t *networks; /* name → the body that creates that bridge */
+        StringList uploads;
+        StringList room;
+} Version;
+
+/* NULL without memory. */
+Version *version_new(const char *name);
+
+/* Both take NULL. */
+Version *version_ref(Version *version);
+Version *version_unref(Version *version);
+CLEANUP_DEFINE(Version, version_unref)
+#define _cleanup_version_ _cleanup_(version_unrefp)
+
+/* Appends a lasting service with nothing in it. NULL without memory. */
+Service *version_add_service(Version *version, const char *name);
+
+/* NULL: it has none of that name, or `version` is NULL. */
+Service *version_service(const Version *version, const char *name);
+
+/* `version` may be NULL. */
+#define version_foreach(version, service)                                                                              \
+        for (Service *const *service##_at = (version) ? (version)->services : NULL, *service;                          \
+             service##_at && service##_at < (version)->services + (version)->n_services && (service = *service##_at);  \
+             service##_at++)
+
+static inline unsigned version_number(const Version *version) {
+        return version ? version->number : 0;
+}
+
+/* Whether one of its services has a volume. */
+bool version_is_tied(const Version *version);
+
+/* Adds the service, and all that share its machine directly or by way of others, to the empty list. -ENOMEM. */
+int version_group_of(const Version *version, const char *service, StringList *members);
+
+/* Whether the service or another of its group has a volume, so that it waits for its machine. */
+bool version_stays_with_data(const Version *version, const char *service);
+
+/* Whether both define the bridge, and with different settings. Each is a version's `networks`, or NULL. */
+bool bridge_changes(const json_t *from, const json_t *to, const char *name);
+
+/* -ENOMEM. */
+int service_add_need(Service *service, const char *other, NeedKind kind, bool is_optional);
+
+/* The existing one, or else a new one. NULL without memory. */
+ServiceNetwork *service_join(Service *service, const char *network);
+
+/* NULL: it is not in that network. */
+const ServiceNetwork *service_membership(const Service *service, const char *network);
+
+/* Whether all its instances run on one machine. */
+static inline bool service_shares_machine(const Service *service) {
+        return !service->is_spread || service->together.length > 0;
+}
+
+/* Whether its unit has "KEY=VALUE" as a line, or as the first word of one. */
+bool service_unit_has(const Service *service, const char *key, const char *value);
+
+/* Whether it can run so many times. -EINVAL with `error`. */
+int service_check_replicas(const Service *service, uint64_t replicas, Error *error);
+
+/* ---- version-json.c. Readers return -ENOMEM, and writers NULL without memory ---- */
+
+const char *service_kind_name(ServiceKind kind);
+const char *need_kind_name(NeedKind kind);
+
+int version_read(const json_t *record, Version **ret);
+json_t *version_write(const Version *version);
+json_t *service_write(const Service *service);
+
+/* The form that a service's record has. */
+int service_read_image(Service *service, const json_t *image);
+json_t *service_write_image(const Service *service);
+
+/* Appends a service of another version. */
+int version_copy_service(Version *to, const Service *service);
+
+/* Whether they run the same. Either may be NULL. */
+bool service_equals(const Service *a, const Service *b);
+bool version_has_same_services(const Version *a, const Version *b);
