@@ -5,6 +5,7 @@ app_sources = files(
   'draft.c',
   'instance.c',
   'model/pairs.c',
+  'model/version-json.c',
   'model/version.c',
   'mounts.c',
   'names.c',

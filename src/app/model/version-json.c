@@ -1,0 +1,268 @@
+/*
+ * The stored form of a version. Two versions run the same if their "services" are equal, and 0.3.0 compares those, too.
+ * So a service's record has exactly the members that 0.3.0 writes, and what came later is in the version's "notes".
+ */
+#include <errno.h>
+
+#include "app/model/version.h"
+#include "base/json.h"
+
+static const char *const kind_names[] = {
+        [SERVICE_LASTING] = "service", [SERVICE_JOB] = "job", [SERVICE_SCHEDULED] = "scheduled"};
+static const char *const need_names[] = {[NEED_STARTED] = "started", [NEED_HEALTHY] = "healthy", [NEED_DONE] = "done"};
+
+const char *service_kind_name(ServiceKind kind) {
+        return kind_names[kind];
+}
+
+const char *need_kind_name(NeedKind kind) {
+        return need_names[kind];
+}
+
+/* ---- reading ---- */
+
+typedef struct TextField {
+        const char *key, **field;
+} TextField;
+
+static int read_texts(const json_t *object, const TextField *fields, StringList *room) {
+        for (; fields->key; fields++)
+                if (keep_text(room, json_text(object, fields->key), fields->field) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int service_read_image(Service *service, const json_t *record) {
+        ServiceImage *image = &service->image;
+        const TextField texts[] = {{"name", &image->name},
+                                   {"use", &image->use},
+                                   {"tag", &image->tag},
+                                   {"platform", &image->platform},
+                                   {0}};
+
+        string_list_deinit(&image->volumes);
+        json_decref(image->health);
+        image->health = json_incref(json_object_get(record, "health"));
+        image->is_built = json_flag(record, "built");
+        if (read_texts(record, texts, &service->room) < 0)
+                return -ENOMEM;
+        return list_read(json_object_get(record, "volumes"), &image->volumes);
+}
+
+static int read_needs(const Version *version, Service *service, json_t *needs) {
+        const json_t *value;
+        const char *other;
+
+        json_object_foreach (needs, other, value) {
+                const NeedKind kind =
+                        json_word(needs, other, need_names, ARRAY_SIZE(need_names)) % ARRAY_SIZE(need_names);
+                const AppName unit = app_unit_name(version->name, other, 0, "service");
+
+                if (service_add_need(service, other, kind, service_unit_has(service, "Optional", unit.text)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int read_networking(Service *service, const json_t *record) {
+        const json_t *link = json_array_get(json_object_get(record, "links"), 0), *value;
+        const char *name;
+
+        service->link_port = (uint16_t)json_amount(link, "port");
+        service->link_is_https = str_equals(json_text(link, "scheme"), "https");
+        json_object_foreach (json_object_get(record, "cluster"), name, value) {
+                ServiceNetwork *membership = service_join(service, name);
+
+                if (!membership || list_read(json_object_get(value, "names"), &membership->names) < 0)
+                        return -ENOMEM;
+                membership->is_internal = json_flag(value, "internal");
+        }
+        json_object_foreach (json_object_get(record, "publish"), name, value) {
+                _cleanup_free_ char *port = str_printf("%u", (uint16_t)json_integer_value(value));
+
+                if (!port || pairs_set(&service->publish, name, port) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int read_lists(Service *service, const json_t *record) {
+        const struct {
+                const char *key;
+                StringList *list;
+        } lists[] = {{"ports", &service->ports},       {"networks", &service->bridges},
+                     {"replaced", &service->replaced}, {"together", &service->together},
+                     {"volumes", &service->volumes},   {"ownVolumes", &service->own_volumes}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+                if (list_read(json_object_get(record, lists[i].key), lists[i].list) < 0)
+                        return -ENOMEM;
+        for (CopyKey key = 0; key < COPY_KEYS; key++) {
+                const char *value =
+                        json_string_value(json_object_get(json_object_get(record, "copies"), copy_key_names[key]));
+
+                if (value && keep_text(&service->room, value, &service->copies[key]) < 0)
+                        return -ENOMEM;
+        }
+        return pairs_read(json_object_get(record, "data"), &service->data);
+}
+
+/* `notes` is NULL in a version of 0.3.0. */
+static int read_service(Version *version, const char *name, const json_t *record, const json_t *notes) {
+        Service *service = version_add_service(version, name);
+
+        if (!service ||
+            read_texts(record,
+                       (const TextField[]){{"unit", &service->unit},
+                                           {"timer", &service->timer},
+                                           {"bundle", &service->bundle},
+                                           {"schedule", &service->schedule},
+                                           {0}},
+                       &service->room) < 0 ||
+            keep_text(&service->room, json_text(notes, "cleaned"), &service->cleaned) < 0 ||
+            read_lists(service, record) < 0 || read_networking(service, record) < 0 ||
+            read_needs(version, service, json_object_get(record, "needs")) < 0)
+                return -ENOMEM;
+        service->kind = json_word(record, "kind", kind_names, ARRAY_SIZE(kind_names)) % ARRAY_SIZE(kind_names);
+        service->replicas = min_of(json_count(record, "replicas"), (unsigned)APP_REPLICAS_MAX);
+        service->health_msec = json_count(record, "healthMsec");
+        service->is_spread = json_flag(record, "spread");
+        service->writes_data = notes ? json_flag(notes, "writes") : service->volumes.length > 0;
+        service->has_buildkit_rules = json_flag(notes, "buildkit");
+        service->has_old_unit = !notes || json_flag(notes, "oldUnit");
+        return service_read_image(service, json_object_get(record, "image"));
+}
+
+int version_read(const json_t *record, Version **ret) {
+        const json_t *order = json_object_get(record, "order"), *services = json_object_get(record, "services");
+        _cleanup_version_ Version *version = version_new(json_text(record, "name"));
+
+        if (!version ||
+            read_texts(record,
+                       (const TextField[]){{"by", &version->by},
+                                           {"folder", &version->folder},
+                                           {"commit", &version->commit},
+                                           {"bound", &version->bound},
+                                           {0}},
+                       &version->room) < 0 ||
+            list_read(json_object_get(record, "uploads"), &version->uploads) < 0)
+                return -ENOMEM;
+        version->number = json_count(record, "number");
+        version->previous = json_count(record, "previous");
+        version->time = json_int(record, "time");
+        (void)json_object_update(version->networks, json_object_get(record, "networks"));
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *name = json_item(order, i);
+
+                if (!version_service(version, name) &&
+                    read_service(version, name, json_object_get(services, name),
+                                 json_object_get(json_object_get(record, "notes"), name)) < 0)
+                        return -ENOMEM;
+        }
+        *ret = take_ptr(version);
+        return 0;
+}
+
+/* ---- writing ---- */
+
+/* For the members that are left out when they are empty. */
+static const char *unless_empty(const char *text) {
+        return *text ? text : NULL;
+}
+
+static int set_unless_empty(json_t *object, const char *key, json_t *value) {
+        json_auto_t *taken = value;
+
+        if (taken && json_array_size(taken) + json_object_size(taken) == 0)
+                return 0;
+        return json_object_set(object, key, taken);
+}
+
+json_t *service_write_image(const Service *service) {
+        const ServiceImage *image = &service->image;
+
+        return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:O*}", "name", image->name, "use", image->use, "tag",
+                         image->tag, "platform", image->platform, "built", image->is_built, "volumes",
+                         json_from_list(&image->volumes), "health", image->health);
+}
+
+json_t *service_write(const Service *service) {
+        json_auto_t *needs = json_object(), *cluster = json_object(), *publish = json_object(), *copies = json_object();
+        json_auto_t *links = json_array(), *record = NULL;
+        int r = 0;
+
+        for (size_t i = 0; i < service->n_needs; i++)
+                r |= json_object_set_new(needs, service->needs[i].service,
+                                         json_string(need_names[service->needs[i].kind]));
+        for (const ServiceNetwork *one = service->cluster; one && one < service->cluster + service->n_cluster; one++)
+                r |= json_object_set_new(
+                        cluster, one->network,
+                        json_pack("{s:b, s:o}", "internal", one->is_internal, "names", json_from_list(&one->names)));
+        for (size_t i = 0; i < service->publish.keys.length; i++)
+                r |= json_object_set_new(publish, service->publish.keys.items[i],
+                                         json_integer(strtol(service->publish.values.items[i], NULL, 10)));
+        for (CopyKey key = 0; key < COPY_KEYS; key++)
+                if (service->copies[key])
+                        r |= json_object_set_new(copies, copy_key_names[key], json_string(service->copies[key]));
+        if (service->link_port > 0)
+                r |= json_array_append_new(links,
+                                           json_pack("{s:s, s:i}", "scheme", service->link_is_https ? "https" : "http",
+                                                     "port", service->link_port));
+        record = json_pack("{s:s, s:O, s:o, s:O, s:o, s:o, s:o, s:o, s:O*, s:s*, s:i, s:o, s:I, s:s, s:s, s:s*}",
+                           "kind", kind_names[service->kind], "needs", needs, "ports", json_from_list(&service->ports),
+                           "links", links, "networks", json_from_list(&service->bridges), "volumes",
+                           json_from_list(&service->volumes), "ownVolumes", json_from_list(&service->own_volumes),
+                           "data", pairs_write(&service->data), "spread", service->is_spread ? json_true() : NULL,
+                           "schedule", unless_empty(service->schedule), "replicas", (int)service->replicas, "image",
+                           service_write_image(service), "healthMsec", (json_int_t)service->health_msec, "bundle",
+                           service->bundle, "unit", service->unit, "timer", unless_empty(service->timer));
+        r |= set_unless_empty(record, "copies", take_ptr(copies));
+        r |= set_unless_empty(record, "publish", take_ptr(publish));
+        r |= set_unless_empty(record, "replaced", json_from_list(&service->replaced));
+        r |= set_unless_empty(record, "cluster", take_ptr(cluster));
+        r |= set_unless_empty(record, "together", json_from_list(&service->together));
+        return r == 0 ? take_ptr(record) : NULL;
+}
+
+static json_t *write_notes(const Service *service) {
+        return json_pack("{s:b, s:b, s:b, s:s*}", "writes", service->writes_data, "buildkit",
+                         service->has_buildkit_rules, "oldUnit", service->has_old_unit, "cleaned",
+                         unless_empty(service->cleaned));
+}
+
+json_t *version_write(const Version *version) {
+        json_auto_t *order = json_array(), *services = json_object(), *notes = json_object();
+
+        version_foreach (version, service)
+                if (json_array_append_new(order, json_string(service->name)) < 0 ||
+                    json_object_set_new(services, service->name, service_write(service)) < 0 ||
+                    json_object_set_new(notes, service->name, write_notes(service)) < 0)
+                        return NULL;
+        return json_pack("{s:i, s:s, s:O, s:O, s:O, s:O, s:s*, s:o, s:I, s:I, s:I, s:s, s:s*, s:s*}", "format",
+                         APP_FORMAT, "name", version->name, "order", order, "networks", version->networks, "services",
+                         services, "notes", notes, "bound", unless_empty(version->bound), "uploads",
+                         json_from_list(&version->uploads), "number", (json_int_t)version->number, "previous",
+                         (json_int_t)version->previous, "time", (json_int_t)version->time, "by", version->by, "folder",
+                         unless_empty(version->folder), "commit", unless_empty(version->commit));
+}
+
+int version_copy_service(Version *to, const Service *service) {
+        json_auto_t *record = service_write(service), *notes = write_notes(service);
+
+        return record && notes ? read_service(to, service->name, record, notes) : -ENOMEM;
+}
+
+bool service_equals(const Service *a, const Service *b) {
+        json_auto_t *first = a ? service_write(a) : NULL, *second = b ? service_write(b) : NULL;
+
+        return json_equal(first, second);
+}
+
+bool version_has_same_services(const Version *a, const Version *b) {
+        if (!a || !b || a->n_services != b->n_services)
+                return false;
+        version_foreach (a, service)
+                if (!service_equals(service, version_service(b, service->name)))
+                        return false;
+        return true;
+}
