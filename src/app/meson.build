@@ -4,6 +4,7 @@ app_sources = files(
   'diff.c',
   'draft.c',
   'instance.c',
+  'model/head.c',
   'model/pairs.c',
   'model/version-json.c',
   'model/version.c',
