@@ -1,0 +1,152 @@
+/* Answers the questions that a plan and a rollout must answer alike. */
+#include "app/model/application.h"
+
+#include <errno.h>
+
+void application_deinit(Application *app) {
+        head_deinit(&app->head);
+        app->current = version_unref(app->current);
+        app->pending = version_unref(app->pending);
+        instances_deinit(&app->instances);
+}
+
+const Service *application_service(const Application *app, const char *name) {
+        const Service *service = version_service(app->pending, name);
+
+        return service ? service : version_service(app->current, name);
+}
+
+const Instance *application_instance(const Application *app, const char *service, unsigned number) {
+        return instances_find(&app->instances, app_unit_name(app->name, service, number, "service").text);
+}
+
+UnitVerdict application_verdict(const Application *app, const Instance *instance) {
+        const Service *service = application_service(app, instance->service.text);
+
+        return instance_verdict(instance, service ? service->kind : SERVICE_LASTING);
+}
+
+/* ---- what is in the way ---- */
+
+static bool is_port_wanted(const Application *app, const Version *version, const char *but, const char *port) {
+        version_foreach (version, service)
+                if (!str_equals(service->name, but) && string_list_contains(&service->ports, port) &&
+                    application_replicas(app, service) > 0)
+                        return true;
+        return false;
+}
+
+/*
+ * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
+ * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
+ * to a machine that only the new unit can choose.
+ */
+static bool blocks(const Application *app, const Version *version, const Version *earlier, const char *service) {
+        const Service *old = version_service(earlier, service), *new = version_service(version, service);
+        const AppName folder = app_folder_volume(app->name);
+
+        if (!old)
+                return false;
+        for (size_t i = 0; i < old->ports.length; i++)
+                if (is_port_wanted(app, version, service, old->ports.items[i]))
+                        return true;
+        for (size_t i = 0; i < old->bridges.length; i++)
+                if (bridge_changes(earlier->networks, version->networks, old->bridges.items[i]))
+                        return true;
+        if (!new)
+                return false;
+        return old->is_spread != new->is_spread ||
+               (new->is_spread && version->uploads.length > 0 && string_list_contains(&new->volumes, folder.text) &&
+                !string_list_contains(&old->volumes, folder.text));
+}
+
+bool application_is_in_the_way(const Application *app, const Version *version, const char *service) {
+        return blocks(app, version, app->pending, service) || blocks(app, version, app->current, service);
+}
+
+/* ---- machines that are away ---- */
+
+const char *application_why_away(const Application *app, const Version *version, const char *service) {
+        const unsigned replicas = application_replicas(app, version_service(version, service));
+
+        for (unsigned number = 1; number <= replicas; number++) {
+                const Instance *instance = application_instance(app, service, number);
+
+                if (instance_is_away(instance) && *instance->waiting && version_stays_with_data(version, service))
+                        return instance->waiting;
+        }
+        return NULL;
+}
+
+/* A job hands on what it needs, as in the units. A service that runs does so only for as long as it runs. */
+static bool hands_on(const Application *app, const Service *other) {
+        const UnitVerdict verdict = instance_verdict(application_instance(app, other->name, 1), other->kind);
+
+        return other->kind == SERVICE_JOB || !verdict_is_ready(&verdict);
+}
+
+int application_find_blocked(const Application *app, const Version *version, Pairs *blocked) {
+        version_foreach (version, service) {
+                const char *own = application_why_away(app, version, service->name);
+                _cleanup_free_ char *why = own ? strdup(own) : NULL;
+
+                for (size_t i = 0; !own && i < service->n_needs; i++) {
+                        const Service *other = version_service(version, service->needs[i].service);
+
+                        if (!other || service->needs[i].is_optional || !pairs_has(blocked, other->name) ||
+                            !hands_on(app, other))
+                                continue;
+                        own = pairs_get(blocked, other->name);
+                        why = str_printf("it depends on %s, and %s", other->name, own);
+                }
+                if (own && (!why || pairs_set(blocked, service->name, why) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* ---- the order ---- */
+
+static bool shares_namespace(const Service *service) {
+        for (size_t i = 0; i < service->together.length; i++)
+                if (str_starts_with(service->together.items[i], "container:") ||
+                    str_starts_with(service->together.items[i], "host:"))
+                        return true;
+        return service->n_cluster == 0; /* then it has the host's network, or none */
+}
+
+static bool writes_data(const Version *version, const char *name) {
+        const Service *service = version_service(version, name);
+
+        return service && service->writes_data;
+}
+
+Order application_order(const Application *app, const Version *version, const Service *service) {
+        const char *asked = pairs_get(&app->head.options.orders, service->name);
+        const unsigned replicas = application_replicas(app, service);
+
+        if (service->writes_data || writes_data(app->current, service->name) ||
+            writes_data(app->pending, service->name))
+                return ORDER_WRITES_DATA;
+        if (application_is_in_the_way(app, version, service->name))
+                return ORDER_IN_THE_WAY;
+        if (!service->is_spread)
+                return ORDER_ON_BRIDGES;
+        if (shares_namespace(service))
+                return ORDER_SHARES_NAMESPACE;
+        if (service->ports.length > 0 && service_shares_machine(service))
+                return ORDER_FIXED_PORT;
+        if (str_equals(asked, "stop-first"))
+                return ORDER_FILE_SAYS_SO;
+        if (service->kind != SERVICE_LASTING || replicas == 0 || replicas == APP_REPLICAS_MAX)
+                return ORDER_SEVERAL;
+        if (str_equals(asked, "start-first"))
+                return ORDER_STARTS_FIRST;
+        if (replicas > 1)
+                return ORDER_SEVERAL;
+        if (service->publish.keys.length == 0)
+                return ORDER_UNPUBLISHED;
+        if (service->health_msec == 0)
+                return ORDER_UNCHECKED;
+        return app->head.starts_first ? ORDER_STARTS_FIRST : ORDER_FROM_BEFORE;
+}

@@ -1,0 +1,153 @@
+/* Decides which settings for copies hold, and writes them into a unit's text. */
+#include "app/model/units.h"
+
+#include <errno.h>
+
+#include "fleet/unit/application-keys.h"
+
+#define OWN_SECTION "\n[X-Faering]\n"
+
+static const char *const unit_keys[COPY_KEYS] = {"CopyEvery", "CopyKeep", "CopyPause", "CopyTo"};
+
+int copies_written(const Version *version, CopyKey key, StringList *values) {
+        version_foreach (version, service)
+                if (service->copies[key] && *service->copies[key] && list_add_once(values, service->copies[key]) < 0)
+                        return -ENOMEM;
+        string_list_sort(values);
+        return 0;
+}
+
+/*
+ * The keys hold for all volumes of a group, so one unit would be enough. A job runs again when its unit changes, so it gets
+ * the application's settings only if no lasting service of its group can carry them.
+ */
+bool copies_are_carried_by(const Version *version, const Service *service) {
+        _cleanup_string_list_ StringList group = {0};
+
+        if (service->volumes.length == 0)
+                return false;
+        if (service->kind != SERVICE_JOB)
+                return true;
+        for (CopyKey key = 0; key < COPY_KEYS; key++)
+                if (service->copies[key])
+                        return true;
+        (void)version_group_of(version, service->name, &group); /* without memory, the job carries them, too */
+        for (size_t i = 0; i < group.length; i++) {
+                const Service *other = version_service(version, group.items[i]);
+
+                if (other->volumes.length > 0 && other->kind != SERVICE_JOB && other->replicas > 0)
+                        return false;
+        }
+        return true;
+}
+
+/* Whether the version has exactly the values that it had when the option was given. */
+static bool option_holds(const CopyOption *option, const Version *version, CopyKey key) {
+        _cleanup_string_list_ StringList written = {0};
+
+        if (!option->value || copies_written(version, key, &written) < 0 || written.length != option->instead.length)
+                return false;
+        for (size_t i = 0; i < written.length; i++)
+                if (!string_list_contains(&option->instead, written.items[i]))
+                        return false;
+        return true;
+}
+
+const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key) {
+        const char *value;
+
+        if (!service || !copies_are_carried_by(version, service))
+                return "";
+        value = option_holds(&options->copies[key], version, key) ? options->copies[key].value : service->copies[key];
+        return !value || (key == COPY_KEY_EVERY && str_equals(value, APP_COPY_NEVER)) ? "" : value;
+}
+
+const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key) {
+        const char *best = "";
+        Usec best_time = 0;
+
+        version_foreach (version, service) {
+                const char *value = copies_value(options, version, service, key);
+                Usec time = 0;
+
+                if (!*value)
+                        continue;
+                if (key != COPY_KEY_EVERY && key != COPY_KEY_KEEP)
+                        return value;
+                (void)unit_copy_time_parse(key == COPY_KEY_EVERY ? UNIT_COPY_EVERY : UNIT_COPY_KEEP, value, &time,
+                                           NULL);
+                if (!*best || (key == COPY_KEY_EVERY ? time < best_time : time > best_time)) {
+                        best = value;
+                        best_time = time;
+                }
+        }
+        return best;
+}
+
+static void write_keys(const AppOptions *options, const Version *version, const Service *service, Buffer *to) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++) {
+                const char *value = copies_value(options, version, service, key);
+
+                if (*value)
+                        (void)buffer_printf(to, "%s=%s\n", unit_keys[key], value);
+        }
+}
+
+/* Adds the services that the text follows, directly or not. */
+static int find_followed(const Version *version, const char *text, StringList *followed) {
+        static const char key[] = "\nFollows=";
+
+        for (size_t next = 0;; next++) {
+                const Service *service;
+
+                for (const char *at = strstr(text, key); at; at = strstr(at, key)) {
+                        _cleanup_free_ char *name = NULL;
+
+                        at += strlen(key);
+                        name = slice_dup((Slice){at, strcspn(at, " ")});
+                        if (!name || list_add_once(followed, name) < 0)
+                                return -ENOMEM;
+                }
+                if (next == followed->length)
+                        return 0;
+                service = version_service(version, followed->items[next]);
+                text = service ? service->unit : "";
+        }
+}
+
+char *service_text(const AppOptions *options, const Version *version, const Service *service, bool is_timer) {
+        const char *text = is_timer ? service->timer : service->unit;
+        const char *own = strstr(text, OWN_SECTION) ?: text + strlen(text);
+        _cleanup_buffer_ Buffer result = BUFFER_INIT, theirs = BUFFER_INIT;
+        _cleanup_string_list_ StringList followed = {0};
+        char digest[APP_DIGEST_TEXT];
+
+        (void)buffer_append(&result, text, (size_t)(own - text));
+        if (!is_timer)
+                write_keys(options, version, service, &result);
+        (void)buffer_append_string(&result, own);
+
+        /* The digests of Follows= do not cover these keys, and a unit must be replaced with those that it follows. */
+        if (find_followed(version, text, &followed) < 0)
+                return NULL;
+        for (size_t i = 0; i < followed.length; i++)
+                write_keys(options, version, version_service(version, followed.items[i]), &theirs);
+        if (buffer_failed(&theirs) || app_digest(buffer_text(&theirs), digest) < 0)
+                return NULL;
+        if (buffer_length(&theirs) > 0)
+                (void)buffer_printf(&result, "FollowsCopies=%.12s\n", digest);
+        return buffer_steal_string(&result, NULL);
+}
+
+int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *error) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        UnitHash hash;
+        const int r = unitfile_parse(&file, slice_from(text), NULL, error);
+
+        if (r < 0)
+                return r;
+        if (unit_hash(&file, &hash) < 0)
+                return -ENOMEM;
+        unit_hash_to_hex(&hash, ret);
+        return 0;
+}

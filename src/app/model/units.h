@@ -1,0 +1,27 @@
+#pragma once
+/*
+ * The text of a service's units as fleet gets it. A version has the Compose file's settings for copies, and the head has
+ * those of the command line. Both join the text only here, so the options outlast a rollback, as --scale does. Pure.
+ */
+#include "app/model/head.h"
+#include "fleet/unit/unit.h"
+
+#define APP_COPY_NEVER "never"
+
+/* Adds the different values that the version's services have for the key, sorted. -ENOMEM. */
+int copies_written(const Version *version, CopyKey key, StringList *values);
+
+/* Whether the service's unit gets the application's settings for copies. */
+bool copies_are_carried_by(const Version *version, const Service *service);
+
+/* The value that holds for the service, or "". Borrowed. `service` may be NULL. */
+const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key);
+
+/* The same for the whole application: the shortest COPY_KEY_EVERY, the longest COPY_KEY_KEEP, and else the first value. */
+const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key);
+
+/* The text of the service's unit or timer, which the caller frees. NULL: out of memory. */
+char *service_text(const AppOptions *options, const Version *version, const Service *service, bool is_timer);
+
+/* The hash by which fleet knows a text. -ENOMEM, or -EINVAL with `error`. */
+int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *error);
