@@ -16,6 +16,7 @@ app_sources = files(
   'networks.c',
   'placement.c',
   'publish.c',
+  'rollout/actions.c',
   'schedule.c',
   'unit-settings.c',
   'unit-text.c',

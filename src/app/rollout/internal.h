@@ -1,0 +1,184 @@
+#pragma once
+/* What the files of a rollout share. rollout.c has its stages, prepare.c the early ones, and run.c and unit.c the main one. */
+#include "app/rollout/rollout.h"
+
+typedef enum Phase {
+        PHASE_PENDING,
+        PHASE_STOPPING, /* for a restart in two steps */
+        PHASE_TRIAL,
+        PHASE_WATCHED,
+        PHASE_GOOD,
+        PHASE_BAD,
+} Phase;
+
+typedef struct Part Part;
+
+/* One unit that the version wants. */
+typedef struct Unit {
+        Part *part;
+        AppName name;
+        unsigned number;
+        bool is_timer;
+        Phase phase;
+        bool is_new;      /* the current version lacks it in this form, so the change stands or falls with it */
+        bool is_touched;  /* this rollout has changed it */
+        bool is_alone;    /* it was replaced or restarted, and no other instance may be meanwhile */
+        bool is_pinned;   /* its text names the plan's machine, until its data has a home */
+        bool has_passed;  /* it has worked once */
+        bool has_renewed; /* the trial that an earlier command has left */
+        bool has_more_time, was_refused_time; /* the answer to ROLLOUT_ASK */
+        WatchTerms terms;
+        Watch watch;
+        Usec began;
+        Usec stranded_since; /* it cannot get on without a person or a lost machine; 0: it can */
+        char *told;          /* what it was last said to wait for */
+} Unit;
+
+/* The additional instance that serves while the others are replaced. */
+typedef enum StandIn {
+        STAND_IN_NONE,
+        STAND_IN_STARTS,
+        STAND_IN_SERVES,
+        STAND_IN_LEAVES,
+        STAND_IN_GONE,
+} StandIn;
+
+/* One service. */
+struct Part {
+        const Service *service;
+        unsigned replicas;
+        char *texts[2]; /* of its service and its timer */
+        char hashes[2][UNIT_HASH_HEX_SIZE];
+        Unit *units; /* its timers come last */
+        size_t n_units;
+        bool starts_first;
+        StandIn stand_in;
+        Unit extra;
+        bool is_good, is_started; /* as far as its dependents are concerned */
+        const char *broken;       /* the service that has failed and keeps this one from working; may be its own name */
+        const char *obstacle;     /* the same, but never its own name */
+        bool has_run_on_data;
+};
+
+typedef enum Stage {
+        STAGE_BEGIN,
+        STAGE_CLEAR,
+        STAGE_SUBMIT,
+        STAGE_PLACE,
+        STAGE_UNPIN,
+        STAGE_UPLOAD,
+        STAGE_RUN,
+        STAGE_TIDY,
+        STAGE_END,
+        STAGE_OVER,
+} Stage;
+
+struct Rollout {
+        Application *app;
+        RolloutRequest request;
+        Version *version; /* the request's, or the current one on the way back */
+        Stage stage;
+        bool has_entered; /* the stage has had a step */
+        Usec entered;
+        size_t cursor; /* of the stage, in the parts */
+        Part *parts;   /* in the version's order */
+        size_t n_parts;
+        Map by_service;
+        StringList leaving; /* the units that the stage stops */
+        int width;          /* of the names that are printed */
+
+        bool switches;  /* the head has a pending version for it */
+        bool is_marked; /* the head's change is this rollout's */
+        bool goes_back; /* fleet is not asked to undo a replacement that fails */
+        bool has_undone_failure;
+        bool has_failed; /* something that counts does not work */
+        bool was_too_slow;
+        Error failure;
+        size_t touched;
+        Unit *asked; /* about which the driver asks */
+        RolloutOutcome outcome;
+
+        /* Of this step: */
+        Usec now, until;
+        WallUsec wall;
+        RolloutAction *actions;
+        size_t n_actions, capacity;
+        RolloutAction spare; /* stands for an action that there was no memory for */
+        bool has_acted, lacks_memory;
+};
+
+static inline const Instance *unit_instance(const Rollout *run, const Unit *unit) {
+        return instances_find(&run->app->instances, unit->name.text);
+}
+
+static inline UnitVerdict unit_verdict_now(const Rollout *run, const Unit *unit) {
+        return instance_verdict(unit_instance(run, unit), unit->part->service->kind);
+}
+
+static inline const char *unit_text(const Unit *unit) {
+        return unit->part->texts[unit->is_timer];
+}
+
+static inline bool unit_has_its_text(const Rollout *run, const Unit *unit) {
+        return str_equals(unit_instance(run, unit)->hash, unit->part->hashes[unit->is_timer]);
+}
+
+/* The service of a timer is only loaded. */
+static inline UnitState unit_desired(const Unit *unit) {
+        return unit->part->service->kind == SERVICE_SCHEDULED && !unit->is_timer ? UNIT_LOADED : UNIT_LAUNCHED;
+}
+
+/* Whether the rollout fails with it. */
+static inline bool unit_counts(const Unit *unit) {
+        return unit->is_new || unit->is_touched;
+}
+
+static inline bool list_has(const StringList *list, const char *name) {
+        return list && string_list_contains(list, name);
+}
+
+/* ---- actions.c ---- */
+
+/* Takes `text`. The result lasts until the next action. `unit` may be NULL. */
+RolloutAction *rollout_act(Rollout *run, RolloutActionKind kind, const char *unit, char *text);
+void rollout_put(Rollout *run, const char *unit, const char *text, UnitState desired);
+void rollout_tell(Rollout *run, RolloutActionKind kind, const char *format, ...) _printf_(3, 4);
+/* A line of progress. */
+void unit_say(Rollout *run, const Unit *unit, const char *what, const char *more);
+/* "web", or "web 2" if there are several. */
+AppName unit_label(const Unit *unit);
+void rollout_look_again(Rollout *run, Usec time);
+void rollout_forget_actions(Rollout *run);
+
+/* ---- report.c ---- */
+
+/* After a failure: says what the version has done to the data, and which options would have helped. */
+void rollout_tell_aftermath(Rollout *run, bool will_go_back);
+
+/* ---- prepare.c. Each returns whether its stage is over ---- */
+
+/* Fills `leaving`. A finished job that the version lacks stays until the end, so that going back does not run it again. */
+void rollout_find_leaving(Rollout *run, bool is_end);
+bool rollout_clear(Rollout *run, bool is_end);
+bool rollout_submit(Rollout *run);
+bool rollout_place(Rollout *run);
+bool rollout_unpin(Rollout *run);
+bool rollout_upload(Rollout *run);
+
+/* Asks the unit to stop, and removes it afterwards if `destroys`. Returns whether nothing is left to do. */
+bool rollout_stop_unit(Rollout *run, const Instance *instance, bool destroys);
+
+/* ---- run.c ---- */
+
+bool rollout_run(Rollout *run);
+
+/* ---- unit.c ---- */
+
+/* Whether the rollout has to change the unit. */
+bool unit_needs_change(const Rollout *run, const Unit *unit);
+void unit_begin(Rollout *run, Unit *unit);
+void unit_begin_stand_in(Rollout *run, Unit *unit);
+void unit_follow(Rollout *run, Unit *unit);
+
+/* With a `machine`, the unit's last lines are shown. */
+void unit_fail(Rollout *run, Unit *unit, const char *why, const char *machine);
