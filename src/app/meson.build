@@ -17,6 +17,7 @@ app_sources = files(
   'placement.c',
   'publish.c',
   'rollout/actions.c',
+  'rollout/unit.c',
   'schedule.c',
   'unit-settings.c',
   'unit-text.c',
