@@ -17,6 +17,8 @@ app_sources = files(
   'placement.c',
   'publish.c',
   'rollout/actions.c',
+  'rollout/prepare.c',
+  'rollout/run.c',
   'rollout/unit.c',
   'schedule.c',
   'unit-settings.c',

@@ -1,0 +1,170 @@
+/*
+ * The main stage. A service begins when those that it depends on are ready, and its instances are replaced one by one.
+ * If it starts first, an additional instance with the new text must work before any of them is touched, and serves until
+ * all work again. A unit that has worked is watched until the end, since the others may take much longer.
+ */
+#include "app/rollout/internal.h"
+
+/* ---- dependencies ---- */
+
+/* Returns whether the part may begin, and sets its `obstacle`. A service that is no part of the rollout holds up nobody. */
+static bool check_needs(const Rollout *run, Part *part) {
+        const Service *service = part->service;
+        bool is_ready = true;
+
+        part->obstacle = NULL;
+        for (const Dependency *need = service->needs; need && need < service->needs + service->n_needs; need++) {
+                const Part *other = map_get(&run->by_service, slice_from(need->service));
+
+                if (!other || (need->is_optional && application_why_away(run->app, run->version, need->service)))
+                        continue;
+                if (other->is_good && other->service->kind == SERVICE_JOB) /* the unit also needs what the job needs */
+                        part->obstacle = part->obstacle ?: other->obstacle;
+                if (other->is_good || (other->is_started && need->kind == NEED_STARTED))
+                        continue;
+                is_ready = false;
+                part->obstacle = part->obstacle ?: other->broken;
+        }
+        return is_ready;
+}
+
+static void sum_up(const Rollout *run, Part *part) {
+        part->is_good = part->is_started = true;
+        part->broken = NULL;
+        for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++) {
+                const UnitVerdict verdict = unit_verdict_now(run, unit);
+                const bool runs =
+                        verdict.is_launched && (verdict_is_running(&verdict) || verdict.reason == REASON_RESTARTING);
+
+                part->is_good &= unit->phase == PHASE_GOOD;
+                part->is_started &=
+                        unit->phase == PHASE_GOOD || (unit->phase >= PHASE_WATCHED && unit_has_its_text(run, unit) &&
+                                                      runs && !(run->has_acted && unit->began == run->now));
+                if (unit->phase == PHASE_BAD)
+                        part->broken = part->obstacle ?: part->service->name;
+        }
+}
+
+/* ---- the stand-in ---- */
+
+static bool would_stop_serving(const Rollout *run, const Unit *unit) {
+        return unit->phase == PHASE_PENDING && !unit_has_its_text(run, unit) &&
+               unit_verdict_now(run, unit).kind == VERDICT_WORKS;
+}
+
+static bool needs_stand_in(const Rollout *run, const Part *part) {
+        for (size_t i = 0; part->starts_first && i < part->n_units; i++)
+                if (would_stop_serving(run, &part->units[i]))
+                        return true;
+        return false;
+}
+
+static void follow_stand_in(Rollout *run, Part *part) {
+        if (part->stand_in <= STAND_IN_SERVES)
+                unit_follow(run, &part->extra);
+        if (part->stand_in == STAND_IN_STARTS && part->extra.phase == PHASE_GOOD)
+                part->stand_in = STAND_IN_SERVES;
+        if (part->stand_in == STAND_IN_LEAVES && !unit_instance(run, &part->extra)->exists)
+                part->stand_in = STAND_IN_GONE;
+}
+
+/* After a failure it stays, and serves on the way back. */
+static void dismiss_stand_in(Rollout *run, Part *part) {
+        const bool is_there = part->stand_in == STAND_IN_STARTS || part->stand_in == STAND_IN_SERVES;
+
+        if (is_there && !run->has_failed && (part->is_good || part->extra.phase == PHASE_BAD)) {
+                part->stand_in = STAND_IN_LEAVES;
+                run->touched++;
+                if (part->is_good)
+                        unit_say(run, &part->extra, "removing the additional instance", "");
+        }
+        if (part->stand_in == STAND_IN_LEAVES && rollout_stop_unit(run, unit_instance(run, &part->extra), true))
+                part->stand_in = STAND_IN_GONE;
+}
+
+/* ---- a service ---- */
+
+/* Whether the unit runs now, and would be stopped. */
+static bool is_disturbed(const Rollout *run, const Unit *unit) {
+        return unit_needs_change(run, unit) && unit_verdict_now(run, unit).kind != VERDICT_STOPPED;
+}
+
+/* The new instances of a published service take the visitors while the others are replaced. */
+static bool awaits_new_instances(const Rollout *run, const Part *part) {
+        if (part->service->publish.keys.length == 0 || part->service->writes_data)
+                return false;
+        for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++)
+                if (unit->phase < PHASE_GOOD && !unit->is_alone && unit_counts(unit) && !is_disturbed(run, unit))
+                        return true;
+        return false;
+}
+
+static void begin_units(Rollout *run, Part *part, bool is_ready) {
+        bool is_busy = part->stand_in == STAND_IN_STARTS || part->stand_in == STAND_IN_LEAVES ||
+                       awaits_new_instances(run, part);
+
+        if (is_ready && !part->obstacle && !is_busy && part->stand_in == STAND_IN_NONE && needs_stand_in(run, part)) {
+                part->stand_in = STAND_IN_STARTS;
+                unit_begin_stand_in(run, &part->extra);
+                is_busy = true;
+        }
+        for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
+                const bool waits = is_busy && (unit->is_timer || is_disturbed(run, unit));
+
+                if (unit->phase == PHASE_PENDING && (part->obstacle || (is_ready && !waits)))
+                        unit_begin(run, unit);
+                is_busy |= unit->phase < PHASE_GOOD;
+        }
+}
+
+static void advance_part(Rollout *run, Part *part) {
+        const bool is_ready = check_needs(run, part);
+
+        for (size_t i = 0; i < part->n_units; i++)
+                if (part->units[i].phase != PHASE_PENDING)
+                        unit_follow(run, &part->units[i]);
+        follow_stand_in(run, part);
+        if (!run->has_failed)
+                begin_units(run, part, is_ready);
+        sum_up(run, part);
+        dismiss_stand_in(run, part);
+}
+
+/* ---- all services ---- */
+
+/* A health check may pass at once, and the program may still find a missing setting a moment later. */
+static bool is_settled(Rollout *run, const Unit *unit) {
+        const Usec steady = unit->watch.running_since + VERDICT_STEADY;
+
+        if (unit->phase != PHASE_GOOD || !unit_counts(unit) || unit->watch.running_since == 0 || unit->is_timer ||
+            unit->part->service->kind != SERVICE_LASTING)
+                return unit->phase >= PHASE_GOOD;
+        rollout_look_again(run, steady);
+        return run->now >= steady;
+}
+
+/* After a failure, a job or a service that is busy with its data is not cut off for the sake of another. */
+static bool must_finish(const Rollout *run, const Unit *unit) {
+        const Service *service = unit->part->service;
+        const UnitVerdict verdict = unit_verdict_now(run, unit);
+
+        if (unit->phase == PHASE_STOPPING)
+                return true;
+        return (unit->phase == PHASE_TRIAL || unit->phase == PHASE_WATCHED) && unit_counts(unit) &&
+               (service->kind == SERVICE_JOB || service->writes_data) && verdict.kind != VERDICT_WORKS &&
+               (verdict_is_running(&verdict) || verdict.reason == REASON_BEGINS || verdict.reason == REASON_ENDING);
+}
+
+bool rollout_run(Rollout *run) {
+        bool is_over = true;
+
+        for (size_t i = 0; i < run->n_parts; i++)
+                advance_part(run, &run->parts[i]);
+        for (const Part *part = run->parts; part && part < run->parts + run->n_parts; part++) {
+                for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++)
+                        is_over &= run->has_failed ? !must_finish(run, unit) : is_settled(run, unit);
+                is_over &= run->has_failed || part->broken || part->stand_in == STAND_IN_NONE ||
+                           part->stand_in == STAND_IN_GONE;
+        }
+        return is_over && !run->has_acted;
+}
