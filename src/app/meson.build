@@ -18,6 +18,8 @@ app_sources = files(
   'publish.c',
   'rollout/actions.c',
   'rollout/prepare.c',
+  'rollout/report.c',
+  'rollout/rollout.c',
   'rollout/run.c',
   'rollout/unit.c',
   'schedule.c',

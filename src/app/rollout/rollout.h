@@ -60,16 +60,16 @@ typedef struct RolloutAction {
 
 typedef enum RolloutOutcome {
         ROLLOUT_UNDER_WAY,
-        ROLLOUT_SUCCEEDED, /* every service that it concerns works */
-        ROLLOUT_APPLIED,   /* all that has changed works, but another service does not */
-        ROLLOUT_UNDONE,    /* it has failed, and the current version is back */
-        ROLLOUT_FAILED,    /* and all is left as it is */
+        ROLLOUT_APPLIED, /* all that has changed works */
+        ROLLOUT_UNDONE,  /* it has failed, and the current version is back */
+        ROLLOUT_FAILED,  /* and all is left as it is */
 } RolloutOutcome;
 
 typedef struct RolloutStep {
         const RolloutAction *actions;
         size_t n_actions;
         RolloutOutcome outcome;
+        bool is_well;       /* at the end: so does every other service that it concerns */
         bool looks_at_once; /* otherwise the driver waits for news of the cluster, */
         Usec until;         /* but not beyond this time; 0: no limit */
         size_t touched;     /* units that the rollout has changed so far */
@@ -93,6 +93,9 @@ void rollout_describe_rest(const Rollout *rollout, Buffer *to);
 
 /* Whether a rollout would restart the instance, whose unit has the right text. */
 bool rollout_restarts(const RolloutRequest *request, const Service *service, const Instance *instance);
+
+/* Whether the request ends a change that has not ended well, by going back to the current version with its options. */
+bool rollout_takes_back(const Application *app, const RolloutRequest *request);
 
 /* The request that finishes what the head has as unfinished. It borrows from `change`, a copy of the head's. */
 RolloutRequest rollout_resumption(const Application *app, const Change *change);

@@ -5,7 +5,6 @@
  * result. It judges all other starts with the same function as fleet does, on the same terms.
  */
 #include "app/rollout/internal.h"
-#include "base/human.h"
 #include "base/text.h"
 
 #define MARGIN (120 * USEC_PER_SEC)  /* for stopping the old container, creating the new one, and opening its port */
@@ -292,7 +291,6 @@ static bool check_stranded(Rollout *run, Unit *unit, const UnitVerdict *verdict)
 
 static void ask_for_time(Rollout *run, Unit *unit, const char *why) {
         char *text = str_printf("%s of %s runs, but does not work yet: %s", unit_label(unit).text, run->app->name, why);
-        _cleanup_buffer_ Buffer time = BUFFER_INIT;
 
         run->asked = unit;
         if (unit->phase == PHASE_TRIAL) {
@@ -301,10 +299,9 @@ static void ask_for_time(Rollout *run, Unit *unit, const char *why) {
                 *terms = unit->terms;
                 terms->patience = FOR_EVER;
         }
-        human_duration(unit->terms.patience, &time);
         run->lacks_memory |= !text;
         rollout_act(run, ROLLOUT_COMPLAIN, unit->name.text, text)->machine = unit_instance(run, unit)->machine;
-        rollout_tell(run, ROLLOUT_ASK, "Give it another %s?", text_of(&time));
+        rollout_tell(run, ROLLOUT_ASK, "Wait for it for another %g s?", (double)unit->terms.patience / USEC_PER_SEC);
 }
 
 void rollout_answer(Rollout *rollout, bool yes) {
