@@ -6,7 +6,7 @@
 #include "base/json.h"
 #include "base/time-text.h"
 
-enum { CONNECT_SEC = 3, ANSWER_SEC = 10 };
+enum { CONNECT_SEC = 3, ANSWER_SEC = 10, SEARCHED_LINES = 500 /* each restart adds several of systemd */ };
 
 static void print_line(const json_t *line, const char *indent, FILE *to) {
         time_t seconds = (time_t)(json_int(line, "time") / (json_int_t)USEC_PER_SEC);
@@ -18,7 +18,8 @@ static void print_line(const json_t *line, const char *indent, FILE *to) {
         (void)fputc('\n', to);
 }
 
-void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
+/* The caller releases the array. NULL after it has said why. */
+static json_t *read_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
                           FILE *to) {
         _cleanup_free_ char *base = fleet_unit_target("/faering/v1/logs", unit);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
@@ -31,6 +32,7 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
         };
         Error error = {"out of memory"};
         Slice rest, text;
+        json_t *all;
 
         (void)buffer_printf(&target, "%s?lines=%u", base ?: "", lines);
         if (machine) {
@@ -42,13 +44,34 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
             answer.status != 200) {
                 (void)fprintf(to, "%s(cannot read the log: %s)\n", indent,
                               answer.status ? fleet_answer_message(&answer) : error.text);
-                return;
+                return NULL;
         }
         rest = slice_from(answer.body ?: "");
-        while (slice_split(&rest, '\n', &text)) {
-                json_auto_t *line = json_loadb(text.data, text.length, 0, NULL);
+        all = json_array();
+        while (slice_split(&rest, '\n', &text))
+                (void)json_array_append_new(all, json_loadb(text.data, text.length, 0, NULL));
+        return all;
+}
 
-                if (line)
-                        print_line(line, indent, to);
-        }
+static void print_last(const json_t *lines, size_t count, const char *indent, FILE *to) {
+        for (size_t i = json_array_size(lines) - min_of(count, json_array_size(lines)); i < json_array_size(lines); i++)
+                print_line(json_array_get(lines, i), indent, to);
+}
+
+void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
+                          FILE *to) {
+        json_auto_t *all = read_lines(group, unit, machine, lines, indent, to);
+
+        print_last(all, json_array_size(all), indent, to);
+}
+
+void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines) {
+        json_auto_t *all = read_lines(group, unit, machine, SEARCHED_LINES, "    ", stderr), *own = json_array();
+        json_t *line;
+        size_t i;
+
+        json_array_foreach (all, i, line)
+                if (!str_equals(json_text(line, "stream"), "note"))
+                        (void)json_array_append(own, line);
+        print_last(json_array_size(own) > 0 ? own : all, lines, "    ", stderr);
 }

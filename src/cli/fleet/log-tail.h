@@ -8,3 +8,6 @@ enum { FLEET_TAIL_LINES = 10 };
  * NULL, it reads the machine where the unit is placed. If the log cannot be read, one line says why. */
 void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
                           FILE *to);
+
+/* The same to standard error, without the lines of systemd, unless the unit has written none of its own. */
+void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines);
