@@ -20,17 +20,6 @@ json_t *app_container_of(const json_t *files) {
         return NULL;
 }
 
-const char *app_network_settings(const json_t *body) {
-        return json_text(json_object_get(body, "Labels"), APP_SETTINGS_LABEL);
-}
-
-bool app_network_changes(const json_t *from, const json_t *to, const char *name) {
-        const json_t *old = json_object_get(json_object_get(from, "networks"), name);
-        const json_t *new = json_object_get(json_object_get(to, "networks"), name);
-
-        return old && new && !str_equals(app_network_settings(old), app_network_settings(new));
-}
-
 /* Control characters of a name must not reach a terminal. */
 static int put(json_t *flat, const char *what, Slice name, json_t *value) {
         _cleanup_free_ char *phrase = str_printf("%s%.*s", what, (int)name.length, name.data);
@@ -104,20 +93,24 @@ static int flatten_bundle(const json_t *files, json_t *flat) {
                ?: put(flat, "volumes", slice_from(""), json_object_get(container, "volumes"));
 }
 
+/* The stored form has each setting as one value, which makes them easy to compare. */
 static int flatten(AppSide side, bool with_bundle, json_t *flat) {
         static const char *const keys[][2] = {{"replicas", "number of instances"},
                                               {"needs", "dependencies"},
                                               {"schedule", "schedule"},
                                               {"cluster", "networks"},
                                               {"together", "placement"}};
+        json_auto_t *record = service_write(side.service);
 
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-                if (put(flat, keys[i][1], slice_from(""), json_object_get(side.record, keys[i][0])) < 0)
-                        return -ENOMEM;
-        if (put_members(flat, "copy_", json_object_get(side.record, "copies"), "") < 0 ||
-            put_members(flat, "https://", json_object_get(side.record, "publish"), "") < 0)
+        if (!record)
                 return -ENOMEM;
-        return put(flat, "image", slice_from(""), json_object_get(json_object_get(side.record, "image"), "use"))
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (put(flat, keys[i][1], slice_from(""), json_object_get(record, keys[i][0])) < 0)
+                        return -ENOMEM;
+        if (put_members(flat, "copy_", json_object_get(record, "copies"), "") < 0 ||
+            put_members(flat, "https://", json_object_get(record, "publish"), "") < 0)
+                return -ENOMEM;
+        return put(flat, "image", slice_from(""), json_object_get(json_object_get(record, "image"), "use"))
                        ?: with_bundle ? flatten_bundle(side.files, flat)
                                       : 0;
 }
@@ -140,11 +133,9 @@ int app_diff(AppSide from, AppSide to, json_t *phrases) {
                 if (!json_object_get(new, phrase) &&
                     json_array_append_new(phrases, json_sprintf("%s (removed)", phrase)) < 0)
                         return -ENOMEM;
-        if (json_array_size(phrases) > before ||
-            str_equals(json_text(from.record, "unit"), json_text(to.record, "unit")))
+        if (json_array_size(phrases) > before || str_equals(from.service->unit, to.service->unit))
                 return 0;
-        return app_list_add(phrases,
-                            with_bundles || str_equals(json_text(from.record, "bundle"), json_text(to.record, "bundle"))
-                                    ? "its unit file"
-                                    : "settings or files");
+        return app_list_add(phrases, with_bundles || str_equals(from.service->bundle, to.service->bundle)
+                                             ? "its unit file"
+                                             : "settings or files");
 }

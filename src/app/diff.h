@@ -1,21 +1,15 @@
 #pragma once
 /* Says what differs between two forms of a service. It names variables, settings and files, and never shows their content. Pure. */
-#include "app/names.h"
+#include "app/model/version.h"
 
 /* A service as a version has it, and the entries of its bundle. */
 typedef struct AppSide {
-        const json_t *record;
+        const Service *service;
         const json_t *files; /* NULL: they cannot be read */
 } AppSide;
 
 /* Appends a phrase for each difference to the array, such as "variable GREETING" or "file /etc/app.conf (new)". -ENOMEM. */
 int app_diff(AppSide from, AppSide to, json_t *phrases);
-
-/* Whether both versions define the network, and with different settings. */
-bool app_network_changes(const json_t *from, const json_t *to, const char *name);
-
-/* The digest of the settings in the body of a network. */
-const char *app_network_settings(const json_t *body);
 
 /* container.json among the entries of a bundle, which the caller releases. NULL: there is none. */
 json_t *app_container_of(const json_t *files);

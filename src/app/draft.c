@@ -11,7 +11,8 @@
 enum { INTERVAL_MSEC = 30000, TIMEOUT_MSEC = 30000, RETRIES = 3, NSEC_PER_MSEC = 1000000 };
 
 void app_draft_deinit(AppDraft *draft) {
-        json_decref(draft->version);
+        (void)version_unref(draft->version);
+        pairs_deinit(&draft->orders);
         json_decref(draft->work);
         *draft = (AppDraft){0};
 }
@@ -55,35 +56,37 @@ static int put_in_order(const json_t *services, json_t *order) {
         return json_array_size(order) == json_object_size(services) ? 0 : -ELOOP;
 }
 
-static const char *condition_of(const json_t *how) {
+static NeedKind condition_of(const json_t *how) {
         const char *condition = json_text(how, "condition");
 
-        return str_equals(condition, "service_healthy")                  ? "healthy"
-               : str_equals(condition, "service_completed_successfully") ? "done"
-                                                                         : "started";
+        if (str_equals(condition, "service_healthy"))
+                return NEED_HEALTHY;
+        return str_equals(condition, "service_completed_successfully") ? NEED_DONE : NEED_STARTED;
 }
 
-static int read_needs(Drafting *service, const json_t *records, Error *error) {
+static int read_needs(Drafting *service, Error *error) {
         json_t *all = json_object_get(service->model, "depends_on"), *how;
-        const char *other;
+        const char *name;
 
-        json_object_foreach (all, other, how) {
-                const json_t *record = json_object_get(records, other);
-                const char *kind = json_text(record, "kind");
+        json_object_foreach (all, name, how) {
+                const Service *other = version_service(service->version, name);
+                const bool is_optional = json_is_false(json_object_get(how, "required"));
 
-                if (!record || json_int(record, "replicas") == 0) /* as in Compose */
+                if (!other || other->replicas == 0) /* as in Compose */
                         continue;
-                if (str_equals(kind, "scheduled"))
-                        return compose_refuse(service->project, all, other, error,
-                                              "%s runs on a schedule, so %s cannot wait for it", other, service->name);
-                if (json_is_false(json_object_get(how, "required")) &&
-                    compose_warn(service->project, how, "required",
-                                 "%s waits for %s all the same, since that is deployed", service->name, other) < 0)
+                if (other->kind == SERVICE_SCHEDULED)
+                        return compose_refuse(service->project, all, name, error,
+                                              "%s runs on a schedule, so %s cannot wait for it", name, service->name);
+                if (is_optional &&
+                    (app_list_add(json_object_get(service->unit, "optional"), name) < 0 ||
+                     compose_warn(service->project, how, "required",
+                                  "%s waits for %s all the same, since that is deployed, unless its machine is away",
+                                  service->name, name) < 0))
                         return -ENOMEM;
                 /* A job that has finished is not started again, so others can wait only for its end. */
-                if (json_object_set_new(json_object_get(service->record, "needs"), other,
-                                        json_string(str_equals(kind, "job") ? "done" : condition_of(how))) < 0 ||
-                    (json_flag(how, "restart") && app_list_add(json_object_get(service->unit, "follows"), other) < 0))
+                if (service_add_need(service->record, name, other->kind == SERVICE_JOB ? NEED_DONE : condition_of(how),
+                                     false) < 0 ||
+                    (json_flag(how, "restart") && app_list_add(json_object_get(service->unit, "follows"), name) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -97,53 +100,38 @@ static json_t *find_jobs(const json_t *services) {
 
         json_object_foreach ((json_t *)services, name, service)
                 json_object_foreach (json_object_get(service, "depends_on"), other, how)
-                        if (str_equals(condition_of(how), "done"))
+                        if (condition_of(how) == NEED_DONE)
                                 (void)json_object_set_new(jobs, other, json_true());
         return jobs;
 }
 
 /* ---- a service ---- */
 
-static int read_replicas(Drafting *service) {
-        const json_t *count = json_object_get(service->model, "scale")
-                                      ?: json_object_get(json_object_get(service->model, "deploy"), "replicas");
+/* check_all_replicas() refuses a number that is too large. */
+static unsigned read_replicas(const json_t *model) {
+        const json_t *count =
+                json_object_get(model, "scale") ?: json_object_get(json_object_get(model, "deploy"), "replicas");
 
-        return json_object_set_new(service->record, "replicas", json_integer(count ? json_integer_value(count) : 1)) < 0
-                       ? -ENOMEM
-                       : 0;
+        return count ? (unsigned)min_of((uint64_t)json_integer_value(count), (uint64_t)APP_REPLICAS_MAX + 1) : 1;
 }
 
 /* Only when all services are drafted is it known whose instances share a machine. */
 static int check_all_replicas(const ComposeProject *project, const AppDraft *draft, Error *error) {
-        const json_t *record;
-        const char *name;
-
-        json_object_foreach (json_object_get(draft->version, "services"), name, record) {
-                const json_t *model = json_object_get(json_object_get(draft->work, name), "model");
+        version_foreach (draft->version, service) {
+                const json_t *model = json_object_get(json_object_get(draft->work, service->name), "model");
                 const bool has_scale = json_object_get(model, "scale");
                 Error why = ERROR_NONE;
 
-                if (app_check_replicas(name, record, (uint64_t)json_int(record, "replicas"), &why) < 0)
+                if (service_check_replicas(service, service->replicas, &why) < 0)
                         return compose_refuse(project, has_scale ? model : json_object_get(model, "deploy"),
                                               has_scale ? "scale" : "replicas", error, "%s", why.text);
         }
         return 0;
 }
 
-int app_check_replicas(const char *name, const json_t *record, uint64_t replicas, Error *error) {
-        const json_t *ports = json_object_get(record, "ports");
-
-        if (replicas > APP_REPLICAS_MAX)
-                return error_set(error, -EINVAL, "a service can have 0 to %d instances", APP_REPLICAS_MAX);
-        if (replicas > 1 && json_array_size(ports) > 0 && app_instances_share(record))
-                return error_set(error, -EINVAL,
-                                 "%s can have only one instance, because it publishes the port %s and its instances "
-                                 "share a machine. Use --publish instead of the port, or give a range of ports",
-                                 name, json_item(ports, 0));
-        return 0;
-}
-
 static int draft_service(Drafting *service, AppDraft *draft, const json_t *sources, Error *error) {
+        const char *order =
+                json_text(json_object_get(json_object_get(service->model, "deploy"), "update_config"), "order");
         json_auto_t *mounts = json_array(), *body = NULL;
         int r;
 
@@ -154,7 +142,7 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_own_keys(service, error);
         if (r < 0)
                 return r;
-        r = read_needs(service, json_object_get(draft->version, "services"), error);
+        r = read_needs(service, error);
         if (r < 0)
                 return r;
         r = app_draft_image(service, error);
@@ -175,7 +163,8 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_networks(service, body, error);
         if (r < 0)
                 return r;
-        if (read_replicas(service) < 0 ||
+        service->record->replicas = read_replicas(service->model);
+        if ((*order && pairs_set(&draft->orders, service->name, order) < 0) ||
             json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||
             json_object_set(service->container, "create", body) < 0)
                 return -ENOMEM;
@@ -192,18 +181,17 @@ static int add_service(const AppInput *input, AppDraft *draft, const char *name,
                             .published = published};
 
         service.model = json_object_get(json_object_get(input->project->model, "services"), name);
-        service.record =
-                json_pack("{s:s, s:{}, s:[], s:[], s:[], s:[], s:[], s:{}}", "kind", is_job ? "job" : "service",
-                          "needs", "ports", "links", "networks", "volumes", "ownVolumes", "data");
-        if (json_object_set_new(json_object_get(draft->version, "services"), name, service.record) < 0 ||
-            (!json_object_get(draft->version, "bound") &&
-             json_object_set_new(service.record, "spread", json_true()) < 0))
+        service.record = version_add_service(draft->version, name);
+        if (!service.record)
                 return -ENOMEM;
-        service.work = json_pack(
-                "{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[], s:[]}, s:[], s:[], s:[], s:O}",
-                "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks", "volumes",
-                "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "local", "files", "uploads",
-                "external", "model", service.model);
+        service.record->kind = is_job ? SERVICE_JOB : SERVICE_LASTING;
+        service.record->is_spread = !*draft->version->bound;
+        service.work =
+                json_pack("{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[], s:[], s:[]}, s:[], "
+                          "s:[], s:[], s:O}",
+                          "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks",
+                          "volumes", "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "optional",
+                          "local", "files", "uploads", "external", "model", service.model);
         if (json_object_set_new(draft->work, name, service.work) < 0)
                 return -ENOMEM;
         service.container = json_object_get(service.work, "container");
@@ -213,8 +201,7 @@ static int add_service(const AppInput *input, AppDraft *draft, const char *name,
 
 int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         const json_t *services = json_object_get(input->project->model, "services");
-        json_auto_t *jobs = find_jobs(services), *sources = NULL, *published = json_object();
-        json_t *order;
+        json_auto_t *jobs = find_jobs(services), *sources = NULL, *published = json_object(), *order = json_array();
         int r = app_name_check(input->project->name, error);
 
         if (r < 0)
@@ -222,11 +209,9 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         r = app_check_top_keys(input->project, error);
         if (r < 0)
                 return r;
-        draft->version = json_pack("{s:i, s:s, s:[], s:{}, s:{}}", "format", APP_FORMAT, "name", input->project->name,
-                                   "order", "networks", "services");
+        draft->version = version_new(input->project->name);
         draft->work = json_object();
-        order = json_object_get(draft->version, "order");
-        r = jobs && order && draft->work ? put_in_order(services, order) : -ENOMEM;
+        r = jobs && order && draft->version && draft->work ? put_in_order(services, order) : -ENOMEM;
         if (r == -ELOOP)
                 return compose_refuse(input->project, services, NULL, error,
                                       "the services depend on each other in a circle");
@@ -280,18 +265,16 @@ static bool gets_from_other(const AppDraft *draft, const json_t *work, const cha
 
         for (size_t i = 0; i < json_array_size(others); i++) {
                 const char *name = json_item(others, i);
-                const json_t *record =
-                        json_object_getn(json_object_get(draft->version, "services"), name, strcspn(name, ":"));
+                const Service *other = map_get(&draft->version->by_name, (Slice){name, strcspn(name, ":")});
 
-                if (json_object_get(json_object_get(record, "data"), path))
+                if (other && pairs_has(&other->data, path))
                         return true;
         }
         return false;
 }
 
-static int add_image_volume(AppDraft *draft, const char *service, const char *written) {
-        json_t *record = json_object_get(json_object_get(draft->version, "services"), service);
-        json_t *work = json_object_get(draft->work, service);
+static int add_image_volume(AppDraft *draft, Service *service, const char *written) {
+        json_t *work = json_object_get(draft->work, service->name);
         json_t *host = json_object_get(json_object_get(json_object_get(work, "container"), "create"), "HostConfig");
         _cleanup_free_ char *path = str_printf("/%s", written), *name = NULL;
         int r;
@@ -301,7 +284,7 @@ static int add_image_volume(AppDraft *draft, const char *service, const char *wr
         volume_name_normalize(path);
         if (is_mounted(work, path) || gets_from_other(draft, work, path))
                 return 0;
-        r = app_add_unnamed_volume(json_text(draft->version, "name"), service, path, record, work, &name);
+        r = app_add_unnamed_volume(draft->version->name, service, path, work, &name);
         if (r < 0 ||
             (!json_is_array(json_object_get(host, "Mounts")) && json_object_set_new(host, "Mounts", json_array()) < 0))
                 return -ENOMEM;
@@ -311,28 +294,25 @@ static int add_image_volume(AppDraft *draft, const char *service, const char *wr
                        : 0;
 }
 
-int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Error *error) {
-        json_t *record = json_object_get(json_object_get(draft->version, "services"), service);
-        json_t *container = json_object_get(json_object_get(draft->work, service), "container");
+int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record, Error *error) {
+        json_t *container = json_object_get(json_object_get(draft->work, service->name), "container");
         json_t *body = json_object_get(container, "create");
         /* A migration often runs in its database's image. That image's VOLUME must not make it wait for a machine. */
-        const bool is_free_job = str_equals(json_text(record, "kind"), "job") && !app_instances_share(record);
-        const json_t *volumes = is_free_job ? NULL : json_object_get(image, "volumes");
-        const json_int_t msec = health_msec(json_object_get(body, "Healthcheck"), json_object_get(image, "health"));
+        const bool is_free_job = service->kind == SERVICE_JOB && !service_shares_machine(service);
+        const ServiceImage *image = &service->image;
 
-        for (size_t i = 0; i < json_array_size(volumes); i++)
-                if (add_image_volume(draft, service, json_item(volumes, i)) < 0)
-                        return -ENOMEM;
-        if (json_array_size(json_object_get(record, "volumes")) > UNIT_VOLUMES_MAX)
-                return error_set(error, -EINVAL, "%s has more than %d volumes, with those of its image", service,
-                                 UNIT_VOLUMES_MAX);
-        if (json_object_set(record, "image", image) < 0 ||
-            json_object_set_new(record, "healthMsec", json_integer(msec)) < 0 ||
-            json_object_set(body, "Image", json_object_get(image, "use")) < 0)
+        if (service_read_image(service, record) < 0)
                 return -ENOMEM;
-        return json_object_set_new(container, "image",
-                                   json_pack("{s:s, s:s}", "tag", json_text(image, "tag"), "platform",
-                                             json_text(image, "platform"))) < 0
-                       ? -ENOMEM
-                       : 0;
+        for (size_t i = 0; !is_free_job && i < image->volumes.length; i++)
+                if (add_image_volume(draft, service, image->volumes.items[i]) < 0)
+                        return -ENOMEM;
+        if (service->volumes.length > UNIT_VOLUMES_MAX)
+                return error_set(error, -EINVAL, "%s has more than %d volumes, with those of its image", service->name,
+                                 UNIT_VOLUMES_MAX);
+        service->health_msec = (uint64_t)health_msec(json_object_get(body, "Healthcheck"), image->health);
+        if (json_object_set_new(body, "Image", json_string(image->use)) < 0 ||
+            json_object_set_new(container, "image",
+                                json_pack("{s:s, s:s}", "tag", image->tag, "platform", image->platform)) < 0)
+                return -ENOMEM;
+        return 0;
 }

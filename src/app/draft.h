@@ -4,7 +4,7 @@
  * container, and the list of files that must travel with it. Pure. The caller then supplies what only the cluster knows:
  * each service's image, and the version of its sealed bundle.
  */
-#include "app/names.h"
+#include "app/model/version.h"
 #include "compose/compose.h"
 
 typedef enum AppSourceKind {
@@ -27,11 +27,11 @@ enum { APP_BUNDLE_ENTRIES = 9000 };
 
 /* What only the cluster knows. Each member may be NULL. */
 typedef struct AppKnown {
-        const json_t *renamed;    /* Compose's name of a volume → the cluster's, after a takeover */
+        const Pairs *renamed;     /* Compose's name of a volume → the cluster's, after a takeover */
         const json_t *shared;     /* name of a network → its body, as other applications define it */
         const json_t *on_bridge;  /* name of a network → who needs the others in its bridge */
         const json_t *off_bridge; /* name of a network → who is in it only by the cluster network */
-        const json_t *publish;    /* the head's options for publishing */
+        const Pairs *publish;     /* the head's options for publishing */
 } AppKnown;
 
 typedef struct AppInput {
@@ -43,7 +43,8 @@ typedef struct AppInput {
 } AppInput;
 
 typedef struct AppDraft {
-        json_t *version; /* the record of docs/formats/applications.md, which holds no secret */
+        Version *version; /* it holds no secret */
+        Pairs orders;     /* service → update_config.order, where the file has that */
         /*
          * For each service, what is not stored in clear:
          *   "container"  container.json
@@ -66,16 +67,20 @@ void app_draft_deinit(AppDraft *draft);
 int app_draft(const AppInput *input, AppDraft *draft, Error *error);
 
 /*
- * `image` has "name" as people read it, "use" for the container, "tag", and from the image's settings "volumes" and
+ * `record` has "name" as people read it, "use" for the container, "tag", and from the image's settings "volumes" and
  * "health". The paths of its VOLUME lines get volumes, unless the service mounts something there or is a job that shares nothing.
  */
-int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Error *error);
+int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record, Error *error);
+
+/* What a service's units depend on besides its draft. */
+typedef struct AppEarlier {
+        const Version *version;    /* that runs; may be NULL */
+        const StringList *lacking; /* the draft's volumes that the cluster does not have; may be NULL */
+        unsigned number;           /* of the version that the draft would become */
+} AppEarlier;
 
 /*
- * Writes the service's units into the version. `earlier` is the service in the version that runs, or NULL. A job that
- * differs from it is marked with `number`, so that it runs again. Services must be finished in the version's order.
+ * Writes the service's units into the version. A job is marked with the number, so that it runs again, if it has changed or
+ * if a service that it depends on gets a new volume. Services must be finished in the version's order. -ENOMEM.
  */
-int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, const json_t *earlier, unsigned number);
-
-/* Whether the service, as a version has it, can run so many times. -EINVAL with `error`. */
-int app_check_replicas(const char *name, const json_t *record, uint64_t replicas, Error *error);
+int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, const AppEarlier *earlier);

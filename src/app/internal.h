@@ -1,19 +1,19 @@
 #pragma once
 /* What the files that make a draft share. */
+#include "app/copying.h"
 #include "app/draft.h"
-#include "app/placement.h"
 
 #define APP_PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
-/* The service that is being drafted. All JSON is borrowed. */
+/* The service that is being drafted. All is borrowed. */
 typedef struct Drafting {
         const AppInput *input;
         ComposeProject *project;
         const char *app, *name;
-        json_t *version;
+        Version *version;
         const json_t *published; /* name → target, for all services */
         json_t *model;           /* the service in Compose's model */
-        json_t *record;          /* in the version */
+        Service *record;         /* in the version */
         json_t *work;            /* in AppDraft.work; the next two are its members */
         json_t *container, *unit;
         size_t bytes, entries; /* that its bundle has so far */
@@ -26,11 +26,10 @@ int app_survey_sources(const AppInput *input, json_t **ret, Error *error);
 int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, Error *error);
 
 /* mounts.c: notes a volume of each instance for that path. *ret_name has APP_INSTANCE in it, and is the caller's. */
-int app_add_unnamed_volume(const char *app, const char *service, const char *target, json_t *record, json_t *work,
-                           char **ret_name);
+int app_add_unnamed_volume(const char *app, Service *service, const char *target, json_t *work, char **ret_name);
 
 /* networks.c: if the project needs bridges, sets the version's "bound" to the reason. -ENOMEM. */
-int app_find_bridge_need(const ComposeProject *project, json_t *version);
+int app_find_bridge_need(const ComposeProject *project, Version *version);
 
 /* networks.c: notes the service's bridges and its names in the cluster network, and changes the container's body to match. */
 int app_draft_networks(Drafting *service, json_t *body, Error *error);
@@ -45,13 +44,15 @@ int app_draft_groups(AppDraft *draft);
  * body that the entrance replaces; says whether an entry of `ports` is such a one. */
 int app_read_published(const AppInput *input, json_t *targets, Error *error);
 int app_draft_published(Drafting *service, json_t *body, Error *error);
-bool app_is_port_replaced(const json_t *record, const char *published, const char *protocol);
+bool app_is_port_replaced(const Service *record, const char *published, const char *protocol);
 
 /* build.c: reads `image`, `build` and the keys that go with them. */
 int app_draft_image(Drafting *service, Error *error);
 
-/* copying.c: read the keys of that x-faering which begin with copy_ into the object `settings`, and before_copy. */
-int app_read_copy_keys(const ComposeProject *project, const json_t *own, json_t *settings, Error *error);
+/* copying.c: read the keys of that x-faering which begin with copy_ into `settings`; give a service those that it lacks;
+ * and read before_copy. */
+int app_read_copy_keys(const ComposeProject *project, const json_t *own, CopySettings *settings, Error *error);
+int app_keep_copy_keys(Service *service, const CopySettings *settings);
 int app_read_before_copy(Drafting *service, const json_t *own, Error *error);
 
 /* schedule.c: appends the values of OnCalendar= for a calendar expression of systemd, or for a line of cron. */

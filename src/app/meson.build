@@ -3,7 +3,6 @@ app_sources = files(
   'copying.c',
   'diff.c',
   'draft.c',
-  'instance.c',
   'model/application.c',
   'model/head.c',
   'model/instance.c',
@@ -29,5 +28,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, fleet_unit_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, fleet_unit_dep])
 
-unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['draft', 'instance']}]
+unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['draft']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}]

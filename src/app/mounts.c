@@ -144,12 +144,12 @@ static int append(json_t *object, const char *key, json_t *value) {
         return json_array_append_new(json_object_get(object, key), value) < 0 ? -ENOMEM : 0;
 }
 
-static int note_data(json_t *record, const char *target, const char *what) {
-        return json_object_set_new(json_object_get(record, "data"), target, json_string(what)) < 0 ? -ENOMEM : 0;
+static int note_data(Drafting *service, const json_t *mount, const char *source) {
+        return pairs_set(&service->record->data, json_text(mount, "target"), source);
 }
 
 static int tie(Drafting *service, const json_t *mount, const char *volume, Error *error) {
-        json_t *volumes = json_object_get(service->record, "volumes");
+        StringList *volumes = &service->record->volumes;
         Error why = ERROR_NONE;
 
         if (strpbrk(volume, "$%:"))
@@ -157,9 +157,9 @@ static int tie(Drafting *service, const json_t *mount, const char *volume, Error
         if (why.text[0] || volume_name_check(volume, &why) < 0)
                 return compose_refuse(service->project, mount, NULL, error,
                                       "the cluster cannot keep track of this data: %s", why.text);
-        if (app_list_add(volumes, volume) < 0)
+        if (list_add_once(volumes, volume) < 0)
                 return -ENOMEM;
-        if (json_array_size(volumes) <= UNIT_VOLUMES_MAX)
+        if (volumes->length <= UNIT_VOLUMES_MAX)
                 return 0;
         return compose_refuse(service->project, mount, NULL, error,
                               "a service can have %d volumes and absolute paths with data. Mount a folder that "
@@ -217,12 +217,14 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
                 return compose_warn(service->project, mount, NULL,
                                     "through docker.sock, %s sees only the containers of its own machine",
                                     service->name);
+        service->record->writes_data |= !is_read_only(mount) && !str_ends_with(path, ".sock") &&
+                                        (!volume_is_system_path(path) || volume_contains("/dev", path));
         if (is_on_all_machines(service, path))
                 return 0;
         if (volume_is_system_path(path) || str_ends_with(path, ".sock") ||
             (is_read_only(mount) && volume_contains("/var/log", path)))
                 return note_local(service, path);
-        r = note_data(service->record, json_text(mount, "target"), path);
+        r = note_data(service, mount, path);
         if (r < 0)
                 return r;
         /* An editor replaces a file, and fleet's mark would go with it. So the directory stands for the file. */
@@ -283,7 +285,8 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         }
         if (r < 0)
                 return r;
-        r = note_data(service->record, json_text(mount, "target"), shown);
+        service->record->writes_data |= !is_read_only(mount);
+        r = note_data(service, mount, shown);
         if (r < 0)
                 return r;
         r = set_source(own, APP_IN_FOLDER, place);
@@ -319,18 +322,17 @@ static int add_relative(Drafting *service, const json_t *mount, json_t *own, con
 
 /* ---- volumes ---- */
 
-int app_add_unnamed_volume(const char *app, const char *service, const char *target, json_t *record, json_t *work,
-                           char **ret_name) {
+int app_add_unnamed_volume(const char *app, Service *service, const char *target, json_t *work, char **ret_name) {
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
         char digest[APP_DIGEST_TEXT];
-        _cleanup_free_ char *key = str_printf("%s %s", service, target);
+        _cleanup_free_ char *key = str_printf("%s %s", service->name, target);
         const char *last = strrchr(target, '/') ? strrchr(target, '/') + 1 : target;
         int r;
 
         /* The digest keeps the names apart when they are cut, and when two paths end alike. */
         if (!key || app_digest(slice_from(key), digest) < 0)
                 return -ENOMEM;
-        (void)buffer_printf(&name, "%s.%.30s.%s.", app, service, APP_INSTANCE);
+        (void)buffer_printf(&name, "%s.%.30s.%s.", app, service->name, APP_INSTANCE);
         for (size_t i = 0; last[i] && i < SLUG_MAX / 2; i++)
                 (void)buffer_append_byte(&name,
                                          strchr("abcdefghijklmnopqrstuvwxyz0123456789_", last[i]) ? last[i] : '-');
@@ -342,10 +344,10 @@ int app_add_unnamed_volume(const char *app, const char *service, const char *tar
                    json_pack("{s:s, s:{s:s}}", "Name", *ret_name, "Labels", APPLICATION_LABEL, app));
         if (r < 0)
                 return r;
-        r = app_list_add(json_object_get(record, "volumes"), *ret_name);
-        if (r < 0)
-                return r;
-        return note_data(record, target, *ret_name);
+        service->writes_data = true;
+        if (list_add_once(&service->volumes, *ret_name) < 0)
+                return -ENOMEM;
+        return pairs_set(&service->data, target, *ret_name);
 }
 
 static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error *error) {
@@ -354,26 +356,28 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
         const json_t *options = json_object_get(declared, "driver_opts");
         _cleanup_free_ char *unnamed = NULL, *own_name = str_printf("%s_%s", service->app, key);
         const bool is_external = json_flag(declared, "external");
+        const Pairs *renamed = service->input->known.renamed;
         json_auto_t *body = NULL;
         int r;
 
-        if (!*key)
-                return app_add_unnamed_volume(service->app, service->name, target, service->record, service->work,
-                                              &unnamed)
-                               ?: set_source(own, "", unnamed);
+        if (!*key) {
+                r = app_add_unnamed_volume(service->app, service->record, target, service->work, &unnamed);
+                return r < 0 ? r : set_source(own, "", unnamed);
+        }
         r = own_name ? compose_volume(service->project, key, &body, error) : -ENOMEM;
         if (r < 0)
                 return r;
-        name = *json_text(service->input->known.renamed, json_text(declared, "name"))
-                       ? json_text(service->input->known.renamed, json_text(declared, "name"))
-                       : json_text(declared, "name");
+        name = json_text(declared, "name");
+        if (renamed && pairs_has(renamed, name))
+                name = pairs_get(renamed, name);
         if (json_object_set_new(body, "Name", json_string(name)) < 0 ||
             (is_external ? app_list_add(json_object_get(service->work, "external"), name)
                          : append(service->container, "volumes", json_incref(body))) < 0 ||
             (!is_external && str_equals(json_text(declared, "name"), own_name) &&
-             app_list_add(json_object_get(service->record, "ownVolumes"), name) < 0) ||
+             list_add_once(&service->record->own_volumes, name) < 0) ||
             set_source(own, "", name) < 0)
                 return -ENOMEM;
+        service->record->writes_data |= !is_read_only(mount);
         if (is_on_all_machines(service, key))
                 return 0;
         if (str_equals(json_text(options, "type"), "tmpfs"))
@@ -381,7 +385,7 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
         device = json_text(options, "device");
         if (device[0] == '/' && strstr(json_text(options, "o"), "bind")) /* the data lies there, not in the volume */
                 name = device;
-        return note_data(service->record, target, name) ?: tie(service, mount, name, error);
+        return note_data(service, mount, name) < 0 ? -ENOMEM : tie(service, mount, name, error);
 }
 
 /* ---- secrets and configs ---- */

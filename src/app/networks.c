@@ -81,15 +81,15 @@ static bool find_service_need(const ComposeProject *project, const char *name, c
         return false;
 }
 
-int app_find_bridge_need(const ComposeProject *project, json_t *version) {
+int app_find_bridge_need(const ComposeProject *project, Version *version) {
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
         const json_t *service;
         const char *name;
 
         json_object_foreach (json_object_get(project->model, "services"), name, service)
                 if (find_service_need(project, name, service, &why))
-                        return json_object_set_new(version, "bound", json_string(buffer_string(&why))) < 0 ? -ENOMEM
-                                                                                                           : 0;
+                        return buffer_string(&why) ? keep_text(&version->room, buffer_string(&why), &version->bound)
+                                                   : -ENOMEM;
         return 0;
 }
 
@@ -117,7 +117,7 @@ static int label_network(json_t *body, const char *app) {
 /* An external network is made on demand, as its own application defines it or else with the defaults. */
 static int make_body(Drafting *service, const char *key, const json_t *declared, json_t **ret, Error *error) {
         const bool is_external = json_flag(declared, "external");
-        json_t *defined = json_object_get(service->version, "networks");
+        json_t *defined = service->version->networks;
         const char *name = json_text(declared, "name");
         int r;
 
@@ -138,7 +138,7 @@ static int join_bridge(Drafting *service, json_t *network, bool is_external) {
         if (json_array_append_new(json_object_get(service->container, "networks"),
                                   json_pack("{s:O, s:b}", "create", network, "external", is_external)) < 0)
                 return -ENOMEM;
-        return app_list_add(json_object_get(service->record, "networks"), json_text(network, "Name"));
+        return list_add_once(&service->record->bridges, json_text(network, "Name"));
 }
 
 /* ---- the cluster network ---- */
@@ -186,12 +186,15 @@ static int list_names(Drafting *service, const json_t *endpoint, json_t *names, 
         return 0;
 }
 
-/* Takes `names`. */
-static int add_membership(Drafting *service, const char *network, bool is_internal, json_t *names) {
-        json_auto_t *joined =
-                json_pack("{s:{s:{s:b, s:o}}}", "cluster", network, "internal", is_internal, "names", names);
+/* `names` may be NULL. */
+static int add_membership(Drafting *service, const char *network, bool is_internal, const json_t *names) {
+        ServiceNetwork *membership = service_join(service->record, network);
 
-        return json_object_update_recursive(service->record, joined) < 0 ? -ENOMEM : 0;
+        if (!membership)
+                return -ENOMEM;
+        membership->is_internal = is_internal;
+        string_list_deinit(&membership->names);
+        return list_read(names, &membership->names);
 }
 
 static int join_cluster(Drafting *service, const json_t *network, const json_t *endpoint, Error *error) {
@@ -200,10 +203,10 @@ static int join_cluster(Drafting *service, const json_t *network, const json_t *
 
         if (r < 0)
                 return r;
-        if (json_object_size(json_object_get(service->record, "cluster")) + 1 >= UNIT_NETWORKS_MAX)
+        if (service->record->n_cluster + 1 >= UNIT_NETWORKS_MAX)
                 return compose_refuse(service->project, service->model, "networks", error,
                                       "a service can be in %d networks", UNIT_NETWORKS_MAX - 1);
-        return add_membership(service, json_text(network, "Name"), json_flag(network, "Internal"), take_ptr(names));
+        return add_membership(service, json_text(network, "Name"), json_flag(network, "Internal"), names);
 }
 
 /* ---- a service ---- */
@@ -211,7 +214,7 @@ static int join_cluster(Drafting *service, const json_t *network, const json_t *
 static int read_network(Drafting *service, const char *key, json_t *endpoints, Error *error) {
         const json_t *declared = json_object_get(json_object_get(service->project->model, "networks"), key);
         const bool is_external = json_flag(declared, "external");
-        const bool is_spread = app_is_spread(service->record);
+        const bool is_spread = service->record->is_spread;
         const char *name = json_text(declared, "name");
         const AppKnown *known = &service->input->known;
         json_auto_t *network = NULL;
@@ -237,13 +240,13 @@ static int attach(Drafting *service, json_t *body) {
         json_t *host = json_object_get(body, "HostConfig"), *endpoint;
         json_auto_t *endpoints = json_object(),
                     *place = json_sprintf(APP_CLUSTER_NETWORK "%s", app_unit_pattern(service->app, service->name).text);
-        const json_t *bridges = json_object_get(service->record, "networks");
+        const StringList *bridges = &service->record->bridges;
         const char *mode = json_text(host, "NetworkMode"), *name;
-        const bool keeps_mode = !app_is_spread(service->record) || str_equals(mode, "bridge");
+        const bool keeps_mode = !service->record->is_spread || str_equals(mode, "bridge");
 
         json_object_foreach (json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig"), name,
                              endpoint)
-                if ((json_has_text(bridges, name) || is_builtin(name)) &&
+                if ((string_list_contains(bridges, name) || is_builtin(name)) &&
                     json_object_set(endpoints, name, endpoint) < 0)
                         return -ENOMEM;
         if (keeps_mode && !json_object_get(endpoints, mode) && json_object_set_new(endpoints, mode, json_object()) < 0)
@@ -268,13 +271,12 @@ int app_draft_networks(Drafting *service, json_t *body, Error *error) {
                         return r;
         }
         /* The entrance reaches containers only by the cluster network. One of its own gives the service nothing else. */
-        if (json_object_get(service->record, "publish") && !json_object_get(service->record, "cluster") &&
-            !str_equals(mode, "host")) {
+        if (service->record->publish.keys.length > 0 && service->record->n_cluster == 0 && !str_equals(mode, "host")) {
                 _cleanup_free_ char *own =
                         str_printf("%s:published", app_container_name(service->app, service->name, 0).text);
 
-                if (!own || add_membership(service, own, true, json_array()) < 0)
+                if (!own || add_membership(service, own, true, NULL) < 0)
                         return -ENOMEM;
         }
-        return json_object_get(service->record, "cluster") ? attach(service, body) : 0;
+        return service->record->n_cluster > 0 ? attach(service, body) : 0;
 }

@@ -2,18 +2,14 @@
  * Gives each service the words of its Together=. A word names the thing that is shared, and not the services that share it,
  * so a new service rarely changes the unit of another.
  */
-#include "app/placement.h"
-
 #include <errno.h>
 
 #include "app/internal.h"
 #include "base/json.h"
 #include "fleet/unit/volume-name.h"
 
-/* ---- the draft ---- */
-
-static json_t *record_of(const AppDraft *draft, const char *service) {
-        return json_object_get(json_object_get(draft->version, "services"), service);
+static Service *record_of(const AppDraft *draft, const char *service) {
+        return version_service(draft->version, service);
 }
 
 static const json_t *host_config_of(const json_t *work) {
@@ -21,20 +17,18 @@ static const json_t *host_config_of(const json_t *work) {
 }
 
 /* `app` is NULL for a word that holds across applications. */
-static int add_word(json_t *record, const char *app, const char *kind, const char *name) {
+static int add_word(Service *record, const char *app, const char *kind, const char *name) {
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
         (void)buffer_printf(&word, "%s:%s%s", kind, app ?: "", app && *name ? ":" : "");
         app_encode_name(name, &word);
-        if (!buffer_string(&word) ||
-            (!json_object_get(record, "together") && json_object_set_new(record, "together", json_array()) < 0))
-                return -ENOMEM;
-        return app_list_add(json_object_get(record, "together"), buffer_string(&word));
+        return buffer_string(&word) ? list_add_once(&record->together, buffer_string(&word)) : -ENOMEM;
 }
 
 /* The volumes and paths that the service has in common with whoever else mounts them. Those of one instance are left out. */
 static int list_sources(const AppDraft *draft, const char *service, json_t *sources) {
-        json_t *lists[] = {json_object_get(record_of(draft, service), "volumes"),
+        json_auto_t *volumes = json_from_list(&record_of(draft, service)->volumes);
+        json_t *lists[] = {volumes,
                            json_object_get(json_object_get(json_object_get(draft->work, service), "unit"), "local")};
 
         for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
@@ -75,12 +69,11 @@ static int share_data(AppDraft *draft) {
         json_object_foreach (sources, service, value)
                 for (size_t i = 0; i < json_array_size(value); i++) {
                         const char *source = json_item(value, i);
-                        json_t *record = record_of(draft, service);
-                        bool counts =
-                                !volume_is_path(source) || json_has_text(json_object_get(record, "volumes"), source);
+                        Service *record = record_of(draft, service);
+                        bool counts = !volume_is_path(source) || string_list_contains(&record->volumes, source);
                         const char *outermost = find_outermost(sources, service, source, &counts);
 
-                        if (counts && add_word(record, json_text(draft->version, "name"), "data", outermost) < 0)
+                        if (counts && add_word(record, draft->version->name, "data", outermost) < 0)
                                 return -ENOMEM;
                 }
         return 0;
@@ -88,7 +81,7 @@ static int share_data(AppDraft *draft) {
 
 /* `container` is "APP.SERVICE.1", perhaps with a mode behind a colon, or else it is not the application's. */
 static int join_container(AppDraft *draft, const char *service, const char *container) {
-        const char *app = json_text(draft->version, "name"), *other;
+        const char *app = draft->version->name, *other;
         const Slice name = {container, strcspn(container, ":")};
         const json_t *work;
 
@@ -140,14 +133,13 @@ static int share_host(AppDraft *draft) {
         }
         json_object_foreach (draft->work, service, work)
                 if ((reaches_host(host_config_of(work)) ||
-                     (has_host_network && json_array_size(json_object_get(record_of(draft, service), "ports")) > 0)) &&
+                     (has_host_network && record_of(draft, service)->ports.length > 0)) &&
                     app_list_add(members, service) < 0)
                         return -ENOMEM;
         if (json_array_size(members) < 2 || (!has_host_network && !has_namespace))
                 return 0;
         for (size_t i = 0; i < json_array_size(members); i++)
-                if (add_word(record_of(draft, json_item(members, i)), json_text(draft->version, "name"), "host", "") <
-                    0)
+                if (add_word(record_of(draft, json_item(members, i)), draft->version->name, "host", "") < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -156,55 +148,16 @@ int app_draft_groups(AppDraft *draft) {
         const char *service;
         const json_t *work;
 
-        if (json_object_get(draft->version, "bound"))
+        if (*draft->version->bound)
                 return 0;
         json_object_foreach (draft->work, service, work) {
-                json_t *record = record_of(draft, service);
-                const json_t *bridges = json_object_get(record, "networks");
+                Service *record = record_of(draft, service);
 
-                for (size_t i = 0; i < json_array_size(bridges); i++)
-                        if (add_word(record, NULL, "network", json_item(bridges, i)) < 0)
+                for (size_t i = 0; i < record->bridges.length; i++)
+                        if (add_word(record, NULL, "network", record->bridges.items[i]) < 0)
                                 return -ENOMEM;
                 if (share_containers(draft, service, host_config_of(work)) < 0)
                         return -ENOMEM;
         }
         return share_data(draft) ?: share_host(draft);
-}
-
-/* ---- a version ---- */
-
-static bool share_machine(const json_t *a, const json_t *b) {
-        const json_t *words = json_object_get(a, "together");
-
-        for (size_t i = 0; i < json_array_size(words); i++)
-                if (json_has_text(json_object_get(b, "together"), json_item(words, i)))
-                        return true;
-        return !app_is_spread(a) && !app_is_spread(b);
-}
-
-int app_group_of(const json_t *version, const char *service, StringList *members) {
-        const json_t *services = json_object_get(version, "services"), *record;
-        const char *other;
-
-        if (string_list_add(members, service) < 0)
-                return -ENOMEM;
-        for (size_t i = 0; i < members->length && members->length < json_object_size(services); i++)
-                json_object_foreach ((json_t *)services, other, record)
-                        if (share_machine(json_object_get(services, members->items[i]), record) &&
-                            !string_list_contains(members, other) && string_list_add(members, other) < 0)
-                                return -ENOMEM;
-        return 0;
-}
-
-/* Without memory for the whole group, it judges by a part. */
-bool app_stays_with_data(const json_t *version, const char *service) {
-        const json_t *services = json_object_get(version, "services");
-        _cleanup_string_list_ StringList members = {0};
-
-        if (json_object_get(services, service))
-                (void)app_group_of(version, service, &members);
-        for (size_t i = 0; i < members.length; i++)
-                if (json_array_size(json_object_get(json_object_get(services, members.items[i]), "volumes")) > 0)
-                        return true;
-        return false;
 }

@@ -115,13 +115,14 @@ static int read_file(const ComposeProject *project, json_t *targets, Error *erro
 
 /* ---- the options ---- */
 
-static int forget_outdated(ComposeProject *project, const json_t *written, const json_t *given, json_t *options) {
-        const char *name;
-        json_t *option;
-        void *next;
+static void forget_option(AppOptions *options, const char *name) {
+        pairs_remove(&options->publish_instead, name);
+        pairs_remove(&options->publish, name);
+}
 
-        json_object_foreach_safe(options, next, name, option) {
-                const char *target = json_text(option, "value");
+static int forget_outdated(ComposeProject *project, const json_t *written, const json_t *given, AppOptions *options) {
+        for (size_t i = options->publish.keys.length; i-- > 0;) {
+                const char *name = options->publish.keys.items[i], *target = options->publish.values.items[i];
                 const bool is_gone = *target && !has_service(project, target);
 
                 if (is_gone && !json_object_get(given, name) &&
@@ -129,30 +130,29 @@ static int forget_outdated(ComposeProject *project, const json_t *written, const
                                      str_printf("%s is no longer published, since the service %.*s is gone", name,
                                                 (int)service_of(target).length, target)) < 0)
                         return -ENOMEM;
-                if (is_gone || !str_equals(json_text(option, "instead"), json_text(written, name)))
-                        (void)json_object_del(options, name);
+                if (is_gone || !str_equals(pairs_get(&options->publish_instead, name), json_text(written, name)))
+                        forget_option(options, name);
         }
         return 0;
 }
 
 static int note_option(const ComposeProject *project, const char *name, const char *target, const char *written,
-                       json_t *options, Error *error) {
+                       AppOptions *options, Error *error) {
         if (*target && !has_service(project, target))
                 return error_set(error, -EINVAL, "--publish: %s has no service \"%.*s\"", project->name,
                                  (int)service_of(target).length, target);
-        if (!*target && !*written && !json_object_get(options, name))
+        if (!*target && !*written && !pairs_has(&options->publish, name))
                 return error_set(error, -EINVAL, "--unpublish: %s does not publish %s", project->name, name);
         if (str_equals(target, written)) {
-                (void)json_object_del(options, name);
+                forget_option(options, name);
                 return 0;
         }
-        return json_object_set_new(options, name, json_pack("{s:s, s:s}", "value", target, "instead", written)) < 0
-                       ? -ENOMEM
-                       : 0;
+        return pairs_set(&options->publish_instead, name, written) < 0 ? -ENOMEM
+                                                                       : pairs_set(&options->publish, name, target);
 }
 
-int app_publish_remember(ComposeProject *project, const json_t *given, json_t *head, Error *error) {
-        json_auto_t *written = json_object(), *options = json_incref(json_object_get(head, "publish")) ?: json_object();
+int app_publish_remember(ComposeProject *project, const json_t *given, AppOptions *options, Error *error) {
+        json_auto_t *written = json_object();
         const json_t *target;
         const char *name;
         int r = read_file(project, written, error);
@@ -164,31 +164,25 @@ int app_publish_remember(ComposeProject *project, const json_t *given, json_t *h
                 if (r < 0)
                         return r;
         }
-        if (forget_outdated(project, written, given, options) < 0)
-                return -ENOMEM;
-        if (json_object_size(options) > 0)
-                return json_object_set(head, "publish", options) < 0 ? -ENOMEM : 0;
-        (void)json_object_del(head, "publish");
-        return 0;
+        return forget_outdated(project, written, given, options);
 }
 
 /* ---- the draft ---- */
 
 int app_read_published(const AppInput *input, json_t *targets, Error *error) {
-        const json_t *option;
-        const char *name;
+        const Pairs *options = input->known.publish;
         const int r = read_file(input->project, targets, error);
 
         if (r < 0)
                 return r;
-        json_object_foreach ((json_t *)input->known.publish, name, option)
-                if (json_object_set(targets, name, json_object_get(option, "value")) < 0)
+        for (size_t i = 0; options && i < options->keys.length; i++)
+                if (json_object_set_new(targets, options->keys.items[i], json_string(options->values.items[i])) < 0)
                         return -ENOMEM;
         return 0;
 }
 
-bool app_is_port_replaced(const json_t *record, const char *published, const char *protocol) {
-        return json_object_get(record, "publish") && (str_equals(published, "80") || str_equals(published, "443")) &&
+bool app_is_port_replaced(const Service *record, const char *published, const char *protocol) {
+        return record->publish.keys.length > 0 && (str_equals(published, "80") || str_equals(published, "443")) &&
                (!*protocol || str_equals(protocol, "tcp"));
 }
 
@@ -203,9 +197,7 @@ static int drop_replaced_ports(Drafting *service, json_t *bindings) {
 
                         if (!app_is_port_replaced(service->record, published, strchr(port, '/') + 1))
                                 continue;
-                        if ((!json_object_get(service->record, "replaced") &&
-                             json_object_set_new(service->record, "replaced", json_array()) < 0) ||
-                            app_list_add(json_object_get(service->record, "replaced"), published) < 0)
+                        if (list_add_once(&service->record->replaced, published) < 0)
                                 return -ENOMEM;
                         (void)json_array_remove(list, i);
                 }
@@ -218,7 +210,7 @@ static int drop_replaced_ports(Drafting *service, json_t *bindings) {
 static int check_reachable(Drafting *service, const json_t *body, Error *error) {
         const char *mode = json_text(json_object_get(body, "HostConfig"), "NetworkMode");
 
-        if (!str_equals(json_text(service->record, "kind"), "service"))
+        if (service->record->kind != SERVICE_LASTING)
                 return compose_refuse(service->project, service->model, NULL, error,
                                       "%s cannot be published, since it is meant to end", service->name);
         if (str_starts_with(mode, "container:"))
@@ -229,7 +221,7 @@ static int check_reachable(Drafting *service, const json_t *body, Error *error) 
         if (str_equals(mode, "none") || str_equals(mode, "disabled"))
                 return compose_refuse(service->project, service->model, "network_mode", error,
                                       "%s cannot be published, since it has no network", service->name);
-        if (json_object_size(json_object_get(service->record, "publish")) > UNIT_PUBLISHED_MAX)
+        if (service->record->publish.keys.length > UNIT_PUBLISHED_MAX)
                 return compose_refuse(service->project, service->model, NULL, error, "a service can publish %d names",
                                       UNIT_PUBLISHED_MAX);
         return 0;
@@ -238,7 +230,6 @@ static int check_reachable(Drafting *service, const json_t *body, Error *error) 
 /* The names are sorted, so that their order in the file and in the head does not change the unit. */
 int app_draft_published(Drafting *service, json_t *body, Error *error) {
         _cleanup_string_list_ StringList names = {0};
-        json_auto_t *own = json_object();
         const json_t *target;
         const char *name;
 
@@ -252,11 +243,9 @@ int app_draft_published(Drafting *service, json_t *body, Error *error) {
         for (size_t i = 0; i < names.length; i++) {
                 const char *port = json_text(service->published, names.items[i]) + strlen(service->name) + 1;
 
-                if (json_object_set_new(own, names.items[i], json_integer(strtol(port, NULL, 10))) < 0)
+                if (pairs_set(&service->record->publish, names.items[i], port) < 0)
                         return -ENOMEM;
         }
-        if (json_object_set(service->record, "publish", own) < 0)
-                return -ENOMEM;
         return check_reachable(service, body, error)
                        ?: drop_replaced_ports(service,
                                               json_object_get(json_object_get(body, "HostConfig"), "PortBindings"));
@@ -264,27 +253,24 @@ int app_draft_published(Drafting *service, json_t *body, Error *error) {
 
 /* ---- a version ---- */
 
-int app_publish_list(const json_t *version, json_t *names) {
-        const json_t *record, *port;
-        const char *service, *name;
-
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                json_object_foreach (json_object_get(record, "publish"), name, port)
-                        if (json_object_set_new(names, name, json_string(service)) < 0)
+int app_publish_list(const Version *version, Pairs *names) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->publish.keys.length; i++)
+                        if (pairs_set(names, service->publish.keys.items[i], service->name) < 0)
                                 return -ENOMEM;
         return 0;
 }
 
-const char *app_port_of_entrance(const json_t *record) {
+const char *app_port_of_entrance(const Service *service) {
         static const UnitPort taken[] = {{.first = HTTP_PORT, .last = HTTP_PORT, .protocol = PORT_TCP},
                                          {.first = HTTPS_PORT, .last = HTTPS_PORT, .protocol = PORT_TCP}};
-        const json_t *ports = json_object_get(record, "ports");
+        const StringList *ports = &service->ports;
         UnitPort port;
 
-        for (size_t i = 0; i < json_array_size(ports); i++)
-                if (unit_port_parse(json_item(ports, i), &port, NULL) == 0 &&
+        for (size_t i = 0; i < ports->length; i++)
+                if (unit_port_parse(ports->items[i], &port, NULL) == 0 &&
                     (unit_ports_collide(&port, &taken[0]) || unit_ports_collide(&port, &taken[1])))
-                        return json_item(ports, i);
+                        return ports->items[i];
         return NULL;
 }
 

@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "app/diff.h"
-#include "app/placement.h"
 #include "app/publish.h"
 #include "app/test-project.h"
 #include "base/json.h"
@@ -21,12 +20,12 @@ static void expect(const char *keys, const char *rest, const char *wanted, const
         Error error = ERROR_NONE;
 
         if (draft_bundle(slice_from(text), &project, &draft, &error) == 0) {
-                const json_t *record = json_object_get(json_object_get(draft.version, "services"), "web");
-                _cleanup_free_ char *unit = app_unit_text(NULL, draft.version, "web", false);
+                const Service *web = version_service(draft.version, "web");
+                _cleanup_free_ char *unit = service_text(&(AppOptions){0}, draft.version, web, false);
 
                 (void)json_object_del(json_object_get(draft.work, "web"), "model");
                 work = json_dumps(json_object_get(draft.work, "web"), JSON_COMPACT);
-                (void)buffer_printf(&all, "%s%s%s", unit, json_text(record, "timer"), work);
+                (void)buffer_printf(&all, "%s%s%s", unit, web->timer, work);
         }
         for (size_t i = 0; i < project.warnings.length; i++)
                 (void)buffer_printf(&all, "%s\n", project.warnings.items[i]);
@@ -189,20 +188,19 @@ static void expect_both_forms(bool is_bound) {
         json_auto_t *neighbour = json_pack("{s:s}", "n", "other");
         _cleanup_compose_project_ ComposeProject project = {0};
         _cleanup_app_draft_ AppDraft draft = {0};
-        const json_t *web;
+        const Service *web;
 
         assert_int_equal(
                 draft_knowing(slice_from(text),
                               is_bound ? (AppKnown){.off_bridge = neighbour} : (AppKnown){.on_bridge = neighbour},
                               &project, &draft, NULL),
                 0);
-        web = json_object_get(json_object_get(draft.version, "services"), "web");
-        assert_non_null(strstr(json_text(web, "unit"), "\nNetwork=n web"));
-        assert_non_null(strstr(json_text(web, "unit"), "network:n"));
-        assert_int_equal(json_array_size(json_object_get(web, "networks")), is_bound ? 2 : 1);
-        assert_int_equal(json_object_size(json_object_get(web, "cluster")), is_bound ? 1 : 2);
-        assert_int_equal(app_instances_share(json_object_get(json_object_get(draft.version, "services"), "db")),
-                         is_bound);
+        web = version_service(draft.version, "web");
+        assert_non_null(strstr(web->unit, "\nNetwork=n web"));
+        assert_non_null(strstr(web->unit, "network:n"));
+        assert_int_equal(web->bridges.length, is_bound ? 2 : 1);
+        assert_int_equal(web->n_cluster, is_bound ? 1 : 2);
+        assert_int_equal(service_shares_machine(version_service(draft.version, "db")), is_bound);
 }
 
 static void test_a_shared_network_is_joined_in_the_form_of_its_neighbours_too(void **state) {
@@ -282,7 +280,7 @@ static void test_an_option_for_publishing_holds_until_the_file_changes_that_name
                 {"82=b.example, 83=a.example", NULL, "{\"a.example\":83,\"b.example\":82}"},
                 {"", NULL, NULL},
         };
-        json_auto_t *head = json_object();
+        _cleanup_head_ Head head = {0};
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
@@ -291,22 +289,20 @@ static void test_an_option_for_publishing_holds_until_the_file_changes_that_name
                                     *result = NULL;
                 _cleanup_compose_project_ ComposeProject read = {0}, project = {0};
                 _cleanup_app_draft_ AppDraft draft = {0};
-                json_auto_t *given = json_object();
+                json_auto_t *given = json_object(), *web = NULL;
 
                 assert_true(!steps[i][1] ||
                             app_publish_read_option(steps[i][1], !strchr(steps[i][1], '='), given, NULL) == 0);
                 assert_int_equal(load_bundle(slice_from(text), &read, NULL), 0);
-                assert_int_equal(app_publish_remember(&read, given, head, NULL), 0);
-                assert_int_equal(draft_knowing(slice_from(text),
-                                               (AppKnown){.publish = json_object_get(head, "publish")}, &project,
+                assert_int_equal(app_publish_remember(&read, given, &head.options, NULL), 0);
+                assert_int_equal(draft_knowing(slice_from(text), (AppKnown){.publish = &head.options.publish}, &project,
                                                &draft, NULL),
                                  0);
-                result = json_dumps(
-                        json_object_get(json_object_get(json_object_get(draft.version, "services"), "web"), "publish"),
-                        JSON_COMPACT);
+                web = service_write(version_service(draft.version, "web"));
+                result = json_dumps(json_object_get(web, "publish"), JSON_COMPACT);
                 assert_string_equal(result ?: "", steps[i][2] ?: "");
         }
-        assert_null(json_object_get(head, "publish"));
+        assert_int_equal(head.options.publish.keys.length, 0);
 }
 
 static void test_labels_for_traefik_give_suggestions(void **state) {
@@ -366,39 +362,72 @@ static void test_an_option_for_copies_holds_until_the_file_changes_that_key(void
                 {"x-faering: {copy_every: 2h}", "2h"},
                 {"", ""},
         };
-        json_auto_t *head = json_object(), *options = json_object();
+        _cleanup_copy_settings_ CopySettings options = {0};
+        _cleanup_head_ Head head = {0};
 
         (void)state;
-        assert_int_equal(app_copying_read_option(APP_COPY_EVERY, "soon", options, NULL), -EINVAL);
-        assert_int_equal(app_copying_read_option(APP_COPY_EVERY, "5min", options, NULL), 0);
+        assert_int_equal(app_copying_read_option(COPY_KEY_EVERY, "soon", &options, NULL), -EINVAL);
+        assert_int_equal(app_copying_read_option(COPY_KEY_EVERY, "5min", &options, NULL), 0);
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 _cleanup_free_ char *text = str_printf("services: {db: {image: x}}\n%s", cases[i][0]);
                 _cleanup_compose_project_ ComposeProject project = {0};
                 _cleanup_app_draft_ AppDraft draft = {0};
 
                 assert_int_equal(draft_bundle(slice_from(text), &project, &draft, NULL), 0);
-                assert_true(i > 0 || app_copying_remember(head, draft.version, options) == 0);
-                assert_string_equal(app_copying_overall(json_object_get(head, "copies"), draft.version, APP_COPY_EVERY),
-                                    cases[i][1]);
+                assert_true(i > 0 || app_copying_remember(&head.options, draft.version, &options) == 0);
+                assert_string_equal(copies_overall(&head.options, draft.version, COPY_KEY_EVERY), cases[i][1]);
         }
 }
 
-static void test_a_job_keeps_its_text_until_it_changes(void **state) {
-        _cleanup_compose_project_ ComposeProject project = {0};
-        _cleanup_app_draft_ AppDraft draft = {0};
-        json_auto_t *earlier = NULL;
-        const json_t *record;
+/* Returns the unit that "job" gets in the second project, as version 5 after the first. The caller frees it. */
+static char *finish_after(const char *first, const char *second, const char *bundle, const char *lacks, bool is_old) {
+        _cleanup_compose_project_ ComposeProject old_project = {0}, project = {0};
+        _cleanup_app_draft_ AppDraft old = {0}, draft = {0};
+        _cleanup_string_list_ StringList lacking = {0};
+        Service *job;
+
+        assert_int_equal(draft_bundle(slice_from(first), &old_project, &old, NULL), 0);
+        assert_int_equal(draft_bundle(slice_from(second), &project, &draft, NULL), 0);
+        assert_int_equal(string_list_add(&lacking, lacks), 0);
+        version_service(old.version, "job")->has_old_unit = is_old;
+        job = version_service(draft.version, "job");
+        assert_int_equal(app_draft_finish(&draft, job, bundle, &(AppEarlier){old.version, &lacking, 5}), 0);
+        return strdup(job->unit);
+}
+
+#define WITH_DATA(volume, how)                                                                                         \
+        "services: {db: {image: x, volumes: ['" volume ":/d']}, pool: {image: x, depends_on: [db]}, "                  \
+        "job: {image: x, depends_on: {pool: {condition: service_started" how "}}, x-faering: {once: true}}}\n"         \
+        "volumes: {one: , two: }"
+
+static void test_a_job_keeps_its_text_until_it_changes_or_meets_new_data(void **state) {
+        static const char *const cases[][4] = {
+                {WITH_DATA("one", ""), "b@v", "", "\nSince=1\n"},
+                {WITH_DATA("one", ""), "b@w", "", "\nSince=5\n"},
+                {WITH_DATA("two", ""), "b@v", "", "\nSince=5\n"},
+                {WITH_DATA("one", ""), "b@v", "project_one", "\nSince=5\n"},
+        };
 
         (void)state;
-        assert_int_equal(draft_bundle(slice_from("services: {job: {image: x, x-faering: {once: true}}}"), &project,
-                                      &draft, NULL),
-                         0);
-        record = json_object_get(json_object_get(draft.version, "services"), "job");
-        earlier = json_deep_copy(record);
-        assert_int_equal(app_draft_finish(&draft, "job", "b@v", earlier, 5), 0);
-        assert_true(str_ends_with(json_text(record, "unit"), "\nSince=1\n"));
-        assert_int_equal(app_draft_finish(&draft, "job", "b@w", earlier, 5), 0);
-        assert_true(str_ends_with(json_text(record, "unit"), "\nSince=5\n"));
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *unit =
+                        finish_after(WITH_DATA("one", ""), cases[i][0], cases[i][1], cases[i][2], false);
+
+                if (!str_ends_with(unit, cases[i][3]))
+                        fail_msg("case %zu gives:\n%s", i, unit);
+        }
+}
+
+static void test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change(void **state) {
+        const char *required = WITH_DATA("one", ""), *optional = WITH_DATA("one", ", required: false");
+        _cleanup_free_ char *kept = finish_after(required, optional, "b@v", "", true);
+        _cleanup_free_ char *changed = finish_after(required, optional, "b@w", "", true);
+        _cleanup_free_ char *asked = finish_after(required, optional, "b@v", "", false);
+
+        (void)state;
+        assert_true(str_ends_with(kept, "Application=project\nSince=1\n"));
+        assert_true(str_ends_with(changed, "\nOptional=project-pool@.service\nSince=5\n"));
+        assert_true(str_ends_with(asked, "\nOptional=project-pool@.service\nSince=5\n"));
 }
 
 static void test_names_of_two_applications_differ(void **state) {
@@ -416,9 +445,11 @@ static void test_a_diff_names_files_and_shows_no_content(void **state) {
         json_auto_t *new = json_pack("[{s:s, s:s}]", "path", "files/%2Fetc%2Fa/b", "data", "bmV3"),
                     *phrases = json_array();
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_version_ Version *version = version_new("shop");
+        const Service *web = version_add_service(version, "web");
 
         (void)state;
-        assert_int_equal(app_diff((AppSide){NULL, old}, (AppSide){NULL, new}, phrases), 0);
+        assert_int_equal(app_diff((AppSide){web, old}, (AppSide){web, new}, phrases), 0);
         app_list_join(phrases, ", ", &text);
         assert_string_equal(buffer_string(&text), "file /etc/a/b, file /gone (removed)");
 }
@@ -437,7 +468,8 @@ int main(void) {
                 cmocka_unit_test(test_labels_for_traefik_give_suggestions),
                 cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
-                cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes),
+                cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes_or_meets_new_data),
+                cmocka_unit_test(test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change),
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),
         };

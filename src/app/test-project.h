@@ -20,7 +20,6 @@ static inline int look_by_name(void *userdata, const char *path, AppSource *ret,
 static inline int draft_knowing(Slice text, AppKnown known, ComposeProject *project, AppDraft *draft, Error *error) {
         const ComposeDisk disk = {read_bundle, &text};
         json_auto_t *image = json_pack("{s:s, s:[s]}", "use", "image", "volumes", "/image/");
-        const json_t *order;
         int r = load_bundle(text, project, error);
 
         r = r
@@ -30,12 +29,11 @@ static inline int draft_knowing(Slice text, AppKnown known, ComposeProject *proj
                                              .home = "/home/user",
                                              .known = known},
                                  draft, error);
-        order = json_object_get(draft->version, "order");
-        for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
-                r = app_draft_set_image(draft, json_item(order, i), image, error);
-        r = r ?: app_copying_settle(project, draft, error);
-        for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
-                r = app_draft_finish(draft, json_item(order, i), "b@v", NULL, 1);
+        version_foreach (draft->version, service)
+                r = r < 0 ? r : app_draft_set_image(draft, service, image, error);
+        r = r < 0 ? r : app_copying_settle(project, draft, error);
+        version_foreach (draft->version, service)
+                r = r < 0 ? r : app_draft_finish(draft, service, "b@v", &(AppEarlier){.number = 1});
         return r;
 }
 

@@ -88,10 +88,10 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
 }
 
 int app_check_top_keys(const ComposeProject *project, Error *error) {
-        json_auto_t *settings = json_object();
+        _cleanup_copy_settings_ CopySettings settings = {0};
 
         return check_keys(project, project->model, error)
-                       ?: app_read_copy_keys(project, json_object_get(project->model, "x-faering"), settings, error);
+                       ?: app_read_copy_keys(project, json_object_get(project->model, "x-faering"), &settings, error);
 }
 
 static int read_kind(Drafting *service, const json_t *own, Error *error) {
@@ -101,11 +101,11 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
 
         if (once && !json_is_boolean(once))
                 return compose_refuse(service->project, own, "once", error, "once must be true or false");
-        if (json_is_true(once) && json_object_set_new(service->record, "kind", json_string("job")) < 0)
-                return -ENOMEM;
+        if (json_is_true(once))
+                service->record->kind = SERVICE_JOB;
         if (!json_object_get(own, "schedule"))
                 return 0;
-        if (str_equals(json_text(service->record, "kind"), "job"))
+        if (service->record->kind == SERVICE_JOB)
                 return compose_refuse(service->project, own, "schedule", error,
                                       "a service with a schedule cannot also be a job that runs once");
         r = app_schedule_read(json_text(own, "schedule"), json_object_get(service->unit, "calendars"), &why);
@@ -114,16 +114,15 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
                         service->project, own, "schedule", error,
                         "the schedule cannot be read: %s. Write it as \"daily\", \"Mon 03:00\" or \"0 3 * * 1\"",
                         why.text);
-        if (r < 0 || json_object_set(service->record, "schedule", json_object_get(own, "schedule")) < 0)
-                return -ENOMEM;
-        return json_object_set_new(service->record, "kind", json_string("scheduled")) < 0 ? -ENOMEM : 0;
+        service->record->kind = SERVICE_SCHEDULED;
+        return r < 0 ? r : keep_text(&service->record->room, json_text(own, "schedule"), &service->record->schedule);
 }
 
 int app_draft_own_keys(Drafting *service, Error *error) {
         const json_t *own = json_object_get(service->model, "x-faering");
         const json_t *with_machines =
                 json_object_get(own, "machines") ? own : json_object_get(service->project->model, "x-faering");
-        json_auto_t *copies = json_object();
+        _cleanup_copy_settings_ CopySettings copies = {0};
         int r = check_keys(service->project, service->model, error);
 
         if (r < 0)
@@ -134,10 +133,10 @@ int app_draft_own_keys(Drafting *service, Error *error) {
         r = read_machines(service, with_machines, error) ?: read_kind(service, own, error);
         if (r < 0)
                 return r;
-        r = app_read_copy_keys(service->project, own, copies, error) ?: app_read_before_copy(service, own, error);
+        r = app_read_copy_keys(service->project, own, &copies, error) ?: app_read_before_copy(service, own, error);
         if (r < 0)
                 return r;
-        return json_object_size(copies) > 0 && json_object_set(service->record, "copies", copies) < 0 ? -ENOMEM : 0;
+        return app_keep_copy_keys(service->record, &copies);
 }
 
 /* ---- restarts ---- */
@@ -146,7 +145,7 @@ int app_draft_own_keys(Drafting *service, Error *error) {
 static int read_restart(Drafting *service, Error *error) {
         const json_t *policy = json_object_get(json_object_get(service->model, "deploy"), "restart_policy");
         const char *text = policy ? json_text(policy, "condition") : json_text(service->model, "restart");
-        const bool is_service = str_equals(json_text(service->record, "kind"), "service");
+        const bool is_service = service->record->kind == SERVICE_LASTING;
         const char *restart = "no", *colon = strchr(text, ':');
         uint64_t attempts = (uint64_t)json_int(policy, "max_attempts");
         Usec delay = USEC_PER_SEC;
@@ -195,25 +194,23 @@ static int flush_port(Drafting *service, const UnitPort *port) {
         r = buffer_failed(&text);
         if (r < 0)
                 return r;
-        return app_list_add(json_object_get(service->record, "ports"), buffer_string(&text) ?: "");
+        return list_add_once(&service->record->ports, buffer_string(&text) ?: "");
 }
 
 /* Notes the ports that a browser may be sent to, by the port that the container listens at. */
-static int note_link(Drafting *service, const json_t *entry, const UnitPort *port) {
+static void note_link(Drafting *service, const json_t *entry, const UnitPort *port) {
         static const int others[] = {21,  22,   25,   53,   110,  143,  389,  465,   587,  993,
                                      995, 1433, 1883, 3306, 5432, 5672, 6379, 11211, 27017};
         const json_int_t target = json_int(entry, "target");
-        json_t *links = json_object_get(service->record, "links");
 
         for (size_t i = 0; i < ARRAY_SIZE(others); i++)
                 if (others[i] == target)
-                        return 0;
-        if (port->protocol != PORT_TCP || json_array_size(links) > 0 ||
+                        return;
+        if (port->protocol != PORT_TCP || service->record->link_port > 0 ||
             memcmp(port->address, (uint8_t[16]){0}, sizeof(port->address)) != 0)
-                return 0;
-        return json_array_append_new(links, json_pack("{s:s, s:i}", "scheme",
-                                                      target == 443 || target == 8443 ? "https" : "http", "port",
-                                                      port->first));
+                return;
+        service->record->link_port = port->first;
+        service->record->link_is_https = target == 443 || target == 8443;
 }
 
 /* Ports that the engine chooses, alone or from a range, are not reserved. Neighbours are merged into ranges. */
@@ -238,8 +235,7 @@ static int read_ports(Drafting *service, Error *error) {
                         return -ENOMEM;
                 if (unit_port_parse(text, &port, &why) < 0)
                         return compose_refuse(service->project, entry, NULL, error, "%s", why.text);
-                if (note_link(service, entry, &port) < 0)
-                        return -ENOMEM;
+                note_link(service, entry, &port);
                 if (open.first > 0 && open.last + 1 == port.first && open.protocol == port.protocol &&
                     memcmp(open.address, port.address, sizeof(port.address)) == 0) {
                         open.last = port.last;
@@ -270,6 +266,7 @@ int app_draft_unit(Drafting *service, const json_t *body, Error *error) {
         const json_t *devices = json_object_get(json_object_get(body, "HostConfig"), "Devices");
         int r;
 
+        service->record->writes_data |= json_array_size(devices) > 0;
         for (size_t i = 0; i < json_array_size(devices); i++) {
                 const char *path = json_text(json_array_get(devices, i), "PathOnHost");
 

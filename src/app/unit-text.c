@@ -1,182 +1,261 @@
 /* Writes the unit files of a service. All instances get the same text, so that scaling replaces none of them. */
 #include <errno.h>
 
-#include "app/copying.h"
 #include "app/internal.h"
 #include "base/json.h"
+#include "base/text.h"
 
-static void write_each(Buffer *to, const char *before, const json_t *list, const char *after) {
+#define SINCE "Since="
+
+/* The service whose units are being written. */
+typedef struct Writing {
+        const AppDraft *draft;
+        const char *app;
+        Service *service;
+        const json_t *settings; /* "unit" of its work */
+        Pairs needs;            /* service → need_kind_name(), for all that its start waits for */
+        StringList required;    /* those of them that are not optional */
+} Writing;
+
+static void writing_deinit(Writing *writing) {
+        pairs_deinit(&writing->needs);
+        string_list_deinit(&writing->required);
+}
+
+static const json_t *settings_of(const AppDraft *draft, const Service *service) {
+        return json_object_get(json_object_get(draft->work, service->name), "unit");
+}
+
+static void write_lines(Buffer *to, const char *before, const json_t *list) {
         for (size_t i = 0; i < json_array_size(list); i++)
-                (void)buffer_printf(to, "%s%s%s\n", before, json_item(list, i), after);
+                (void)buffer_printf(to, "%s%s\n", before, json_item(list, i));
+}
+
+static void write_each(Buffer *to, const char *key, const StringList *list) {
+        for (size_t i = 0; i < list->length; i++)
+                (void)buffer_printf(to, "%s=%s\n", key, list->items[i]);
 }
 
 /* Begins [X-Fleet] with the keys that choose the machine. A service and its timer get the same. */
-static void write_placement(Buffer *to, const char *app, const char *name, const json_t *record) {
-        const json_t *networks = json_object_get(record, "networks");
-        const AppName template = app_unit_name(app, name, 0, "");
+static void write_placement(Buffer *to, const char *app, const Service *service) {
+        const AppName template = app_unit_name(app, service->name, 0, "");
 
         (void)buffer_append_string(to, "\n[X-Fleet]\n");
-        if (!app_is_spread(record)) {
+        if (!service->is_spread) {
                 (void)buffer_printf(to, "Together=application:%s", app);
-                for (size_t i = 0; i < json_array_size(networks); i++) {
+                for (size_t i = 0; i < service->bridges.length; i++) {
                         (void)buffer_append_string(to, " network:");
-                        app_encode_name(json_item(networks, i), to);
+                        app_encode_name(service->bridges.items[i], to);
                 }
                 (void)buffer_append_byte(to, '\n');
                 return;
         }
-        write_each(to, "Together=", json_object_get(record, "together"), "");
-        if (app_instances_share(record))
+        write_each(to, "Together", &service->together);
+        if (service_shares_machine(service))
                 return;
-        if (str_equals(json_text(record, "kind"), "scheduled"))
-                (void)buffer_printf(to, "Together=timer:%s.%%i\n", app_container_name(app, name, 0).text);
+        if (service->kind == SERVICE_SCHEDULED)
+                (void)buffer_printf(to, "Together=timer:%s.%%i\n", app_container_name(app, service->name, 0).text);
         (void)buffer_printf(to, "Avoids=%.*s*.service\n", (int)strlen(template.text) - 1, template.text);
 }
 
-static void write_networks(Buffer *to, const json_t *record) {
-        const json_t *value;
-        const char *name;
+static void write_networks(Buffer *to, const Service *service) {
+        for (size_t i = 0; i < service->n_cluster; i++) {
+                const ServiceNetwork *network = &service->cluster[i];
 
-        json_object_foreach (json_object_get(record, "cluster"), name, value) {
-                const json_t *names = json_object_get(value, "names");
-
-                (void)buffer_printf(to, "%sNetwork=", json_flag(value, "internal") ? "Internal" : "");
-                app_encode_name(name, to);
-                for (size_t i = 0; i < json_array_size(names); i++)
-                        (void)buffer_printf(to, " %s", json_item(names, i));
+                (void)buffer_printf(to, "%sNetwork=", network->is_internal ? "Internal" : "");
+                app_encode_name(network->network, to);
+                for (size_t k = 0; k < network->names.length; k++)
+                        (void)buffer_printf(to, " %s", network->names.items[k]);
                 (void)buffer_append_byte(to, '\n');
         }
-        json_object_foreach (json_object_get(record, "publish"), name, value)
-                (void)buffer_printf(to, "Publish=%s %" JSON_INTEGER_FORMAT "\n", name, json_integer_value(value));
+        for (size_t i = 0; i < service->publish.keys.length; i++)
+                (void)buffer_printf(to, "Publish=%s %s\n", service->publish.keys.items[i],
+                                    service->publish.values.items[i]);
 }
 
-/* A job that has finished does not run after a boot or a move, so those who wait for it also wait for what it needs. */
-static int collect_needs(const json_t *services, const json_t *record, bool is_inherited, json_t *jobs, json_t *needs) {
-        json_t *condition;
-        const char *other;
+/*
+ * A job that has finished does not run after a boot or a move, so those who wait for it also wait for what it needs. `jobs`
+ * has those that were visited, and says whether that was by a way on which nothing is optional.
+ */
+// NOLINTNEXTLINE(misc-no-recursion): dependencies have no cycles
+static int collect_needs(Writing *writing, const Service *service, bool is_required, Pairs *jobs) {
+        const json_t *optional = json_object_get(settings_of(writing->draft, service), "optional");
 
-        json_object_foreach (json_object_get(record, "needs"), other, condition) {
-                const bool is_job = str_equals(json_string_value(condition), "done");
+        for (size_t i = 0; i < service->n_needs; i++) {
+                const Dependency *need = &service->needs[i];
+                const bool
+                        requires
+                = is_required && !json_has_text(optional, need->service);
+                const bool is_waited_for = need->kind != NEED_DONE || service == writing->service;
 
-                if (!(is_job && is_inherited) && !str_equals(json_text(needs, other), "healthy") &&
-                    json_object_set(needs, other, condition) < 0)
+                if (is_waited_for && !str_equals(pairs_get(&writing->needs, need->service), "healthy") &&
+                    pairs_set(&writing->needs, need->service, need_kind_name(need->kind)) < 0)
                         return -ENOMEM;
-                if (is_job && !json_object_get(jobs, other) &&
-                    (json_object_set_new(jobs, other, json_true()) < 0 ||
-                     collect_needs(services, json_object_get(services, other), true, jobs, needs) < 0))
+                if (requires && list_add_once(&writing->required, need->service) < 0)
+                        return -ENOMEM;
+                if (need->kind != NEED_DONE ||
+                    (pairs_has(jobs, need->service) && (!requires || *pairs_get(jobs, need->service))))
+                        continue;
+                if (pairs_set(jobs, need->service, requires ? "required" : "") < 0 ||
+                    collect_needs(writing, version_service(writing->draft->version, need->service), requires, jobs) < 0)
                         return -ENOMEM;
         }
         return 0;
 }
 
-static void write_needs(Buffer *to, const char *app, json_t *needs) {
-        const json_t *condition;
-        const char *other;
+static void write_needs(Buffer *to, const Writing *writing) {
+        for (size_t i = 0; i < writing->needs.keys.length; i++) {
+                const char *kind = writing->needs.values.items[i];
+                const bool is_plain = str_equals(kind, "started");
 
-        json_object_foreach (needs, other, condition) {
-                const bool is_plain = str_equals(json_string_value(condition), "started");
-
-                (void)buffer_printf(to, "Needs=%s%s%s\n", app_unit_name(app, other, 0, "service").text,
-                                    is_plain ? "" : " ", is_plain ? "" : json_string_value(condition));
+                (void)buffer_printf(to, "Needs=%s%s%s\n",
+                                    app_unit_name(writing->app, writing->needs.keys.items[i], 0, "service").text,
+                                    is_plain ? "" : " ", is_plain ? "" : kind);
         }
 }
 
-/* The line changes a unit whenever that of the other service changes, so that both are replaced. */
-static int write_follows(Buffer *to, const char *other, const json_t *record) {
-        char digest[APP_DIGEST_TEXT];
-        int r;
-
-        r = app_digest(slice_from(json_text(record, "unit")), digest);
-        if (r < 0)
-                return r;
-        return buffer_printf(to, "Follows=%s %.12s\n", other, digest);
+static void write_optional(Buffer *to, const Writing *writing) {
+        for (size_t i = 0; !writing->service->has_old_unit && i < writing->needs.keys.length; i++)
+                if (!string_list_contains(&writing->required, writing->needs.keys.items[i]))
+                        (void)buffer_printf(
+                                to, "Optional=%s\n",
+                                app_unit_name(writing->app, writing->needs.keys.items[i], 0, "service").text);
 }
 
-static int write_timer(const char *app, const char *name, json_t *record, const json_t *unit, json_t *needs) {
+/* The line changes a unit whenever that of the other service changes, so that both are replaced. */
+static int write_follows(Buffer *to, const Service *other) {
+        char digest[APP_DIGEST_TEXT];
+
+        if (app_digest(slice_from(other->unit), digest) < 0)
+                return -ENOMEM;
+        return buffer_printf(to, "Follows=%s %.12s\n", other->name, digest);
+}
+
+static int write_timer(const Writing *writing) {
+        Service *service = writing->service;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        (void)buffer_printf(&text, "[Unit]\nDescription=Schedule of %s of %s\n\n[Timer]\n", name, app);
-        write_each(&text, "OnCalendar=", json_object_get(unit, "calendars"), "");
+        (void)buffer_printf(&text, "[Unit]\nDescription=Schedule of %s of %s\n\n[Timer]\n", service->name,
+                            writing->app);
+        write_lines(&text, "OnCalendar=", json_object_get(writing->settings, "calendars"));
         (void)buffer_append_string(&text, "AccuracySec=1s\n");
-        write_placement(&text, app, name, record);
-        write_needs(&text, app, needs);
+        write_placement(&text, writing->app, service);
+        write_needs(&text, writing);
         /* A timer fails when its service is unloaded, so it is replaced with that. */
-        (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", app);
-        if (write_follows(&text, name, record) < 0)
+        (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", writing->app);
+        if (write_follows(&text, service) < 0)
                 return -ENOMEM;
-        return buffer_failed(&text) || json_object_set_new(record, "timer", json_string(buffer_string(&text))) < 0
-                       ? -ENOMEM
-                       : 0;
+        write_optional(&text, writing);
+        return buffer_string(&text) ? keep_text(&service->room, buffer_string(&text), &service->timer) : -ENOMEM;
 }
 
-static void write_service(Buffer *to, const char *app, const char *name, const json_t *record, const json_t *unit,
-                          json_t *needs) {
-        const char *kind = json_text(record, "kind"), *other;
-        const AppName container = app_container_name(app, name, 0);
-        const json_t *condition;
+static int write_service(Buffer *to, const Writing *writing) {
+        const json_t *settings = writing->settings, *follows = json_object_get(settings, "follows");
+        const Service *service = writing->service;
+        const AppName container = app_container_name(writing->app, service->name, 0);
 
-        (void)buffer_printf(to, "[Unit]\nDescription=%s of %s\nAfter=faering-containers.service docker.service", name,
-                            app);
-        json_object_foreach (needs, other, condition) /* for the order of a shutdown */
-                (void)buffer_printf(to, " %s", app_unit_name(app, other, 1, "service").text);
+        (void)buffer_printf(to, "[Unit]\nDescription=%s of %s\nAfter=faering-containers.service docker.service",
+                            service->name, writing->app);
+        for (size_t i = 0; i < writing->needs.keys.length; i++) /* for the order of a shutdown */
+                (void)buffer_printf(to, " %s",
+                                    app_unit_name(writing->app, writing->needs.keys.items[i], 1, "service").text);
         (void)buffer_append_byte(to, '\n');
-        write_each(to, "", json_object_get(unit, "Unit"), "");
-        (void)buffer_printf(to, "\n[Service]\n%s%s", str_equals(kind, "service") ? "" : "Type=oneshot\n",
-                            str_equals(kind, "job") ? "RemainAfterExit=yes\n" : "");
+        write_lines(to, "", json_object_get(settings, "Unit"));
+        (void)buffer_printf(to, "\n[Service]\n%s%s", service->kind == SERVICE_LASTING ? "" : "Type=oneshot\n",
+                            service->kind == SERVICE_JOB ? "RemainAfterExit=yes\n" : "");
         (void)buffer_printf(
                 to,
                 "ExecStart=faering containers run --name %s.%%i --from /run/faering/files/%%n/container.json\n"
                 "ExecStopPost=-/bin/sh -c \"faering containers stop %s.%%i >/dev/null 2>&1\"\n",
                 container.text, container.text);
-        write_each(to, "", json_object_get(unit, "Service"), "");
-        write_placement(to, app, name, record);
-        write_networks(to, record);
-        (void)buffer_printf(to, "Files=%s\n", json_text(record, "bundle"));
-        if (!str_equals(kind, "scheduled"))
-                write_needs(to, app, needs);
-        write_each(to, "Port=", json_object_get(record, "ports"), "");
-        for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++) {
-                const char *volume = json_item(json_object_get(record, "volumes"), i);
-                const char *quote = strpbrk(volume, " '") ? "\"" : "";
+        write_lines(to, "", json_object_get(settings, "Service"));
+        write_placement(to, writing->app, service);
+        write_networks(to, service);
+        (void)buffer_printf(to, "Files=%s\n", service->bundle);
+        if (service->kind != SERVICE_SCHEDULED)
+                write_needs(to, writing);
+        write_each(to, "Port", &service->ports);
+        for (size_t i = 0; i < service->volumes.length; i++) {
+                const char *quote = strpbrk(service->volumes.items[i], " '") ? "\"" : "";
 
-                (void)buffer_printf(to, "Volume=%s%s%s\n", quote, volume, quote);
+                (void)buffer_printf(to, "Volume=%s%s%s\n", quote, service->volumes.items[i], quote);
         }
-        write_each(to, "", json_object_get(unit, "X-Fleet"), "");
-        if (json_object_get(unit, "beforeCopy"))
+        write_lines(to, "", json_object_get(settings, "X-Fleet"));
+        if (json_object_get(settings, "beforeCopy"))
                 (void)buffer_printf(to, "CopyBefore=/bin/sh /run/faering/files/%%n/" APP_BEFORE_COPY " %s.%%i\n",
                                     container.text);
-        if (str_equals(kind, "job"))
+        if (service->kind == SERVICE_JOB)
                 (void)buffer_append_string(to, "Once=true\n");
-        else if (str_equals(kind, "service") && json_int(record, "healthMsec") > 0)
+        else if (service->kind == SERVICE_LASTING && service->health_msec > 0)
                 (void)buffer_printf(to, "HealthCheck=container:%s.%%i\n", container.text);
-        (void)buffer_printf(to, "\n[X-Faering]\nApplication=%s\n", app);
+        (void)buffer_printf(to, "\n[X-Faering]\nApplication=%s\n", writing->app);
+        for (size_t i = 0; i < json_array_size(follows); i++)
+                if (write_follows(to, version_service(writing->draft->version, json_item(follows, i))) < 0)
+                        return -ENOMEM;
+        return buffer_failed(to);
 }
 
-int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, const json_t *earlier, unsigned number) {
-        const json_t *services = json_object_get(draft->version, "services");
-        const json_t *unit = json_object_get(json_object_get(draft->work, service), "unit");
-        const json_t *follows = json_object_get(unit, "follows");
-        const char *app = json_text(draft->version, "name"), *before = json_text(earlier, "unit");
-        json_t *record = json_object_get(services, service);
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        json_auto_t *jobs = json_object(), *needs = json_object();
+/* A rewind or a recovery keeps the volume's name and its record, so neither counts. */
+static bool gets_new_volume(const Service *service, const AppEarlier *earlier) {
+        const Service *old = version_service(earlier->version, service->name);
 
-        if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
-            collect_needs(services, record, false, jobs, needs) < 0)
+        for (size_t i = 0; i < service->volumes.length; i++)
+                if (!old || !string_list_contains(&old->volumes, service->volumes.items[i]) ||
+                    (earlier->lacking && string_list_contains(earlier->lacking, service->volumes.items[i])))
+                        return true;
+        return false;
+}
+
+/* 1: the job, or a service that it depends on directly or not, gets a new volume. -ENOMEM. */
+static int meets_new_volume(const Writing *writing, const AppEarlier *earlier) {
+        _cleanup_string_list_ StringList reached = {0};
+
+        if (string_list_add(&reached, writing->service->name) < 0)
                 return -ENOMEM;
-        write_service(&text, app, service, record, unit, needs);
-        for (size_t i = 0; i < json_array_size(follows); i++)
-                if (write_follows(&text, json_item(follows, i), json_object_get(services, json_item(follows, i))) < 0)
-                        return -ENOMEM;
-        /* fleet remembers which texts of a job have finished. A rollback brings such a text back, and a deploy never. */
-        if (str_equals(json_text(record, "kind"), "job")) {
-                (void)buffer_append_string(&text, "Since=");
-                if (str_starts_with(before, buffer_string(&text) ?: "?"))
-                        (void)buffer_append_string(&text, before + buffer_length(&text));
-                else
-                        (void)buffer_printf(&text, "%u\n", number);
+        for (size_t i = 0; i < reached.length; i++) {
+                const Service *service = version_service(writing->draft->version, reached.items[i]);
+
+                if (gets_new_volume(service, earlier))
+                        return 1;
+                for (size_t k = 0; k < service->n_needs; k++)
+                        if (list_add_once(&reached, service->needs[k].service) < 0)
+                                return -ENOMEM;
         }
-        if (buffer_failed(&text) || json_object_set_new(record, "unit", json_string(buffer_string(&text))) < 0)
+        return 0;
+}
+
+/* What `old` has after that text, if the two are the same but for a job's mark. Otherwise NULL. */
+static const char *rest_of(const Service *old, Buffer *text) {
+        const char *rest = old && str_starts_with(old->unit, text_of(text)) ? old->unit + buffer_length(text) : NULL;
+
+        return rest && (!*rest || str_starts_with(rest, SINCE)) ? rest : NULL;
+}
+
+int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, const AppEarlier *earlier) {
+        _cleanup_(writing_deinit) Writing writing = {.draft = draft,
+                                                     .app = draft->version->name,
+                                                     .service = service,
+                                                     .settings = settings_of(draft, service)};
+        const Service *old = version_service(earlier->version, service->name);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_pairs_ Pairs jobs = {0};
+        const int runs_again = service->kind == SERVICE_JOB ? meets_new_volume(&writing, earlier) : 0;
+
+        if (runs_again < 0 || keep_text(&service->room, bundle, &service->bundle) < 0 ||
+            collect_needs(&writing, service, true, &jobs) < 0 || write_service(&text, &writing) < 0)
                 return -ENOMEM;
-        return str_equals(json_text(record, "kind"), "scheduled") ? write_timer(app, service, record, unit, needs) : 0;
+        /* 0.3.0 wrote no Optional=, and an upgrade must restart nothing. */
+        service->has_old_unit = rest_of(old, &text) && old->has_old_unit && !runs_again;
+        write_optional(&text, &writing);
+        /* fleet remembers which texts of a job have finished. A rollback brings such a text back, and a deploy never. */
+        if (service->kind == SERVICE_JOB && rest_of(old, &text) && !runs_again)
+                (void)buffer_append_string(&text, rest_of(old, &text));
+        else if (service->kind == SERVICE_JOB)
+                (void)buffer_printf(&text, SINCE "%u\n", earlier->number);
+        if (!buffer_string(&text) || keep_text(&service->room, buffer_string(&text), &service->unit) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < service->n_needs; i++)
+                service->needs[i].is_optional =
+                        !service->has_old_unit && !string_list_contains(&writing.required, service->needs[i].service);
+        return service->kind == SERVICE_SCHEDULED ? write_timer(&writing) : 0;
 }

@@ -1,7 +1,7 @@
 /* Adds units and applications to the report of "faering status", and keeps old facts from contradicting new ones. */
 #include "dashboard/view.h"
 
-#include "app/deploy/app.h"
+#include "app/model/head.h"
 #include "base/json.h"
 #include "status/report.h"
 
@@ -94,30 +94,30 @@ void view_take_version(json_t *facts, const char *name, const json_t *answer) {
         (void)json_object_setn_new(json_object_get(facts, "versions"), name, length, version);
 }
 
-static json_t *describe_application(const App *app, const json_t *version) {
-        const json_t *order = json_object_get(version, "order");
-        json_t *services = json_array();
+static json_t *describe_service(const char *app, const Head *head, const Service *service) {
+        json_auto_t *record = service_write(service);
 
-        for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *name = json_item(order, i);
-                const json_t *record = app_service(version, name);
+        return json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", service->name, "kind",
+                         service_kind_name(service->kind), "image", service->image.name, "template",
+                         app_unit_name(app, service->name, 0, "service").text, "replicas",
+                         app_options_replicas(&head->options, service), "schedule", json_object_get(record, "schedule"),
+                         "needs", json_object_get(record, "needs"), "ports", json_object_get(record, "ports"), "links",
+                         json_object_get(record, "links"), "publish", json_object_get(record, "publish"));
+}
 
-                (void)json_array_append_new(
-                        services,
-                        json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", name, "kind",
-                                  json_text(record, "kind"), "image",
-                                  json_text(json_object_get(record, "image"), "name"), "template",
-                                  app_unit_name(app->name, name, 0, "service").text, "replicas",
-                                  app_replicas(app, version, name), "schedule", json_object_get(record, "schedule"),
-                                  "needs", json_object_get(record, "needs"), "ports", json_object_get(record, "ports"),
-                                  "links", json_object_get(record, "links"), "publish",
-                                  json_object_get(record, "publish")));
-        }
-        return json_pack("{s:s, s:I, s:I, s:I, s:s, s:o, s:o*}", "name", app->name, "version",
-                         json_int(app->head, "current"), "pending", json_int(app->head, "pending"), "time",
-                         json_int(version, "time"), "by", json_text(version, "by"), "services", services, "newerFormat",
-                         json_int(app->head, "format") == APP_FORMAT ? NULL
-                                                                     : json_integer(json_int(app->head, "format")));
+static json_t *describe_application(const char *name, const json_t *stored_head, const json_t *stored_version) {
+        const json_int_t format = json_int(stored_head, "format");
+        _cleanup_version_ Version *version = NULL;
+        json_auto_t *services = json_array();
+        _cleanup_head_ Head head = {0};
+
+        if (head_read(stored_head, &head) < 0 || version_read(stored_version, &version) < 0)
+                return NULL;
+        version_foreach (version, service)
+                (void)json_array_append_new(services, describe_service(name, &head, service));
+        return json_pack("{s:s, s:i, s:i, s:I, s:s, s:O, s:o*}", "name", name, "version", head.current, "pending",
+                         head.pending, "time", (json_int_t)version->time, "by", version->by, "services", services,
+                         "newerFormat", format == APP_FORMAT ? NULL : json_integer(format));
 }
 
 static json_t *list_applications(const json_t *facts) {
@@ -127,10 +127,10 @@ static json_t *list_applications(const json_t *facts) {
 
         json_array_foreach (member_of(facts, "heads", "records"), i, record) {
                 json_auto_t *head = read_head(record);
-                const App app = {.name = json_text(record, "name"), .head = head};
+                const char *name = json_text(record, "name");
 
-                if (head &&
-                    json_array_append_new(list, describe_application(&app, member_of(facts, "versions", app.name))) < 0)
+                if (head && json_array_append_new(
+                                    list, describe_application(name, head, member_of(facts, "versions", name))) < 0)
                         return NULL;
         }
         return take_ptr(list);

@@ -10,35 +10,28 @@
 #include "offsite/offsite.h"
 #include "offsite/snapshots.h"
 
-static int add_images(FleetClient *fleet, const char *name, const json_t *head, StringList *images, Error *error) {
-        const json_int_t number = json_int(head, "current") ?: json_int(head, "pending");
-        json_auto_t *version = NULL;
-        const json_t *record;
-        const char *service;
+static int add_images(FleetClient *fleet, const char *name, const Head *head, StringList *images, Error *error) {
+        const unsigned number = head->current > 0 ? head->current : head->pending;
+        _cleanup_version_ Version *version = NULL;
         const int r = number > 0 ? app_load_version(fleet, name, number, &version, error) : 0;
 
-        json_object_foreach (json_object_get(version, "services"), service, record) {
-                const char *use = json_text(json_object_get(record, "image"), "use");
-
-                if (str_starts_with(use, APP_REPOSITORY ":") && !string_list_contains(images, use) &&
-                    string_list_add(images, use) < 0)
+        version_foreach (version, service)
+                if (str_starts_with(service->image.use, APP_REPOSITORY ":") &&
+                    list_add_once(images, service->image.use) < 0)
                         return -ENOMEM;
-        }
         return r;
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
 static int list_images(FleetClient *fleet, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        json_auto_t *heads = NULL;
-        const json_t *head;
-        const char *name;
+        _cleanup_heads_ Heads heads = {0};
         int r = app_load_heads(fleet, &heads, error);
 
         if (r < 0)
                 return r;
-        json_object_foreach (heads, name, head) {
-                r = add_images(fleet, name, head, images, error);
+        for (size_t i = 0; i < heads.names.length; i++) {
+                r = add_images(fleet, heads.names.items[i], &heads.items[i], images, error);
                 if (r < 0)
                         return r;
         }

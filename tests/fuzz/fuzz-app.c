@@ -23,24 +23,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_compose_project_ ComposeProject project = {0};
         _cleanup_app_draft_ AppDraft draft = {0};
         Error error = ERROR_NONE;
-        const char *service;
-        json_t *record;
+        _cleanup_version_ Version *again = NULL;
+        json_auto_t *stored = NULL;
         int r = draft_bundle((Slice){length ? (const char *)bytes : "", length}, &project, &draft, &error);
 
         if (r < 0) {
                 assert(r == -EINVAL && error.text[0]);
                 return 0;
         }
-        json_object_foreach (json_object_get(draft.version, "services"), service, record) {
-                _cleanup_free_ char *text = app_unit_text(NULL, draft.version, service, false);
+        stored = version_write(draft.version);
+        assert(version_read(stored, &again) == 0 && version_has_same_services(draft.version, again));
+        version_foreach (draft.version, record) {
+                _cleanup_free_ char *text = service_text(&(AppOptions){0}, draft.version, record, false);
+                const char *service = record->name;
                 json_auto_t *suggested = json_array();
 
                 assert(app_publish_suggest(service, json_object_get(json_object_get(draft.work, service), "model"),
                                            suggested) == 0);
                 check_unit(project.name, app_unit_name(project.name, service, 1, "service").text, text, 2);
-                if (json_object_get(record, "timer"))
-                        check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text,
-                                   json_text(record, "timer"), 0);
+                if (*record->timer)
+                        check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text, record->timer,
+                                   0);
         }
         return 0;
 }

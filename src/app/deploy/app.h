@@ -4,7 +4,7 @@
  * records. Unless a comment says otherwise, functions return 0, or UI_FAILED after they have told the Ui why.
  */
 #include "app/draft.h"
-#include "app/instance.h"
+#include "app/model/application.h"
 #include "dockerclient/client.h"
 #include "fleetclient/units.h"
 
@@ -15,27 +15,24 @@ typedef struct AppLock {
         Usec checked;
 } AppLock;
 
-/* Zeroed but for the first three, it is ready. Owns its JSON. */
+/* Zeroed but for the first three, it is ready. Owns all others. */
 typedef struct App {
         FleetClient *fleet;
         const Ui *ui;
         const char *name;
-        json_t *head;
-        json_int_t index;       /* of the head in the store; 0: there is none yet */
-        json_t *scale_before;   /* the head's "scale" as it was read */
-        json_t *copies_before;  /* likewise its "copies"; may be NULL */
-        json_t *publish_before; /* likewise its "publish"; may be NULL */
-        json_t *current;        /* the version that was last deployed with success, or NULL */
-        json_t *pending;        /* the version of a deploy that has not ended well, or NULL */
-        json_t *units;          /* name → entry of /faering/v1/instances, for the application's own units */
-        json_t *foreign;        /* name → true, for other units whose names begin alike */
+        Application state;
+        json_int_t index; /* of the head in the store; 0: there is none yet */
+        json_t *foreign;  /* name → true, for other units whose names begin alike; NULL before the first look */
         uint64_t changes;
-        json_t *homes;   /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
-        json_t *planned; /* unit → the ID of the machine that the plan has named; NULL before the plan */
-        json_t *routes;  /* all that the cluster publishes; NULL before the plan */
+        AppLock lock;
+
+        /* For the plan: */
+        Pairs homes;                    /* new volume → the ID of the machine that has its data */
+        Pairs planned;                  /* unit → the ID of the machine that the plan has named */
+        StringList crowded;             /* the services that have no room for an additional instance */
+        json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
         bool lacks_bundles;             /* a comparison has said that it could not read them */
-        AppLock lock;
 } App;
 
 void app_deinit(App *app);
@@ -54,13 +51,22 @@ int app_fail_refused(const App *app, const JsonAnswer *answer);
 
 /* ---- records.c ---- */
 
-/* All heads, also those of removed applications, by name. The caller releases them. Errors come with `error`. */
-int app_load_heads(FleetClient *fleet, json_t **ret, Error *error);
+/* All heads, also those of removed applications. Zeroed is empty. */
+typedef struct Heads {
+        StringList names;
+        Head *items;
+} Heads;
+
+void heads_deinit(Heads *heads);
+#define _cleanup_heads_ _cleanup_(heads_deinit)
+
+/* Errors come with `error`. */
+int app_load_heads(FleetClient *fleet, Heads *heads, Error *error);
 
 /* A version of the application `name`, likewise. -ENOENT: the store lacks it. */
-int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error);
+int app_load_version(FleetClient *fleet, const char *name, unsigned number, Version **ret, Error *error);
 
-int app_read_heads(const App *app, json_t **ret);
+int app_read_heads(const App *app, Heads *heads);
 
 /* Reads the head, its two versions and the units. With `must_exist`, an unknown application is an error. */
 int app_read(App *app, bool must_exist);
@@ -69,26 +75,21 @@ int app_read(App *app, bool must_exist);
 int app_open(App *app, bool changes);
 
 /* The caller releases the version. If the store lacks it, the first sets NULL, and the second fails. */
-int app_find_version(App *app, json_int_t number, json_t **ret);
-int app_read_version(App *app, json_int_t number, json_t **ret);
-int app_write_version(App *app, const json_t *version);
+int app_find_version(App *app, unsigned number, Version **ret);
+int app_read_version(App *app, unsigned number, Version **ret);
+int app_write_version(App *app, const Version *version);
 int app_write_head(App *app);
 
-/* The pending version, or else the current one. Borrowed. */
-const json_t *app_latest(const App *app);
-
-static inline json_t *app_service(const json_t *version, const char *name) {
-        return json_object_get(json_object_get(version, "services"), name);
+/* How many instances a service has: what "scale" has set, or else what its version says. */
+static inline unsigned app_replicas(const App *app, const Service *service) {
+        return application_replicas(&app->state, service);
 }
 
-/* How many instances a service has: what "scale" has set, or else what the version says. */
-unsigned app_replicas(const App *app, const json_t *version, const char *service);
-
 /* Says which services the version has, unless `service` is one of them. */
-int app_check_service(const App *app, const json_t *version, const char *service);
+int app_check_service(const App *app, const Version *version, const char *service);
 
 /* Notes "SERVICE=N" in the head, without writing that. */
-int app_set_scale(App *app, const json_t *version, const char *argument);
+int app_set_scale(App *app, const Version *version, const char *argument);
 
 /* The entries of the bundle NAME@VERSION, which the caller releases. *ret is NULL if it cannot be read. */
 int app_read_bundle(App *app, const char *bundle, json_t **ret);
@@ -113,62 +114,57 @@ int app_look(App *app);
 /* Waits until the cluster has changed since the last look, at most until the monotonic time `until` (0: some seconds), and looks. */
 int app_wait(App *app, Usec until);
 
-/* The service and the number of one of the application's units. */
-AppName app_service_of(const App *app, const char *unit, unsigned *ret_number);
+static inline const Instance *app_unit(const App *app, const char *unit) {
+        return instances_find(&app->state.instances, unit);
+}
 
-/* Whether the unit is an instance of a service. The one-off units of "app run" have higher numbers. */
-bool app_is_instance(const App *app, const char *unit);
+/* Says that services may still run on a machine that is away. */
+void app_warn_if_away(const App *app);
+
+/* The ID of the machine where that instance is placed, or "". Borrowed until the next look. */
+static inline const char *app_machine_of(const App *app, const char *service, unsigned number) {
+        return application_instance(&app->state, service, number)->machine;
+}
+
+/* Adds the IDs of the machines where instances are placed, each once. -ENOMEM. */
+int app_machines(const App *app, StringList *ids);
+
+/* Appends the names of those machines, sorted and with commas; if there are many, their number. */
+void app_name_machines(const StringList *ids, Buffer *to);
+
+/* The text of a service's unit or timer, with the settings for copies. The caller frees it. */
+int app_text_of(const App *app, const Version *version, const Service *service, bool is_timer, char **ret);
+
+/* The options of a unit file as fleet's API takes them, which the caller releases. */
+int app_parse_unit(const App *app, const char *text, json_t **ret);
+
+/* Whether the instance exists with the text that the version gives it. */
+int app_has_text(const App *app, const Version *version, const Service *service, const Instance *instance, bool *ret);
+
+/* Sets the desired state. With a `text`, it also creates or replaces the unit. */
+int app_put_unit(App *app, const char *unit, const char *text, UnitState desired);
+
+/* ---- running.c ---- */
 
 /* Asks the engines which containers run. It has null for a machine whose engine is out of reach, as all are for a read-only context. */
 json_t *app_running_containers(const App *app);
 
 /* The ports that the instance's container has got, borrowed from `running`. NULL: it does not run. */
-json_t *app_running_ports(const App *app, const char *service, unsigned number, const json_t *running);
+json_t *app_running_ports(const App *app, const Instance *instance, const json_t *running);
 
-/* `running` is from app_running_containers(), or NULL to go by fleet's word alone. */
-Instance app_judge_instance(const App *app, const char *service, unsigned number, const json_t *running);
-
-/* Says that services may still run on a machine that is away. */
-void app_warn_if_away(const App *app);
-/* Whether a service of the version has a volume. */
-bool app_is_tied(const json_t *version);
-/* Complains if one of the services needs data whose machine is away. `only` NULL means all. */
-int app_check_present(const App *app, const json_t *version, const StringList *only);
-
-/* The ID of the machine where that instance is placed, or "". Borrowed until the next look. */
-const char *app_machine_of(const App *app, const char *service, unsigned number);
-
-/* Adds the IDs of the machines where instances are placed, each once. -ENOMEM. */
-int app_machines(const App *app, json_t *ids);
-
-/* Appends the names of those machines, sorted and with commas; if there are many, their number. */
-void app_name_machines(const json_t *ids, Buffer *to);
-
-/* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
-bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service);
-
-/* The text of a service's unit or timer, with the settings for copies. The caller frees it. */
-int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret);
-
-/* The options of a unit file as fleet's API takes them, and its hash. Both results may be NULL. */
-int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash);
-
-/* Sets the desired state. With a `text`, it also creates or replaces the unit. */
-int app_put_unit(App *app, const char *unit, const char *text, const char *desired);
-
-/* Stops the units, each before those that it depends on, and waits for that. With `destroy` they are removed, too. */
-int app_stop_units(App *app, const StringList *units, bool destroy);
+/* application_verdict(), but fleet tells of a start a moment after the engine. `running` may be NULL. */
+UnitVerdict app_judge_instance(const App *app, const Instance *instance, const json_t *running);
 
 /* ---- forecast.c ---- */
 
-/* Sets `planned`, and fails if a unit of the version could run nowhere. *ret_differs: any unit would change. */
-int app_forecast(App *app, const json_t *version, bool *ret_differs);
+/* Sets `planned` and `crowded`, and fails if a unit that changes could run nowhere. *ret_differs: any unit would change. */
+int app_forecast(App *app, const Version *version, bool *ret_differs);
 
 /* The scheduler's rows for a start of these services, which the caller releases. It refuses no unit for want of a machine. */
-int app_forecast_rows(App *app, const json_t *version, const StringList *only, json_t **ret);
+int app_forecast_rows(App *app, const Version *version, const StringList *only, json_t **ret);
 
 /* The ID of the machine that is planned for the volume's users, or else for any unit. NULL: none would run. Borrowed. */
-const char *app_planned_home(const App *app, const json_t *version, const char *volume);
+const char *app_planned_home(const App *app, const Version *version, const char *volume);
 
 /* ---- prune.c ---- */
 

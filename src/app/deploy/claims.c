@@ -5,7 +5,6 @@
 
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
-#include "app/diff.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 
@@ -15,36 +14,31 @@ static bool is_named_after(const char *name, const char *app) {
 
 int app_rename_volume(App *app, const char *name) {
         const char *key = is_named_after(name, app->name) ? name + strlen(app->name) + 1 : name;
+        _cleanup_free_ char *own = str_printf("%s.volume.%s", app->name, key);
 
-        return json_object_set_new(json_object_get(app->head, "renamed"), name,
-                                   json_sprintf("%s.volume.%s", app->name, key)) < 0
-                       ? -ENOMEM
-                       : 0;
+        return own ? pairs_set(&app->state.head.renamed, name, own) : -ENOMEM;
 }
 
-static int yield_volumes(App *app, const json_t *version, const json_t *other) {
-        const json_t *record;
-        const char *service;
+static int yield_volumes(App *app, const Version *version, const Head *other) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->own_volumes.length; i++) {
+                        const char *name = service->own_volumes.items[i];
 
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++) {
-                        const char *name = json_item(json_object_get(record, "ownVolumes"), i);
-
-                        if (json_has_text(json_object_get(other, "volumes"), name) && app_rename_volume(app, name) < 0)
+                        if (string_list_contains(&other->volumes, name) && app_rename_volume(app, name) < 0)
                                 return app_out_of_memory(app);
                 }
         return 0;
 }
 
-static int check_networks(App *app, const json_t *version, const char *other_name, const json_t *other) {
+static int check_networks(App *app, const Version *version, const char *other_name, const Head *other) {
         const json_t *body;
         const char *name;
 
-        json_object_foreach (json_object_get(version, "networks"), name, body) {
+        json_object_foreach (version->networks, name, body) {
                 const bool is_accident = is_named_after(name, app->name) && is_named_after(name, other_name);
 
-                if (!json_object_get(json_object_get(other, "networks"), name) ||
-                    (!is_accident && !app_network_changes(version, other, name)))
+                if (!json_object_get(other->networks, name) ||
+                    (!is_accident && !bridge_changes(version->networks, other->networks, name)))
                         continue;
                 return ui_fail(
                         app->ui,
@@ -60,8 +54,8 @@ static const char *range_of(const json_t *network) {
 }
 
 /* A network keeps the number of its range, and a new one gets the lowest that is free. The containers' plans share the bodies. */
-static int number_networks(App *app, const json_t *version, const json_t *others) {
-        const json_t *own = json_object_get(app->head, "networks"), *all[] = {own, others};
+static int number_networks(App *app, const Version *version, const json_t *others) {
+        const json_t *own = app->state.head.networks, *all[] = {own, others};
         json_auto_t *taken = json_object();
         unsigned next = 0;
         const char *name;
@@ -71,7 +65,7 @@ static int number_networks(App *app, const json_t *version, const json_t *others
                 json_object_foreach ((json_t *)all[i], name, body)
                         if (json_object_set_new(taken, range_of(body), json_true()) < 0)
                                 return app_out_of_memory(app);
-        json_object_foreach (json_object_get(version, "networks"), name, body) {
+        json_object_foreach (version->networks, name, body) {
                 char text[U64_DIGITS + 1];
 
                 (void)snprintf(text, sizeof(text), "%s",
@@ -112,27 +106,31 @@ static int check_external(App *app, const char *name) {
 }
 
 int app_settle_claims(App *app, Project *project) {
-        json_auto_t *heads = NULL, *shared = json_object();
+        json_auto_t *shared = json_object();
+        _cleanup_heads_ Heads heads = {0};
         const char *name;
         json_t *value;
         int code = app_read_heads(app, &heads);
 
-        (void)json_object_del(heads, app->name);
-        json_object_foreach (heads, name, value) {
-                code = code ?: yield_volumes(app, project->draft.version, value) ?: check_networks(app, project->draft.version, name, value);
-                (void)json_object_update(shared, json_object_get(value, "networks"));
+        for (size_t i = 0; code == 0 && i < heads.names.length; i++) {
+                if (str_equals(heads.names.items[i], app->name))
+                        continue;
+                if (yield_volumes(app, project->draft.version, &heads.items[i]) != 0)
+                        return UI_FAILED;
+                code = check_networks(app, project->draft.version, heads.names.items[i], &heads.items[i]);
+                (void)json_object_update(shared, heads.items[i].networks);
         }
         if (code != 0)
                 return code;
-        code = neighbours_read(app, heads) ?: neighbours_add_project(app, &project->compose);
+        code = neighbours_read(app, &heads) ?: neighbours_add_project(app, &project->compose);
         if (code != 0)
                 return code;
         code = project_redraft(app->ui, project,
-                               &(AppKnown){.renamed = json_object_get(app->head, "renamed"),
+                               &(AppKnown){.renamed = &app->state.head.renamed,
                                            .shared = shared,
                                            .on_bridge = app->on_bridge,
                                            .off_bridge = app->off_bridge,
-                                           .publish = json_object_get(app->head, "publish")});
+                                           .publish = &app->state.head.options.publish});
         code = code ?: number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)

@@ -20,13 +20,9 @@ static json_t *ask_machines(App *app) {
 }
 
 static bool is_planned_on(App *app, const char *service, const char *machine) {
-        const json_t *value;
-        const char *unit;
-        unsigned number;
-
-        json_object_foreach (app->planned, unit, value)
-                if (str_equals(json_string_value(value), machine) &&
-                    str_equals(app_service_of(app, unit, &number).text, service))
+        for (size_t i = 0; i < app->planned.keys.length; i++)
+                if (str_equals(app->planned.values.items[i], machine) &&
+                    str_equals(instance_service_of(app->name, app->planned.keys.items[i], NULL).text, service))
                         return true;
         return false;
 }

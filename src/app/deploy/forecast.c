@@ -1,93 +1,89 @@
 /* Asks fleet where the units of a version would run, and explains it if one could run nowhere. */
 #include "app/deploy/app.h"
-#include "app/placement.h"
+#include "app/model/units.h"
 #include "app/publish.h"
 #include "base/json.h"
 #include "fleetclient/names.h"
 
 typedef struct Forecast {
         App *app;
-        const json_t *version;
+        const Version *version;
         const StringList *only; /* the services to ask about; NULL: all */
         json_t *units;          /* name → its part of the question, in the order of the services */
+        json_t *changed;        /* name → true, for those that the cluster lacks or has in another form */
         json_t *destroy;        /* the names of the units that go, also those that come again */
         json_t *homes;          /* new volume → the ID of its machine */
-        bool differs;           /* the cluster has other units, or with another text */
 } Forecast;
+
+static Forecast forecast_make(App *app, const Version *version, const StringList *only) {
+        return (Forecast){app, version, only, json_object(), json_object(), json_array(), pairs_write(&app->homes)};
+}
 
 static void forecast_deinit(Forecast *forecast) {
         json_decref(forecast->units);
+        json_decref(forecast->changed);
         json_decref(forecast->destroy);
         json_decref(forecast->homes);
+}
+
+static bool differs(const Forecast *forecast) {
+        return json_object_size(forecast->changed) + json_array_size(forecast->destroy) > 0;
 }
 
 static bool is_asked(const Forecast *forecast, const char *service) {
         return !forecast->only || string_list_contains(forecast->only, service);
 }
 
-static int add_units(Forecast *forecast, const char *service, bool is_timer) {
+static int add_units(Forecast *forecast, const Service *service, bool is_timer) {
         App *app = forecast->app;
-        const bool has_timer = json_object_get(app_service(forecast->version, service), "timer");
-        const bool leaves = app_is_in_the_way(app, forecast->version, app_latest(app), service);
-        const char *desired = has_timer && !is_timer ? "loaded" : "launched";
+        const bool leaves = application_is_in_the_way(&app->state, forecast->version, service->name);
+        const UnitState desired = *service->timer && !is_timer ? UNIT_LOADED : UNIT_LAUNCHED;
         char hash[UNIT_HASH_HEX_SIZE];
         json_auto_t *options = NULL;
         _cleanup_free_ char *text = NULL;
-        const int code = app_text_of(app, forecast->version, service, is_timer, &text)
-                                 ?: app_parse_unit(app, text, &options, hash);
 
-        if (code != 0 || !is_asked(forecast, service))
-                return code;
-        for (unsigned number = 1; number <= app_replicas(app, forecast->version, service); number++) {
-                const AppName unit = app_unit_name(app->name, service, number, is_timer ? "timer" : "service");
-                const json_t *entry = json_object_get(app->units, unit.text);
-                const bool is_same = str_equals(json_text(entry, "hash"), hash);
+        if (app_text_of(app, forecast->version, service, is_timer, &text) != 0 ||
+            app_parse_unit(app, text, &options) != 0)
+                return UI_FAILED;
+        if (text_hash(text, hash, NULL) < 0)
+                return app_out_of_memory(app);
+        for (unsigned number = 1; number <= app_replicas(app, service); number++) {
+                const AppName unit = app_unit_name(app->name, service->name, number, is_timer ? "timer" : "service");
+                const Instance *instance = app_unit(app, unit.text);
+                const bool is_same = str_equals(instance->hash, hash);
 
                 if (json_object_get(app->foreign, unit.text))
                         return ui_fail(app->ui,
                                        "the cluster has a unit %s that does not belong to %s. Nothing was changed: "
                                        "destroy that unit, or choose another name with --name",
                                        unit.text, app->name);
-                forecast->differs |= !is_same || !str_equals(json_text(entry, "desired"), desired);
-                if ((entry && leaves && !is_same && !json_flag(entry, "done") &&
+                if (((!is_same || instance->desired != desired) &&
+                     json_object_set(forecast->changed, unit.text, json_true()) < 0) ||
+                    (instance->exists && leaves && !is_same && !instance->is_done &&
                      app_list_add(forecast->destroy, unit.text) < 0) ||
                     json_object_set_new(forecast->units, unit.text,
-                                        json_pack("{s:s, s:s, s:O}", "name", unit.text, "desiredState", desired,
-                                                  "options", options)) < 0)
+                                        json_pack("{s:s, s:s, s:O}", "name", unit.text, "desiredState",
+                                                  unit_state_to_string(desired), "options", options)) < 0)
                         return app_out_of_memory(app);
         }
         return 0;
 }
 
 static int list_units(Forecast *forecast) {
-        const json_t *order = json_object_get(forecast->version, "order"), *entry;
-        const char *unit;
-
-        for (size_t i = 0; i < json_array_size(order); i++) {
-                const bool has_timer = json_object_get(app_service(forecast->version, json_item(order, i)), "timer");
-                const int code = add_units(forecast, json_item(order, i), false)
-                                         ?: has_timer ? add_units(forecast, json_item(order, i), true)
-                                                      : 0;
-
-                if (code != 0)
-                        return code;
-        }
-        json_object_foreach (forecast->app->units, unit, entry) {
-                if (json_object_get(forecast->units, unit) || !app_is_instance(forecast->app, unit) ||
-                    !is_asked(forecast, app_service_of(forecast->app, unit, NULL).text))
-                        continue;
-                forecast->differs = true;
-                if (app_list_add(forecast->destroy, unit) < 0)
+        version_foreach (forecast->version, service)
+                if (is_asked(forecast, service->name) && (add_units(forecast, service, false) != 0 ||
+                                                          (*service->timer && add_units(forecast, service, true) != 0)))
+                        return UI_FAILED;
+        instances_foreach (&forecast->app->state.instances, instance)
+                if (!json_object_get(forecast->units, instance->unit) && !instance->is_one_off &&
+                    is_asked(forecast, instance->service.text) && app_list_add(forecast->destroy, instance->unit) < 0)
                         return app_out_of_memory(forecast->app);
-        }
         return 0;
 }
 
 /* The ID of the machine on which the unit stays while others are placed, or "". */
 static const char *place_of(const Forecast *forecast, const char *unit) {
-        return json_has_text(forecast->destroy, unit)
-                       ? ""
-                       : json_text(json_object_get(forecast->app->units, unit), "machine");
+        return json_has_text(forecast->destroy, unit) ? "" : app_unit(forecast->app, unit)->machine;
 }
 
 /* With `last`, the units of later services that have no machine yet are only submitted. */
@@ -100,7 +96,8 @@ static int ask(const Forecast *forecast, const char *last, JsonAnswer *ret) {
         json_t *unit;
 
         json_object_foreach (forecast->units, name, unit) {
-                const bool is_last = last && str_equals(app_service_of(forecast->app, name, NULL).text, last);
+                const bool is_last =
+                        last && str_equals(instance_service_of(forecast->app->name, name, NULL).text, last);
                 json_t *own = json_copy(unit);
 
                 has_reached |= is_last;
@@ -112,20 +109,21 @@ static int ask(const Forecast *forecast, const char *last, JsonAnswer *ret) {
         return app_request(forecast->app, "POST", body, ret, "/faering/v1/plan");
 }
 
-static int note_homes(Forecast *forecast, const char *service, const json_t *rows) {
-        const json_t *volumes = json_object_get(app_service(forecast->version, service), "volumes"), *row;
+static int note_homes(Forecast *forecast, const Service *service, const json_t *rows) {
+        const json_t *row;
         size_t i;
 
         json_array_foreach (rows, i, row) {
                 unsigned number;
 
                 if (!json_object_get(forecast->units, json_text(row, "unit")) || !*json_text(row, "to") ||
-                    !str_equals(app_service_of(forecast->app, json_text(row, "unit"), &number).text, service))
+                    !str_equals(instance_service_of(forecast->app->name, json_text(row, "unit"), &number).text,
+                                service->name))
                         continue;
-                for (size_t k = 0; k < json_array_size(volumes); k++) {
+                for (size_t k = 0; k < service->volumes.length; k++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                        app_put_instance(json_item(volumes, k), number, &name);
+                        app_put_instance(service->volumes.items[k], number, &name);
                         if (!buffer_string(&name) ||
                             (!json_object_get(forecast->homes, buffer_string(&name)) &&
                              json_object_set(forecast->homes, buffer_string(&name), json_object_get(row, "to")) < 0))
@@ -137,46 +135,45 @@ static int note_homes(Forecast *forecast, const char *service, const json_t *row
 
 /* A deploy places the services in their order, so a new volume gets its home before the later ones add to the machines' load. */
 static int choose_homes(Forecast *forecast) {
-        const json_t *order = json_object_get(forecast->version, "order");
-
-        for (size_t i = 0; i + 1 < json_array_size(order); i++) {
-                const char *service = json_item(order, i);
-                const json_t *record = app_service(forecast->version, service);
-                const unsigned replicas = app_replicas(forecast->app, forecast->version, service);
+        for (size_t i = 0; i + 1 < forecast->version->n_services; i++) {
+                const Service *service = forecast->version->services[i];
+                const unsigned replicas = app_replicas(forecast->app, service);
                 _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code;
 
-                if (!app_is_spread(record) || json_array_size(json_object_get(record, "volumes")) == 0 ||
-                    replicas == 0 ||
-                    *place_of(forecast, app_unit_name(forecast->app->name, service, replicas, "service").text))
+                if (!service->is_spread || service->volumes.length == 0 || replicas == 0 ||
+                    *place_of(forecast, app_unit_name(forecast->app->name, service->name, replicas, "service").text))
                         continue;
-                code = ask(forecast, service, &answer)
-                               ?: note_homes(forecast, service, json_object_get(answer.json, "units"));
-                if (code != 0)
-                        return code;
+                if (ask(forecast, service->name, &answer) != 0 ||
+                    note_homes(forecast, service, json_object_get(answer.json, "units")) != 0)
+                        return UI_FAILED;
         }
         return 0;
 }
 
 static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         const App *app = forecast->app;
-        const AppName service = app_service_of(app, json_text(row, "unit"), NULL);
-        const json_t *record = app_service(forecast->version, service.text), *ports = json_object_get(record, "ports");
-        const unsigned replicas = app_replicas(app, forecast->version, service.text);
+        const Service *service =
+                version_service(forecast->version, instance_service_of(app->name, json_text(row, "unit"), NULL).text);
+        const unsigned replicas = app_replicas(app, service);
 
-        ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service.text, app->name,
+        ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service->name, app->name,
                     json_text(row, "why"));
-        if (app_port_of_entrance(record) && json_array_size(app->routes) > 0)
+        if (app_port_of_entrance(service) && json_array_size(app->routes) > 0)
                 ui_complain(app->ui,
                             "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
                             "%s:PORT=HOST serves it through the entrance instead; or give it another port",
-                            service.text, app_port_of_entrance(record), service.text);
-        else if (replicas > 1 && json_array_size(ports) > 0)
+                            service->name, app_port_of_entrance(service), service->name);
+        else if (replicas > 1 && service->ports.length > 0)
                 ui_complain(app->ui,
                             "each of the %u instances of %s needs a machine of its own, because it publishes the port "
                             "%s. Run fewer, or use --publish instead of the port",
-                            replicas, service.text, json_item(ports, 0));
+                            replicas, service->name, service->ports.items[0]);
         return UI_FAILED;
+}
+
+/* A unit that has lost its machine, and does not change, is not this change's fault. */
+static bool was_homeless(const Forecast *forecast, const char *unit) {
+        return !json_object_get(forecast->changed, unit) && !app_unit(forecast->app, unit)->is_present;
 }
 
 /* Also says which units of other applications would move, because they share a bridge with this one. */
@@ -189,10 +186,9 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
                 const char *unit = json_text(row, "unit");
                 const bool is_own = json_object_get(forecast->units, unit);
 
-                if (is_own && json_flag(row, "homeless"))
+                if (is_own && json_flag(row, "homeless") && !was_homeless(forecast, unit))
                         return refuse_homeless(forecast, row);
-                if (is_own && *json_text(row, "to") &&
-                    json_object_set(app->planned, unit, json_object_get(row, "to")) < 0)
+                if (is_own && *json_text(row, "to") && pairs_set(&app->planned, unit, json_text(row, "to")) < 0)
                         return app_out_of_memory(app);
                 if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
                         ui_complain(app->ui, "warning: %s would move to %s", unit,
@@ -201,67 +197,89 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
         return 0;
 }
 
-int app_forecast(App *app, const json_t *version, bool *ret_differs) {
-        _cleanup_(forecast_deinit) Forecast forecast = {.app = app,
-                                                        .version = version,
-                                                        .units = json_object(),
-                                                        .destroy = json_array(),
-                                                        .homes = app->homes ? json_copy(app->homes) : json_object()};
+/* Asks again, with the additional instance of each service that would start first. */
+static int find_crowded(Forecast *forecast) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_pairs_ Pairs extras = {0};
+        App *app = forecast->app;
+        const json_t *row;
+        size_t i;
+
+        version_foreach (forecast->version, service) {
+                const AppName last = app_unit_name(app->name, service->name, app_replicas(app, service), "service");
+                const AppName extra =
+                        app_unit_name(app->name, service->name, app_replicas(app, service) + 1, "service");
+                json_t *unit;
+
+                if (!json_object_get(forecast->changed, last.text) || !app_unit(app, last.text)->exists ||
+                    app_unit(app, extra.text)->exists ||
+                    application_order(&app->state, forecast->version, service) != ORDER_STARTS_FIRST)
+                        continue;
+                if (json_object_get(app->foreign, extra.text) && string_list_add(&app->crowded, service->name) < 0)
+                        return app_out_of_memory(app);
+                unit = json_copy(json_object_get(forecast->units, last.text));
+                if (json_object_set_new(forecast->units, extra.text, unit) < 0 ||
+                    json_object_set_new(unit, "name", json_string(extra.text)) < 0 ||
+                    pairs_set(&extras, extra.text, service->name) < 0)
+                        return app_out_of_memory(app);
+        }
+        if (extras.keys.length > 0 && ask(forecast, NULL, &answer) != 0)
+                return UI_FAILED;
+        json_array_foreach (json_object_get(answer.json, "units"), i, row)
+                if (json_flag(row, "homeless") && pairs_has(&extras, json_text(row, "unit")) &&
+                    list_add_once(&app->crowded, pairs_get(&extras, json_text(row, "unit"))) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+int app_forecast(App *app, const Version *version, bool *ret_differs) {
+        _cleanup_(forecast_deinit) Forecast forecast = forecast_make(app, version, NULL);
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *value;
         const char *unit;
-        int code = list_units(&forecast);
 
-        if (code != 0)
-                return code;
-        json_decref(app->planned);
-        app->planned = json_object();
-        json_object_foreach (forecast.units, unit, value) {
-                json_t *machine = json_object_get(json_object_get(app->units, unit), "machine");
-
-                if (json_string_length(machine) > 0 && json_object_set(app->planned, unit, machine) < 0)
+        if (list_units(&forecast) != 0)
+                return UI_FAILED;
+        pairs_deinit(&app->planned);
+        string_list_deinit(&app->crowded);
+        json_object_foreach (forecast.units, unit, value)
+                if (*app_unit(app, unit)->machine && pairs_set(&app->planned, unit, app_unit(app, unit)->machine) < 0)
                         return app_out_of_memory(app);
-        }
-        *ret_differs = forecast.differs;
-        if (!forecast.differs)
+        *ret_differs = differs(&forecast);
+        if (!*ret_differs)
                 return 0;
-        code = choose_homes(&forecast) ?: ask(&forecast, NULL, &answer);
-        return code ?: read_rows(&forecast, json_object_get(answer.json, "units"));
+        if (choose_homes(&forecast) != 0 || ask(&forecast, NULL, &answer) != 0 ||
+            read_rows(&forecast, json_object_get(answer.json, "units")) != 0)
+                return UI_FAILED;
+        return find_crowded(&forecast);
 }
 
-int app_forecast_rows(App *app, const json_t *version, const StringList *only, json_t **ret) {
-        _cleanup_(forecast_deinit) Forecast forecast = {.app = app,
-                                                        .version = version,
-                                                        .only = only,
-                                                        .units = json_object(),
-                                                        .destroy = json_array(),
-                                                        .homes = json_object()};
+int app_forecast_rows(App *app, const Version *version, const StringList *only, json_t **ret) {
+        _cleanup_(forecast_deinit) Forecast forecast = forecast_make(app, version, only);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = list_units(&forecast);
 
-        if (code != 0)
-                return code;
-        code = forecast.differs ? choose_homes(&forecast) ?: ask(&forecast, NULL, &answer) : 0;
+        if (list_units(&forecast) != 0 ||
+            (differs(&forecast) && (choose_homes(&forecast) != 0 || ask(&forecast, NULL, &answer) != 0)))
+                return UI_FAILED;
         *ret = json_incref(json_object_get(answer.json, "units"));
-        return code;
+        return 0;
 }
 
-const char *app_planned_home(const App *app, const json_t *version, const char *volume) {
-        const json_t *machine;
-        const char *unit;
+const char *app_planned_home(const App *app, const Version *version, const char *volume) {
+        const Pairs *planned = &app->planned;
 
-        json_object_foreach (app->planned, unit, machine) {
+        for (size_t i = 0; i < planned->keys.length; i++) {
                 unsigned number;
-                const json_t *volumes =
-                        json_object_get(app_service(version, app_service_of(app, unit, &number).text), "volumes");
+                const Service *service =
+                        version_service(version, instance_service_of(app->name, planned->keys.items[i], &number).text);
 
-                for (size_t i = 0; i < json_array_size(volumes); i++) {
+                for (size_t k = 0; service && k < service->volumes.length; k++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                        app_put_instance(json_item(volumes, i), number, &name);
+                        app_put_instance(service->volumes.items[k], number, &name);
                         if (str_equals(buffer_string(&name) ?: "", volume))
-                                return json_string_value(machine);
+                                return planned->values.items[i];
                 }
         }
-        return json_string_value(json_object_iter_value(json_object_iter(app->planned)));
+        return planned->keys.length > 0 ? planned->values.items[0] : NULL;
 }

@@ -49,31 +49,29 @@ static int pull_image(DockerClient *engine, const char *name, const char *platfo
         return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
 }
 
-int app_provide_image(DockerClient *engine, const json_t *image) {
+int app_provide_image(DockerClient *engine, const char *use, const char *platform) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const char *use = json_text(image, "use");
         int code;
 
         code = inspect(engine, use, &answer);
         if (code != 0)
                 return code;
-        return answer.status == 200 ? 0 : pull_image(engine, use, json_text(image, "platform"), true);
+        return answer.status == 200 ? 0 : pull_image(engine, use, platform, true);
 }
 
 /* The machine that built last has the cache, and only a build from the cache gives the same image again. */
 static int connect_first(Resolver *resolver) {
-        _cleanup_string_list_ StringList serving = {0};
+        _cleanup_string_list_ StringList serving = {0}, placed = {0};
         App *app = resolver->app;
-        json_auto_t *placed = json_array();
         const char *preferred[2];
         const int code = resolver->engine ? 0 : app_list_image_servers(app, &serving);
 
         if (code != 0 || resolver->engine)
                 return code;
-        preferred[0] = json_text(app->head, "builder");
-        if (app_machines(app, placed) < 0)
+        preferred[0] = app->state.head.builder ?: "";
+        if (app_machines(app, &placed) < 0)
                 return app_out_of_memory(app);
-        preferred[1] = json_item(placed, 0);
+        preferred[1] = placed.length > 0 ? placed.items[0] : "";
         for (size_t i = 0; i < ARRAY_SIZE(preferred) + serving.length; i++) {
                 const char *id = i < ARRAY_SIZE(preferred) ? preferred[i] : serving.items[i - ARRAY_SIZE(preferred)];
 
@@ -121,7 +119,7 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
 
                 if (!str_equals(servers->items[i], holder) &&
                     app_engine_open(resolver->app, servers->items[i], &engine) == 0 &&
-                    app_provide_image(engine, image) == 0)
+                    app_provide_image(engine, json_text(image, "use"), json_text(image, "platform")) == 0)
                         return 0;
         }
         if (servers->length < 2) {
@@ -275,7 +273,9 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
         app->ui->flush();
         if (run_build(resolver, wanted, name) != 0)
                 return ui_fail(app->ui, "the build of %s has failed, and nothing was changed", service);
-        if (json_object_set_new(app->head, "builder", json_string(resolver->first)) < 0)
+        free(app->state.head.builder);
+        app->state.head.builder = strdup(resolver->first);
+        if (!app->state.head.builder)
                 return app_out_of_memory(app);
         code = inspect(resolver->engine, name, &found);
         if (code != 0)
@@ -286,25 +286,24 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
 
 /* ---- all services ---- */
 
-static bool is_same_wish(const json_t *image, const json_t *wanted) {
-        return !json_flag(image, "built") && str_equals(json_text(image, "name"), json_text(wanted, "name")) &&
-               str_equals(json_text(image, "platform"), json_text(wanted, "platform"));
+static bool is_same_wish(const Service *service, const json_t *wanted) {
+        return service && !service->image.is_built && str_equals(service->image.name, json_text(wanted, "name")) &&
+               str_equals(service->image.platform, json_text(wanted, "platform"));
 }
 
-/* The service's own image counts first, because pull_policy can have upgraded another service alone. */
-static json_t *find_fixed(const App *app, const char *service, const json_t *wanted) {
-        const char *name;
-        json_t *record = app_service(app->current, service);
+/* The service's own image counts first, because pull_policy can have upgraded another service alone. The caller releases it. */
+static json_t *find_fixed(const App *app, const char *name, const json_t *wanted) {
+        const Service *own = version_service(app->state.current, name);
 
-        if (record && is_same_wish(json_object_get(record, "image"), wanted))
-                return json_object_get(record, "image");
-        json_object_foreach (json_object_get(app->current, "services"), name, record)
-                if (is_same_wish(json_object_get(record, "image"), wanted))
-                        return json_object_get(record, "image");
+        if (is_same_wish(own, wanted))
+                return service_write_image(own);
+        version_foreach (app->state.current, other)
+                if (is_same_wish(other, wanted))
+                        return service_write_image(other);
         return NULL;
 }
 
-static int resolve(Resolver *resolver, AppDraft *draft, const char *service, const json_t *wanted) {
+static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const json_t *wanted) {
         const bool upgrades = resolver->pull || str_equals(json_text(wanted, "pull"), "always");
         _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
         const bool is_built = json_object_get(wanted, "arguments");
@@ -315,11 +314,11 @@ static int resolve(Resolver *resolver, AppDraft *draft, const char *service, con
         if (!key)
                 return app_out_of_memory(resolver->app);
         if (!is_built)
-                image = json_incref(json_object_get(resolver->known, key)
-                                            ?: upgrades ? NULL
-                                                        : find_fixed(resolver->app, service, wanted));
+                image = json_incref(json_object_get(resolver->known, key));
+        if (!image && !is_built && !upgrades)
+                image = find_fixed(resolver->app, service->name, wanted);
         if (!image) {
-                code = is_built ? build(resolver, service, wanted, &image)
+                code = is_built ? build(resolver, service->name, wanted, &image)
                                 : fix_named(resolver, wanted, upgrades, &image);
                 if (code != 0 || json_object_set(resolver->known, key, image) < 0)
                         return code ?: app_out_of_memory(resolver->app);
@@ -333,12 +332,11 @@ static int resolve(Resolver *resolver, AppDraft *draft, const char *service, con
 int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder) {
         _cleanup_(resolver_deinit)
                 Resolver resolver = {.app = app, .pull = pull, .build = builder, .known = json_object()};
-        const json_t *order = json_object_get(draft->version, "order");
-        const size_t count = json_array_size(order);
+        const size_t count = draft->version->n_services;
 
         for (size_t i = 0; i < 2 * count; i++) {
-                const char *service = json_item(order, i % count);
-                const json_t *wanted = json_object_get(json_object_get(draft->work, service), "image");
+                Service *service = draft->version->services[i % count];
+                const json_t *wanted = json_object_get(json_object_get(draft->work, service->name), "image");
                 const int code = (json_object_get(wanted, "arguments") != NULL) == (i < count)
                                          ? resolve(&resolver, draft, service, wanted)
                                          : 0;

@@ -15,4 +15,4 @@ typedef int AppBuilder(const Ui *ui, DockerClient *engine, const StringList *wor
 int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder);
 
 /* Makes sure that the engine has an image of a version. */
-int app_provide_image(DockerClient *engine, const json_t *image);
+int app_provide_image(DockerClient *engine, const char *use, const char *platform);

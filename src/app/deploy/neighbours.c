@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "app/deploy/engine.h"
-#include "app/placement.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "fleetclient/names.h"
@@ -16,44 +15,37 @@ static int note(json_t *networks, const char *network, const char *kind, const c
 }
 
 /* A service that has joined a bridge only for the sake of another is reached either way. */
-static int note_service(App *app, const json_t *record, const char *kind, const char *name) {
-        const json_t *bridges = json_object_get(record, "networks"), *value;
-        const char *network;
-
-        for (size_t i = 0; !app_is_spread(record) && i < json_array_size(bridges); i++)
-                if (note(app->on_bridge, json_item(bridges, i), kind, name) < 0)
+static int note_service(App *app, const Service *service, const char *kind, const char *name) {
+        for (size_t i = 0; !service->is_spread && i < service->bridges.length; i++)
+                if (note(app->on_bridge, service->bridges.items[i], kind, name) < 0)
                         return -ENOMEM;
-        json_object_foreach (json_object_get(record, "cluster"), network, value)
-                if (!json_has_text(bridges, network) && note(app->off_bridge, network, kind, name) < 0)
+        for (size_t i = 0; i < service->n_cluster; i++)
+                if (!string_list_contains(&service->bridges, service->cluster[i].network) &&
+                    note(app->off_bridge, service->cluster[i].network, kind, name) < 0)
                         return -ENOMEM;
         return 0;
 }
 
-static int note_version(App *app, const char *name, json_int_t number) {
+static int note_version(App *app, const char *name, unsigned number) {
         App other = {.fleet = app->fleet, .ui = app->ui, .name = name};
-        json_auto_t *version = NULL;
-        const json_t *record;
-        const char *service;
+        _cleanup_version_ Version *version = NULL;
         const int code = number > 0 ? app_find_version(&other, number, &version) : 0;
 
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                if (note_service(app, record, "the application", name) < 0)
+        version_foreach (version, service)
+                if (note_service(app, service, "the application", name) < 0)
                         return app_out_of_memory(app);
         return code;
 }
 
-int neighbours_read(App *app, const json_t *heads) {
-        const json_t *head;
-        const char *name;
-
+int neighbours_read(App *app, const Heads *heads) {
         app->on_bridge = json_object();
         app->off_bridge = json_object();
-        json_object_foreach ((json_t *)heads, name, head) {
-                const int code = str_equals(name, app->name) ? 0
-                                 : note_version(app, name, json_int(head, "current")) ?: note_version(app, name, json_int(head, "pending"));
+        for (size_t i = 0; i < heads->names.length; i++) {
+                const char *name = heads->names.items[i];
 
-                if (code != 0)
-                        return code;
+                if (!str_equals(name, app->name) && (note_version(app, name, heads->items[i].current) != 0 ||
+                                                     note_version(app, name, heads->items[i].pending) != 0))
+                        return UI_FAILED;
         }
         return 0;
 }
@@ -87,9 +79,9 @@ int neighbours_add_project(App *app, const ComposeProject *project) {
         const json_t *declared;
         const char *key;
 
-        for (size_t i = 0; i < project->disabled.length; i++)
-                if (note_service(app, app_service(app->current, project->disabled.items[i]), "the unselected service",
-                                 project->disabled.items[i]) < 0)
+        version_foreach (app->state.current, service)
+                if (string_list_contains(&project->disabled, service->name) &&
+                    note_service(app, service, "the unselected service", service->name) < 0)
                         return app_out_of_memory(app);
         json_object_foreach (json_object_get(project->model, "networks"), key, declared)
                 if (json_flag(declared, "external") && !json_object_get(app->on_bridge, json_text(declared, "name")) &&
@@ -98,9 +90,9 @@ int neighbours_add_project(App *app, const ComposeProject *project) {
         return note_foreign_bridges(app, external);
 }
 
-static void describe_network(const App *app, const json_t *record, const char *network, json_t *told) {
-        const bool has_bridge = json_has_text(json_object_get(record, "networks"), network);
-        const bool has_cluster = json_object_get(json_object_get(record, "cluster"), network);
+static void describe_network(const App *app, const Service *service, const char *network, json_t *told) {
+        const bool has_bridge = string_list_contains(&service->bridges, network);
+        const bool has_cluster = service_membership(service, network);
         const char *on = json_text(app->on_bridge, network), *off = json_text(app->off_bridge, network);
 
         if (json_has_text(told, network) || app_list_add(told, network) < 0)
@@ -109,7 +101,7 @@ static void describe_network(const App *app, const json_t *record, const char *n
                 ui_complain(app->ui,
                             "warning: this version does not reach %s in the network %s. Deploy either of them again",
                             has_bridge ? off : on, network);
-        else if (app_is_spread(record) && *on)
+        else if (service->is_spread && *on)
                 ui_say(app->ui, "The services in the network %s run on one machine, and share a bridge with %s.\n",
                        network, on);
         else if (*off)
@@ -118,18 +110,15 @@ static void describe_network(const App *app, const json_t *record, const char *n
                        network, off);
 }
 
-void neighbours_describe(const App *app, const json_t *version) {
+void neighbours_describe(const App *app, const Version *version) {
         json_auto_t *told = json_array();
-        const json_t *record, *value;
-        const char *service, *network;
 
-        if (*json_text(version, "bound"))
-                ui_say(app->ui, "All services run on one machine, in bridge networks, because %s.\n",
-                       json_text(version, "bound"));
-        json_object_foreach (json_object_get(version, "services"), service, record) {
-                for (size_t i = 0; i < json_array_size(json_object_get(record, "networks")); i++)
-                        describe_network(app, record, json_item(json_object_get(record, "networks"), i), told);
-                json_object_foreach (json_object_get(record, "cluster"), network, value)
-                        describe_network(app, record, network, told);
+        if (*version->bound)
+                ui_say(app->ui, "All services run on one machine, in bridge networks, because %s.\n", version->bound);
+        version_foreach (version, service) {
+                for (size_t i = 0; i < service->bridges.length; i++)
+                        describe_network(app, service, service->bridges.items[i], told);
+                for (size_t i = 0; i < service->n_cluster; i++)
+                        describe_network(app, service, service->cluster[i].network, told);
         }
 }

@@ -3,10 +3,10 @@
 #include "app/deploy/app.h"
 
 /* Sets the application's `on_bridge` and `off_bridge` from the versions of the other applications, which `heads` has. 0 or UI_FAILED. */
-int neighbours_read(App *app, const json_t *heads);
+int neighbours_read(App *app, const Heads *heads);
 
 /* Adds the project's own services that stay as they are, and the bridges that a person has made. 0 or UI_FAILED. */
 int neighbours_add_project(App *app, const ComposeProject *project);
 
 /* Prints the plan's lines about the version's bridges, and warns of the neighbours that it would not reach. */
-void neighbours_describe(const App *app, const json_t *version);
+void neighbours_describe(const App *app, const Version *version);

@@ -93,9 +93,9 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         return r < 0 ? ui_check(ui, r, &error) : project_redraft(ui, project, &(AppKnown){0});
 }
 
-int project_remember_published(const Ui *ui, Project *project, const json_t *given, json_t *head) {
+int project_remember_published(const Ui *ui, Project *project, const json_t *given, AppOptions *options) {
         Error error = ERROR_NONE;
-        const int r = app_publish_remember(&project->compose, given, head, &error);
+        const int r = app_publish_remember(&project->compose, given, options, &error);
 
         return r < 0 ? ui_check(ui, r, &error) : 0;
 }
@@ -118,78 +118,80 @@ void project_print_warnings(const Ui *ui, const Project *project) {
         print_warnings_from(ui, project, 0);
 }
 
-int project_settle_copies(const Ui *ui, Project *project, const json_t *options, json_t *head) {
+int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options) {
         const size_t printed = project->compose.warnings.length;
         Error error = ERROR_NONE;
         const int r = app_copying_settle(&project->compose, &project->draft, &error)
-                              ?: app_copying_remember(head, project->draft.version, options);
+                              ?: app_copying_remember(options, project->draft.version, given);
 
         if (r < 0)
                 return ui_check(ui, r, &error);
         print_warnings_from(ui, project, printed);
-        if (json_object_size(options) > 0 && !app_is_tied(project->draft.version))
+        if (memcmp(given, &(CopySettings){0}, sizeof(*given)) != 0 && !version_is_tied(project->draft.version))
                 ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
         return 0;
 }
 
-static int set_placeholder_image(Project *project, const char *service, Error *error) {
-        const char *name = json_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
+static int set_placeholder_image(Project *project, Service *service, Error *error) {
+        const char *name =
+                json_text(json_object_get(json_object_get(project->draft.work, service->name), "image"), "name");
         json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
 
         return image ? app_draft_set_image(&project->draft, service, image, error) : -ENOMEM;
 }
 
-static int print_service(const App *app, Project *project, const char *service) {
-        const json_t *version = project->draft.version;
-        const json_t *image = json_object_get(json_object_get(project->draft.work, service), "image");
+static int print_service(const App *app, Project *project, Service *service) {
+        const Version *version = project->draft.version;
+        const json_t *image = json_object_get(json_object_get(project->draft.work, service->name), "image");
         const char *name = json_object_get(image, "arguments") ? "BUILT" : json_text(image, "name");
-        _cleanup_free_ char *bundle = str_printf("%s@VERSION", app_container_name(app->name, service, 0).text);
+        _cleanup_free_ char *bundle = str_printf("%s@VERSION", app_container_name(app->name, service->name, 0).text);
         _cleanup_free_ char *unit = NULL, *timer = NULL;
         int code;
 
-        if (!bundle || app_draft_finish(&project->draft, service, bundle, NULL, 1) < 0)
+        if (!bundle || app_draft_finish(&project->draft, service, bundle, &(AppEarlier){.number = 1}) < 0)
                 return app_out_of_memory(app);
         code = app_text_of(app, version, service, false, &unit) ?: app_text_of(app, version, service, true, &timer);
         if (code != 0)
                 return code;
-        for (unsigned number = 1; number <= app_replicas(app, version, service); number++) {
+        for (unsigned number = 1; number <= app_replicas(app, service); number++) {
                 ui_say(app->ui, "# %s, with the image %.*s@DIGEST\n%s\n",
-                       app_unit_name(app->name, service, number, "service").text, (int)strcspn(name, "@\r\n"), name,
-                       unit);
-                if (json_object_get(app_service(version, service), "timer"))
-                        ui_say(app->ui, "# %s\n%s\n", app_unit_name(app->name, service, number, "timer").text, timer);
+                       app_unit_name(app->name, service->name, number, "service").text, (int)strcspn(name, "@\r\n"),
+                       name, unit);
+                if (*service->timer)
+                        ui_say(app->ui, "# %s\n%s\n", app_unit_name(app->name, service->name, number, "timer").text,
+                               timer);
         }
         return 0;
 }
 
-int project_print(const Ui *ui, Project *project, const StringList *scale, const json_t *copies,
+int project_print(const Ui *ui, Project *project, const StringList *scale, const CopySettings *copies,
                   const json_t *publish) {
-        _cleanup_app_ App app = {.ui = ui, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
-        const json_t *version, *order;
+        _cleanup_app_ App app = {.ui = ui, .name = project->compose.name};
+        AppOptions *options = &app.state.head.options;
+        const Version *version;
         Error error = ERROR_NONE;
-        int code = project_remember_published(ui, project, publish, app.head);
+        int code = project_remember_published(ui, project, publish, options);
 
         if (code != 0)
                 return code;
-        code = project_redraft(ui, project, &(AppKnown){.publish = json_object_get(app.head, "publish")});
+        code = project_redraft(ui, project, &(AppKnown){.publish = &options->publish});
         if (code != 0)
                 return code;
         project_print_warnings(ui, project);
         version = project->draft.version;
-        order = json_object_get(version, "order");
         for (size_t i = 0; i < scale->length; i++) {
                 code = app_set_scale(&app, version, scale->items[i]);
                 if (code != 0)
                         return code;
         }
-        for (size_t i = 0; i < json_array_size(order); i++) {
-                const int r = set_placeholder_image(project, json_item(order, i), &error);
+        version_foreach (version, service) {
+                const int r = set_placeholder_image(project, service, &error);
 
                 if (r < 0)
                         return ui_check(ui, r, &error);
         }
-        code = project_settle_copies(ui, project, copies, app.head);
-        for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
-                code = print_service(&app, project, json_item(order, i));
+        code = project_settle_copies(ui, project, copies, options);
+        for (size_t i = 0; code == 0 && i < version->n_services; i++)
+                code = print_service(&app, project, version->services[i]);
         return code;
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* A Compose project on this computer: reading it, and the files that travel with it. Functions return 0 or UI_FAILED. */
-#include "app/draft.h"
+#include "app/copying.h"
 #include "base/ui.h"
 
 typedef struct Project {
@@ -17,7 +17,7 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project);
 int project_redraft(const Ui *ui, Project *project, const AppKnown *known);
 
 /* app_publish_remember(). The draft follows at the next project_redraft(). */
-int project_remember_published(const Ui *ui, Project *project, const json_t *given, json_t *head);
+int project_remember_published(const Ui *ui, Project *project, const json_t *given, AppOptions *options);
 
 /* Says so if the project has no service to deploy. */
 bool project_is_empty(const Ui *ui, const Project *project);
@@ -25,10 +25,11 @@ bool project_is_empty(const Ui *ui, const Project *project);
 void project_print_warnings(const Ui *ui, const Project *project);
 
 /* Once all services have their images: app_copying_settle(), and notes the options for copies in the head. */
-int project_settle_copies(const Ui *ui, Project *project, const json_t *options, json_t *head);
+int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options);
 
 /* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N; `copies` and `publish` are checked options. */
-int project_print(const Ui *ui, Project *project, const StringList *scale, const json_t *copies, const json_t *publish);
+int project_print(const Ui *ui, Project *project, const StringList *scale, const CopySettings *copies,
+                  const json_t *publish);
 
 /* project-files.c: reads the service's files, and returns the entries of its bundle, which the caller releases. */
 int project_gather(const Ui *ui, Project *project, const char *service, json_t **ret_files);

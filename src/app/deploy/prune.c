@@ -9,83 +9,76 @@ enum {
 };
 
 /* Sets the tags of the version's images and the names of its bundles and uploads as keys of `needed`. */
-static int note_needs(App *app, const json_t *version, json_t *needed) {
-        const json_t *record;
-        const char *name;
-
-        json_object_foreach (json_object_get(version, "services"), name, record)
-                if (json_object_set_new(needed, json_text(record, "bundle"), json_true()) < 0 ||
-                    json_object_set_new(needed, json_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
+static int note_needs(App *app, const Version *version, json_t *needed) {
+        version_foreach (version, service)
+                if (json_object_set_new(needed, service->bundle, json_true()) < 0 ||
+                    json_object_set_new(needed, service->image.tag, json_true()) < 0)
                         return app_out_of_memory(app);
-        for (size_t i = 0; i < json_array_size(json_object_get(version, "uploads")); i++)
-                if (json_object_set_new(needed, json_item(json_object_get(version, "uploads"), i), json_true()) < 0)
+        for (size_t i = 0; version && i < version->uploads.length; i++)
+                if (json_object_set_new(needed, version->uploads.items[i], json_true()) < 0)
                         return app_out_of_memory(app);
         return 0;
 }
 
 /* The oldest go first, but never the current version or the one before it. */
 static int abandon_oldest(App *app) {
-        json_t *versions = json_object_get(app->head, "versions");
+        const Version *current = app->state.current;
+        Numbers *versions = &app->state.head.versions;
 
-        for (size_t i = 0; json_array_size(versions) > VERSIONS_KEPT && i < json_array_size(versions);) {
-                const json_int_t number = json_integer_value(json_array_get(versions, i));
+        for (size_t i = 0; versions->length > VERSIONS_KEPT && i < versions->length;) {
+                const unsigned number = versions->items[i];
 
-                if (number == json_int(app->current, "number") || number == json_int(app->current, "previous"))
+                if (current && (number == current->number || number == current->previous)) {
                         i++;
-                else if (json_array_append(json_object_get(app->head, "abandoned"), json_array_get(versions, i)) < 0 ||
-                         json_array_remove(versions, i) < 0)
+                        continue;
+                }
+                if (numbers_add(&app->state.head.abandoned, number) < 0)
                         return app_out_of_memory(app);
+                versions->length--;
+                memmove(&versions->items[i], &versions->items[i + 1], (versions->length - i) * sizeof(number));
         }
         return 0;
 }
 
-static int remove_version(App *app, long long number, const json_t *needed) {
-        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
-        json_auto_t *version = NULL;
-        const json_t *record;
-        const char *name;
-        int code = app_check_lock(app)
-                           ?: app_request(app, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
-                                          app->name, number);
+static int remove_version(App *app, unsigned number, const json_t *needed) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_version_ Version *version = NULL;
 
-        version = json_loads(json_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
-        json_object_foreach (json_object_get(version, "services"), name, record) {
-                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", json_text(record, "bundle"));
+        if (app_check_lock(app) != 0 || app_find_version(app, number, &version) != 0)
+                return UI_FAILED;
+        version_foreach (version, service) {
+                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", service->bundle);
+                const FleetRequest request = {.method = "DELETE", .target = target, .takes_refusals = true};
 
+                /* 409: some unit still has it */
+                if (target && !json_object_get(needed, service->bundle) && app_send(app, &request, &answer) != 0)
+                        return UI_FAILED;
                 json_answer_deinit(&answer);
-                if (code == 0 && target &&
-                    !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
-                        code = app_send(app,
-                                        &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
-                                        &answer);
         }
-        if (code != 0)
-                return code;
-        return app_request(app, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld", app->name, number);
+        return app_request(app, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%u", app->name, number);
 }
 
 /* The head gives a version up before its parts go, and forgets it only afterwards. */
 static int collect_store(App *app, json_t *needed) {
-        json_t *abandoned = json_object_get(app->head, "abandoned");
-        const json_t *versions = json_object_get(app->head, "versions");
-        int code = abandon_oldest(app) ?: note_needs(app, app->pending, needed);
+        Head *head = &app->state.head;
 
-        for (size_t i = 0; code == 0 && i < json_array_size(versions); i++) {
-                json_auto_t *version = NULL;
+        if (abandon_oldest(app) != 0 || note_needs(app, app->state.pending, needed) != 0)
+                return UI_FAILED;
+        for (size_t i = 0; i < head->versions.length; i++) {
+                _cleanup_version_ Version *version = NULL;
 
-                code = app_read_version(app, json_integer_value(json_array_get(versions, i)), &version)
-                               ?: note_needs(app, version, needed);
+                if (app_read_version(app, head->versions.items[i], &version) != 0 ||
+                    note_needs(app, version, needed) != 0)
+                        return UI_FAILED;
         }
-        if (code != 0 || json_array_size(abandoned) == 0)
-                return code;
-        code = app_write_head(app);
-        for (size_t i = 0; code == 0 && i < json_array_size(abandoned); i++)
-                code = remove_version(app, json_integer_value(json_array_get(abandoned, i)), needed);
-        if (code != 0)
-                return code;
-        code = json_array_clear(abandoned);
-        if (code != 0)
-                return code;
+        if (head->abandoned.length == 0)
+                return 0;
+        if (app_write_head(app) != 0)
+                return UI_FAILED;
+        for (size_t i = 0; i < head->abandoned.length; i++)
+                if (remove_version(app, head->abandoned.items[i], needed) != 0)
+                        return UI_FAILED;
+        head->abandoned.length = 0;
         return app_write_head(app);
 }
 
@@ -115,35 +108,30 @@ static bool belongs_here(const App *app, const json_t *container, const char *ma
         const char *service = docker_label(container, "com.docker.compose.service");
 
         return number && strlen(service) <= APP_SERVICE_MAX &&
-               str_equals(json_text(json_object_get(app->units,
-                                                    app_unit_name(app->name, service,
-                                                                  (unsigned)strtoul(number + 1, NULL, 10), "service")
-                                                            .text),
-                                    "machine"),
-                          machine);
+               str_equals(app_machine_of(app, service, (unsigned)strtoul(number + 1, NULL, 10)), machine);
 }
 
 /* A network without running containers can go at any time, but a service that is about to start would then fail. */
 static void collect_containers(const App *app, DockerClient *engine, const char *machine, const json_t *needed) {
         _cleanup_json_answer_ JsonAnswer containers = {0}, networks = {0}, volumes = {0};
         _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
-        json_auto_t *used = json_array();
+        _cleanup_string_list_ StringList used = {0};
         const json_t *item;
-        const char *name;
         size_t i;
 
         list_own(app, engine, "/containers/json", &containers);
         json_array_foreach (containers.json, i, item)
                 if (!belongs_here(app, item, machine))
                         remove_quietly(engine, "containers", json_text(item, "Id"), "?v=1");
-        json_object_foreach (app->units, name, item)
-                if (str_equals(json_text(item, "machine"), machine))
-                        (void)json_array_extend(
-                                used, json_object_get(app_service(app->current, app_service_of(app, name, NULL).text),
-                                                      "networks"));
+        instances_foreach (&app->state.instances, instance) {
+                const Service *service = version_service(app->state.current, instance->service.text);
+
+                if (service && str_equals(instance->machine, machine))
+                        (void)string_list_add_all(&used, &service->bridges);
+        }
         list_own(app, engine, "/networks", &networks);
         json_array_foreach (networks.json, i, item)
-                if (!json_has_text(used, json_text(item, "Name")))
+                if (!string_list_contains(&used, json_text(item, "Name")))
                         remove_quietly(engine, "networks", json_text(item, "Id"), "");
         list_own(app, engine, "/volumes", &volumes);
         json_array_foreach (json_object_get(volumes.json, "Volumes"), i, item)
@@ -181,47 +169,41 @@ static void collect_images(const App *app, DockerClient *engine, const json_t *n
 /* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
 int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
         unsigned number;
-        const AppName service = app_service_of(app, unit, &number);
-        const json_t *volumes = json_object_get(
-                app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
+        const AppName service = instance_service_of(app->name, unit, &number);
+        const Service *record =
+                version_service(app->state.current, service.text) ?: version_service(app->state.pending, service.text);
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (engine)
                 (void)docker_ask_about(engine, "DELETE", "containers",
                                        app_container_name(app->name, service.text, number).text, "?force=1", NULL,
                                        &answer);
-        for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
+        for (size_t i = 0; engine && record && i < record->volumes.length; i++) {
                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                app_put_instance(json_item(volumes, i), number, &name);
-                if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
+                app_put_instance(record->volumes.items[i], number, &name);
+                if (strstr(record->volumes.items[i], APP_INSTANCE) && buffer_string(&name))
                         (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
         }
         return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
 }
 
 int app_sweep_one_offs(App *app) {
-        const json_t *entry;
-        const char *unit;
-
-        json_object_foreach (app->units, unit, entry) {
+        instances_foreach (&app->state.instances, instance) {
                 _cleanup_docker_ DockerClient *engine = NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
-                unsigned number;
-                const AppName service = app_service_of(app, unit, &number);
                 int code;
 
-                if (app_is_instance(app, unit) ||
-                    (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
+                if (!instance->is_one_off || (uint64_t)clock_wall() / USEC_PER_SEC < instance->state.since + LEFT_SEC)
                         continue;
-                engine = app_engine_try(app, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
+                engine = app_engine_try(app, *instance->machine ? instance->machine : NULL);
                 if (!engine ||
                     docker_ask_about(engine, "GET", "containers",
-                                     app_container_name(app->name, service.text, number).text, "/json", NULL,
-                                     &answer) != 0 ||
+                                     app_container_name(app->name, instance->service.text, instance->number).text,
+                                     "/json", NULL, &answer) != 0 ||
                     json_flag(json_object_get(answer.json, "State"), "Running"))
                         continue;
-                code = app_remove_one_off(app, engine, unit);
+                code = app_remove_one_off(app, engine, instance->unit);
                 if (code != 0)
                         return code;
         }

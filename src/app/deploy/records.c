@@ -6,19 +6,15 @@
 #include "base/json-write.h"
 #include "base/json.h"
 #include "base/suggest.h"
+#include "base/text.h"
 
 void app_deinit(App *app) {
         app_unlock(app);
-        json_decref(app->head);
-        json_decref(app->scale_before);
-        json_decref(app->copies_before);
-        json_decref(app->publish_before);
-        json_decref(app->current);
-        json_decref(app->pending);
-        json_decref(app->units);
+        application_deinit(&app->state);
         json_decref(app->foreign);
-        json_decref(app->homes);
-        json_decref(app->planned);
+        pairs_deinit(&app->homes);
+        pairs_deinit(&app->planned);
+        string_list_deinit(&app->crowded);
         json_decref(app->routes);
         json_decref(app->on_bridge);
         json_decref(app->off_bridge);
@@ -81,40 +77,58 @@ static int read_records(FleetClient *fleet, const char *resource, const char *na
         return 0;
 }
 
-int app_load_heads(FleetClient *fleet, json_t **ret, Error *error) {
-        return read_records(fleet, "applications", "", ret, error);
+void heads_deinit(Heads *heads) {
+        for (size_t i = 0; i < heads->names.length; i++)
+                head_deinit(&heads->items[i]);
+        free(heads->items);
+        string_list_deinit(&heads->names);
+        *heads = (Heads){0};
 }
 
-int app_read_heads(const App *app, json_t **ret) {
+int app_load_heads(FleetClient *fleet, Heads *heads, Error *error) {
+        json_auto_t *records = NULL;
+        const json_t *record;
+        const char *name;
+        const int r = read_records(fleet, "applications", "", &records, error);
+
+        if (r < 0)
+                return r;
+        heads->items = calloc(json_object_size(records) + 1, sizeof(*heads->items));
+        json_object_foreach (records, name, record)
+                if (!heads->items || string_list_add(&heads->names, name) < 0 ||
+                    head_read(record, &heads->items[heads->names.length - 1]) < 0)
+                        return error_set(error, -ENOMEM, "out of memory");
+        return 0;
+}
+
+int app_read_heads(const App *app, Heads *heads) {
         Error error = ERROR_NONE;
 
-        return ui_check(app->ui, app_load_heads(app->fleet, ret, &error), &error);
+        return ui_check(app->ui, app_load_heads(app->fleet, heads, &error), &error);
 }
 
-int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error) {
-        _cleanup_free_ char *key = str_printf("%s@%lld", name, (long long)number);
+int app_load_version(FleetClient *fleet, const char *name, unsigned number, Version **ret, Error *error) {
+        _cleanup_free_ char *key = str_printf("%s@%u", name, number);
         json_auto_t *found = NULL;
         const int r = key ? read_records(fleet, "application-versions", key, &found, error) : -ENOMEM;
 
         if (r < 0)
                 return r;
-        *ret = json_incref(json_object_get(found, key));
-        if (!*ret)
+        if (!json_object_get(found, key))
                 return error_set(error, -ENOENT,
-                                 "%s has no version %lld; \"faering app versions %s\" lists those that are kept", name,
-                                 (long long)number, name);
-        (void)json_object_del(*ret, "index");
-        return 0;
+                                 "%s has no version %u; \"faering app versions %s\" lists those that are kept", name,
+                                 number, name);
+        return version_read(json_object_get(found, key), ret) < 0 ? error_set(error, -ENOMEM, "out of memory") : 0;
 }
 
-int app_find_version(App *app, json_int_t number, json_t **ret) {
+int app_find_version(App *app, unsigned number, Version **ret) {
         Error error = ERROR_NONE;
         const int r = app_load_version(app->fleet, app->name, number, ret, &error);
 
         return r == -ENOENT ? 0 : ui_check(app->ui, r, &error);
 }
 
-int app_read_version(App *app, json_int_t number, json_t **ret) {
+int app_read_version(App *app, unsigned number, Version **ret) {
         Error error = ERROR_NONE;
 
         return ui_check(app->ui, app_load_version(app->fleet, app->name, number, ret, &error), &error);
@@ -122,47 +136,39 @@ int app_read_version(App *app, json_int_t number, json_t **ret) {
 
 static int complain_unknown(App *app) {
         _cleanup_string_list_ StringList names = {0};
-        json_auto_t *heads = NULL;
-        const char *name, *near;
-        json_t *head;
+        _cleanup_heads_ Heads heads = {0};
+        const char *near;
 
         (void)app_read_heads(app, &heads);
-        json_object_foreach (heads, name, head)
-                if (!json_flag(head, "removed"))
-                        (void)string_list_add(&names, name);
+        for (size_t i = 0; i < heads.names.length; i++)
+                if (!heads.items[i].is_removed)
+                        (void)string_list_add(&names, heads.names.items[i]);
         near = suggest_nearest(app->name, (const char *const *)names.items, names.length);
         return ui_fail(app->ui, "there is no application \"%s\"; %s%s%s", app->name,
                        near ? "did you mean " : "\"faering app list\" shows all", near ?: "", near ? "?" : "");
 }
 
 int app_read(App *app, bool must_exist) {
+        Application *state = &app->state;
         json_auto_t *found = NULL;
         Error error = ERROR_NONE;
-        int code = 0;
+        json_t *record;
 
-        if (app_name_check(app->name, NULL) == 0)
-                code = ui_check(app->ui, read_records(app->fleet, "applications", app->name, &found, &error), &error);
-        if (code != 0)
-                return code;
-        app->head = json_incref(json_object_get(found, app->name));
-        if (must_exist && (!app->head || json_flag(app->head, "removed")))
-                return complain_unknown(app);
-        app->index = json_int(app->head, "index");
-        (void)json_object_del(app->head, "index");
-        if (!app->head)
-                app->head = json_pack("{s:i, s:[], s:[], s:{}, s:{}, s:[], s:{}}", "format", APP_FORMAT, "versions",
-                                      "abandoned", "scale", "renamed", "volumes", "networks");
-        app->scale_before = json_deep_copy(json_object_get(app->head, "scale"));
-        app->copies_before = json_deep_copy(json_object_get(app->head, "copies"));
-        app->publish_before = json_deep_copy(json_object_get(app->head, "publish"));
-        if (!app->scale_before || (json_object_get(app->head, "copies") && !app->copies_before) ||
-            (json_object_get(app->head, "publish") && !app->publish_before))
+        state->name = app->name;
+        if (app_name_check(app->name, NULL) == 0 &&
+            ui_check(app->ui, read_records(app->fleet, "applications", app->name, &found, &error), &error) != 0)
+                return UI_FAILED;
+        record = json_object_get(found, app->name);
+        app->index = json_int(record, "index");
+        (void)json_object_del(record, "index");
+        if (head_read(record, &state->head) < 0)
                 return app_out_of_memory(app);
-        if (json_int(app->head, "current") > 0)
-                code = app_read_version(app, json_int(app->head, "current"), &app->current);
-        if (code == 0 && json_int(app->head, "pending") > 0)
-                code = app_read_version(app, json_int(app->head, "pending"), &app->pending);
-        return code ?: app_look(app);
+        if (must_exist && (!record || state->head.is_removed))
+                return complain_unknown(app);
+        if ((state->head.current > 0 && app_read_version(app, state->head.current, &state->current) != 0) ||
+            (state->head.pending > 0 && app_read_version(app, state->head.pending, &state->pending) != 0))
+                return UI_FAILED;
+        return app_look(app);
 }
 
 int app_open(App *app, bool changes) {
@@ -171,73 +177,61 @@ int app_open(App *app, bool changes) {
         return code != 0 ? code : app_read(app, true);
 }
 
-int app_write_version(App *app, const json_t *version) {
+int app_write_version(App *app, const Version *version) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code;
+        json_auto_t *record = version_write(version);
 
-        code = app_check_lock(app);
-        if (code != 0)
-                return code;
-        return app_request(app, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
-                           (long long)json_int(version, "number"));
+        if (!record)
+                return app_out_of_memory(app);
+        if (app_check_lock(app) != 0)
+                return UI_FAILED;
+        return app_request(app, "PUT", record, &answer, "/faering/v1/application-versions/%s@%u", app->name,
+                           version->number);
 }
 
 int app_write_head(App *app) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = app_check_lock(app)
-                           ?: app_request(app, "PUT", app->head, &answer, "/faering/v1/applications/%s?index=%lld",
-                                          app->name, (long long)app->index);
+        json_auto_t *record = head_write(&app->state.head);
 
-        if (code == 0)
-                app->index = json_int(json_array_get(json_object_get(answer.json, "records"), 0), "index");
-        return code;
+        if (!record)
+                return app_out_of_memory(app);
+        if (app_check_lock(app) != 0 ||
+            app_request(app, "PUT", record, &answer, "/faering/v1/applications/%s?index=%lld", app->name,
+                        (long long)app->index) != 0)
+                return UI_FAILED;
+        app->index = json_int(json_array_get(json_object_get(answer.json, "records"), 0), "index");
+        return 0;
 }
 
-const json_t *app_latest(const App *app) {
-        return app->pending ?: app->current;
-}
-
-/* A number that was set holds until the file's own number changes. */
-unsigned app_replicas(const App *app, const json_t *version, const char *service) {
-        const json_t *set = json_object_get(json_object_get(app->head, "scale"), service),
-                     *record = app_service(version, service);
-        const json_int_t written = json_int(record, "replicas");
-        const bool holds = set && json_int(set, "instead") == written &&
-                           app_check_replicas(service, record, (uint64_t)json_int(set, "replicas"), NULL) == 0;
-
-        return record ? (unsigned)(holds ? json_int(set, "replicas") : written) : 0;
-}
-
-int app_check_service(const App *app, const json_t *version, const char *service) {
+int app_check_service(const App *app, const Version *version, const char *service) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
-        if (app_service(version, service))
+        if (version_service(version, service))
                 return 0;
-        app_list_join(json_object_get(version, "order"), ", ", &names);
-        return ui_fail(app->ui, "%s has no service \"%s\"; it has %s", app->name, service, buffer_string(&names) ?: "");
+        version_foreach (version, other)
+                text_list(&names, other->name);
+        return ui_fail(app->ui, "%s has no service \"%s\"; it has %s", app->name, service, text_of(&names));
 }
 
-int app_set_scale(App *app, const json_t *version, const char *argument) {
+int app_set_scale(App *app, const Version *version, const char *argument) {
         const char *equals = strchr(argument, '=');
-        _cleanup_free_ char *service = slice_dup((Slice){argument, strcspn(argument, "=")});
+        _cleanup_free_ char *name = slice_dup((Slice){argument, strcspn(argument, "=")});
         Error error = ERROR_NONE;
         uint64_t replicas;
-        int code;
 
         if (!equals || str_parse_u64(slice_from(equals + 1), UINT64_MAX, &replicas) < 0) {
                 ui_complain(app->ui, "\"%s\" is not SERVICE=N, such as web=3", argument);
                 return UI_BAD_USAGE;
         }
-        code = service ? app_check_service(app, version, service) : app_out_of_memory(app);
-        if (code != 0)
-                return code;
-        if (app_check_replicas(service, app_service(version, service), replicas, &error) < 0)
+        if (!name)
+                return app_out_of_memory(app);
+        if (app_check_service(app, version, name) != 0)
+                return UI_FAILED;
+        if (service_check_replicas(version_service(version, name), replicas, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        return json_object_set_new(json_object_get(app->head, "scale"), service,
-                                   json_pack("{s:I, s:I}", "replicas", (json_int_t)replicas, "instead",
-                                             json_int(app_service(version, service), "replicas"))) < 0
-                       ? app_out_of_memory(app)
-                       : 0;
+        if (app_options_set_scale(&app->state.head.options, version_service(version, name), (unsigned)replicas) < 0)
+                return app_out_of_memory(app);
+        return 0;
 }
 
 int app_read_bundle(App *app, const char *bundle, json_t **ret) {
@@ -274,52 +268,4 @@ void app_record_event(App *app, const char *action, const char *reason, const ch
                      &(FleetRequest){.method = "POST", .target = "/faering/v1/events", .body = buffer_string(&body)},
                      &answer) != 0)
                 ui_complain(app->ui, "warning: this change of %s is missing in \"faering events\"", app->name);
-}
-
-/* An instance whose trial has failed runs its earlier version again, and only the verdict knows why. */
-static bool has_failed_trial(const App *app, const json_t *version, const char *service, const json_t *trial) {
-        _cleanup_free_ char *text = NULL;
-        char hash[UNIT_HASH_HEX_SIZE];
-
-        return str_equals(json_text(trial, "state"), "undone") &&
-               app_text_of(app, version, service, false, &text) == 0 && app_parse_unit(app, text, NULL, hash) == 0 &&
-               str_equals(hash, json_text(trial, "to"));
-}
-
-Error app_explain_failure(const App *app, const json_t *version) {
-        Error why = {"not all of its services came up"};
-        const json_t *entry;
-        const char *unit;
-
-        json_object_foreach (app->units, unit, entry) {
-                const AppName service = app_service_of(app, unit, NULL);
-                const json_t *record = app_service(version, service.text), *trial = json_object_get(entry, "trial");
-                const Instance instance = instance_judge(entry, json_text(record, "kind"));
-
-                if (!record || !app_is_instance(app, unit))
-                        continue;
-                if (has_failed_trial(app, version, service.text, trial)) {
-                        (void)error_set(&why, -EIO, "service %s: %s", service.text, json_text(trial, "why"));
-                        break;
-                }
-                if (instance.state == INSTANCE_FAILED || instance.state == INSTANCE_UNHEALTHY ||
-                    instance.state == INSTANCE_RESTARTING || json_flag(entry, "unplaceable"))
-                        (void)error_set(&why, -EIO, "service %s: %s", service.text,
-                                        *instance.why ? instance.why : "it does not work");
-        }
-        return why;
-}
-
-int app_record_control(App *app, const char *action, const StringList *arguments, int code) {
-        _cleanup_buffer_ Buffer only = BUFFER_INIT;
-
-        for (size_t i = 1; i < arguments->length; i++)
-                (void)buffer_printf(&only, "%s%s%s", i == 1 ? " (only " : ", ", arguments->items[i],
-                                    i + 1 == arguments->length ? ")" : "");
-        if (code == 0)
-                app_record_event(app, action, NULL, "was %s%s", action, buffer_string(&only) ?: "");
-        else if (!str_equals(action, "stopped"))
-                app_record_event(app, "failed", app_explain_failure(app, app_latest(app)).text, "could not be %s%s",
-                                 action, buffer_string(&only) ?: "");
-        return code;
 }

@@ -38,31 +38,35 @@ static json_t *ask_engine(const App *app, const char *machine) {
 
 json_t *app_running_containers(const App *app) {
         json_t *all = json_object();
-        const json_t *entry;
-        const char *unit;
 
-        json_object_foreach (app->units, unit, entry) {
-                const char *machine = json_text(entry, "machine");
-
-                if (json_flag(entry, "present") && !json_object_get(all, machine))
-                        (void)json_object_set_new(all, machine, ask_engine(app, machine));
-        }
+        instances_foreach (&app->state.instances, instance)
+                if (instance->is_present && !json_object_get(all, instance->machine))
+                        (void)json_object_set_new(all, instance->machine, ask_engine(app, instance->machine));
         return all;
 }
 
 /* During a move, the container may still run on the machine that the unit has left. */
-json_t *app_running_ports(const App *app, const char *service, unsigned number, const json_t *running) {
-        const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
-
-        return json_object_get(json_object_get(running, json_text(entry, "machine")),
-                               app_container_name(app->name, service, number).text);
+json_t *app_running_ports(const App *app, const Instance *instance, const json_t *running) {
+        return json_object_get(json_object_get(running, instance->machine),
+                               app_container_name(app->name, instance->service.text, instance->number).text);
 }
 
-Instance app_judge_instance(const App *app, const char *service, unsigned number, const json_t *running) {
-        const char *kind = json_text(app_service(app->pending, service) ?: app_service(app->current, service), "kind");
-        const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
+/* While a new text waits, the container that runs is that of the earlier text. */
+static bool is_held_back(const Instance *instance) {
+        const char *progress = instance->state.progress;
 
-        if (app_running_ports(app, service, number, running))
-                return instance_judge_running(entry, kind);
-        return instance_judge(entry, kind);
+        if (*instance->waiting || !str_equals(instance->state.hash, instance->hash))
+                return true;
+        return str_starts_with(progress, PROGRESS_WAITING) && !str_starts_with(progress, PROGRESS_NETWORK);
+}
+
+UnitVerdict app_judge_instance(const App *app, const Instance *instance, const json_t *running) {
+        const UnitVerdict told = application_verdict(&app->state, instance);
+        const bool may_lag = (told.kind == VERDICT_STARTING && !verdict_is_running(&told)) ||
+                             told.reason == REASON_RESTARTING ||
+                             (told.reason == REASON_NOT_STARTED && instance->desired == UNIT_LAUNCHED);
+
+        if (may_lag && !is_held_back(instance) && app_running_ports(app, instance, running))
+                return verdict_of_reason(REASON_AT_WORK, "");
+        return told;
 }

@@ -22,10 +22,6 @@ void takeover_deinit(Takeover *takeover) {
         json_decref(takeover->copies);
 }
 
-static json_t *services_of(const Takeover *takeover) {
-        return json_object_get(takeover->project->draft.version, "services");
-}
-
 static const char *place_of(const json_t *site) {
         return str_equals(json_text(site, "name"), FORMER_DOCKER) ? "Docker" : json_text(site, "name");
 }
@@ -45,18 +41,15 @@ static bool is_lacking(const Takeover *takeover, const char *name) {
 
 /* Sets the application's volumes as keys of `names`, with those of each instance. */
 static int list_volumes(const Takeover *takeover, json_t *names) {
-        const json_t *record;
-        const char *service;
+        version_foreach (takeover->project->draft.version, service) {
+                const StringList *volumes = &service->volumes;
+                const unsigned replicas = app_replicas(takeover->app, service);
 
-        json_object_foreach (services_of(takeover), service, record) {
-                const json_t *volumes = json_object_get(record, "volumes");
-                const unsigned replicas = app_replicas(takeover->app, takeover->project->draft.version, service);
-
-                for (size_t i = 0; i < json_array_size(volumes); i++)
-                        for (unsigned k = 1; k <= (strstr(json_item(volumes, i), APP_INSTANCE) ? replicas : 1); k++) {
+                for (size_t i = 0; i < volumes->length; i++)
+                        for (unsigned k = 1; k <= (strstr(volumes->items[i], APP_INSTANCE) ? replicas : 1); k++) {
                                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                                app_put_instance(json_item(volumes, i), k, &name);
+                                app_put_instance(volumes->items[i], k, &name);
                                 if (json_object_set_new(names, buffer_string(&name), json_true()) < 0)
                                         return app_out_of_memory(takeover->app);
                         }
@@ -67,7 +60,7 @@ static int list_volumes(const Takeover *takeover, json_t *names) {
 /* Asks fleet, and then the engines if that is needed. Neither is asked twice. */
 static int survey(Takeover *takeover, json_t *names) {
         App *app = takeover->app;
-        bool is_needed = !app->current;
+        bool is_needed = !app->state.current;
         const char *name;
         json_t *value;
         size_t i;
@@ -77,8 +70,8 @@ static int survey(Takeover *takeover, json_t *names) {
                 return code;
         code = takeover->volumes ? 0 : app_get_volumes(app, &takeover->volumes);
         json_object_foreach (names, name, value)
-                is_needed |= is_lacking(takeover, *json_text(json_object_get(app->head, "renamed"), name)
-                                                          ? json_text(json_object_get(app->head, "renamed"), name)
+                is_needed |= is_lacking(takeover, pairs_has(&app->state.head.renamed, name)
+                                                          ? pairs_get(&app->state.head.renamed, name)
                                                           : name);
         if (code != 0 || !is_needed)
                 return code;
@@ -176,9 +169,10 @@ static json_t *mount_volume(const json_t *site, const json_t *volume) {
 
 /* What the application has where the old container has this mount, or "". */
 static const char *data_at(const Takeover *takeover, const json_t *container, const json_t *mount) {
-        const json_t *record = json_object_get(services_of(takeover), docker_label(container, FORMER_LABEL "service"));
+        const Service *service =
+                version_service(takeover->project->draft.version, docker_label(container, FORMER_LABEL "service"));
 
-        return json_text(json_object_get(record, "data"), json_text(mount, "Destination"));
+        return service ? pairs_get(&service->data, json_text(mount, "Destination")) : "";
 }
 
 /* The place in the folder volume, beginning with a slash, of a relative bind that the old container writes to; or NULL. */
@@ -224,7 +218,7 @@ static int add_mounted(const Takeover *takeover, const json_t *site, const json_
         app_put_instance(data, number, &name);
         if (!what || !buffer_string(&name))
                 return app_out_of_memory(takeover->app);
-        if (number <= app_replicas(takeover->app, takeover->project->draft.version, service))
+        if (number <= app_replicas(takeover->app, version_service(takeover->project->draft.version, service)))
                 return add_copy(takeover, buffer_string(&name), what, mount_volume(site, volume), copies);
         ui_complain(takeover->app->ui, "warning: %s on %s is not taken over, since there is no such instance now", what,
                     place_of(site));
@@ -238,8 +232,7 @@ static int list_copies(const Takeover *takeover, const json_t *site, const json_
         int code = 0;
 
         json_object_foreach (json_object_get(takeover->project->compose.model, "volumes"), key, declared) {
-                const char *name =
-                        json_text(json_object_get(takeover->app->head, "renamed"), json_text(declared, "name"));
+                const char *name = pairs_get(&takeover->app->state.head.renamed, json_text(declared, "name"));
                 const json_t *old = json_object_get(names, name) ? find_named(takeover, site, key, declared) : NULL;
 
                 if (code == 0 && old)
@@ -379,7 +372,6 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
 
 /* A group's copies must go to the machine where its other data stays in place, and fleet has not looked for that yet. */
 static int find_homes(Takeover *takeover, const json_t *names) {
-        json_t *homes = takeover->app->homes = json_object();
         const json_t *site, *value;
         const char *name;
         size_t i;
@@ -390,7 +382,7 @@ static int find_homes(Takeover *takeover, const json_t *names) {
                 json_array_foreach (takeover->sites, i, site)
                         if (!str_equals(json_text(site, "name"), FORMER_DOCKER) && former_volume(site, name))
                                 machine = json_text(site, "machine");
-                if (*machine && json_object_set_new(homes, name, json_string(machine)) < 0)
+                if (*machine && pairs_set(&takeover->app->homes, name, machine) < 0)
                         return app_out_of_memory(takeover->app);
                 if (!*machine && volume_is_path(name) && is_lacking(takeover, name))
                         ui_complain(takeover->app->ui,
@@ -434,8 +426,8 @@ static int check_choice(const Takeover *takeover, const json_t *names) {
 
         if (!takeover->from || takeover->site || str_equals(takeover->from, "none"))
                 return 0;
-        json_object_foreach (json_object_get(takeover->app->head, "renamed"), name, value)
-                if (!is_lacking(takeover, json_as_text(value)))
+        for (size_t i = 0; i < takeover->app->state.head.renamed.values.length; i++)
+                if (!is_lacking(takeover, takeover->app->state.head.renamed.values.items[i]))
                         return 0;
         json_object_foreach ((json_t *)names, name, value)
                 if (!is_lacking(takeover, name))
@@ -536,7 +528,7 @@ int takeover_confirm(Takeover *takeover, bool changes, bool yes) {
         const char *question = "Deploy?";
         Error error = ERROR_NONE;
 
-        if (takeover->site && json_object_size(takeover->app->planned) == 0)
+        if (takeover->site && takeover->app->planned.keys.length == 0)
                 return ui_fail(takeover->app->ui, "no machine is chosen for the data of docker compose, since no "
                                                   "service would run. Nothing was changed");
         if (takeover->site) {
@@ -589,8 +581,7 @@ int takeover_copy(Takeover *takeover) {
         if (!takeover->site)
                 return 0;
         /* The new names must outlast an interruption. A head without a version counts as removed. */
-        if (!app_latest(app) && json_object_set_new(app->head, "removed", json_true()) < 0)
-                return app_out_of_memory(app);
+        app->state.head.is_removed |= !application_latest(&app->state);
         code = list_volumes(takeover, names) ?: app_write_head(app) ?: order_all(takeover, "fill");
         json_object_foreach (takeover->copies, name, copy) {
                 if (code != 0)

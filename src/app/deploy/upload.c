@@ -101,16 +101,16 @@ static int send_packed(DockerClient *engine, const char *target, const char *sou
         return code ?: status == 0 ? 0 : UI_FAILED;
 }
 
-int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, const char *volume, const char *source,
-                       const char *name) {
+int app_copy_to_volume(App *app, DockerClient *engine, const ServiceImage *image, const char *volume,
+                       const char *source, const char *name) {
         json_auto_t *body =
-                json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image",
-                          json_text(image, "use"), "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig",
-                          "NetworkMode", "none", "Mounts", "Type", "volume", "Source", volume, "Target", "/.upload",
-                          "VolumeOptions", "NoCopy", true, "Labels", APPLICATION_LABEL, app->name);
+                json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image", image->use,
+                          "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig", "NetworkMode", "none",
+                          "Mounts", "Type", "volume", "Source", volume, "Target", "/.upload", "VolumeOptions", "NoCopy",
+                          true, "Labels", APPLICATION_LABEL, app->name);
         _cleanup_json_answer_ JsonAnswer created = {0}, answer = {0};
         _cleanup_free_ char *target = NULL;
-        int code = body ? app_provide_image(engine, image) : app_out_of_memory(app);
+        int code = body ? app_provide_image(engine, image->use, image->platform) : app_out_of_memory(app);
 
         code = code ?: docker_request(engine, "POST", "/containers/create", body, &created);
         if (code != 0)
@@ -122,7 +122,7 @@ int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, cons
 }
 
 /* The file "complete" comes last, so an upload that was interrupted is never used. */
-static int send_one(App *app, DockerClient *engine, const json_t *image, const json_t *upload) {
+static int send_one(App *app, DockerClient *engine, const ServiceImage *image, const json_t *upload) {
         _cleanup_close_ int empty = memfd_create("complete", MFD_CLOEXEC);
         _cleanup_free_ char *mark = str_printf("/proc/self/fd/%d", empty);
         const char *volume = json_text(upload, "incoming");
@@ -133,7 +133,7 @@ static int send_one(App *app, DockerClient *engine, const json_t *image, const j
                        ?: app_copy_to_volume(app, engine, image, volume, mark, "complete");
 }
 
-int app_upload(App *app, const char *machine, const json_t *record, const json_t *work, json_t *sent) {
+int app_upload(App *app, const char *machine, const Service *service, const json_t *work, json_t *sent) {
         _cleanup_docker_ DockerClient *engine = NULL;
         json_t *upload;
         size_t i;
@@ -147,7 +147,7 @@ int app_upload(App *app, const char *machine, const json_t *record, const json_t
                 if (code != 0)
                         return code;
                 ui_say(app->ui, "  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
-                code = send_one(app, engine, json_object_get(record, "image"), upload);
+                code = send_one(app, engine, &service->image, upload);
                 if (code != 0 || app_list_add(sent, json_text(upload, "incoming")) < 0)
                         return code ?: app_out_of_memory(app);
         }

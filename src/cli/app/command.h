@@ -1,6 +1,6 @@
 #pragma once
 /* The command line that "app exec" and "app run" share: APP SERVICE, options, and a command for the container. */
-#include "cli/app/rollout.h"
+#include "cli/app/change.h"
 
 typedef struct AppCommand {
         const StringList *arguments; /* the application, the service, and then the command */

@@ -1,9 +1,8 @@
 /* What a deploy or a rollback says and does about copies: a line of the plan, a copy before the change, and the first copy. */
-#include "app/copying.h"
-#include "app/placement.h"
+#include "app/model/units.h"
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/app/rollout.h"
+#include "cli/app/change.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/application-keys.h"
@@ -11,31 +10,32 @@
 
 enum { FIRST_COPY_SEC = 15, LOOK_MSEC = 1250 };
 
-static const char *wanted(const App *app, const json_t *version, AppCopyKey key) {
-        return app_copying_overall(json_object_get(app->head, "copies"), version, key);
+static const char *wanted(const App *app, const Version *version, CopyKey key) {
+        return copies_overall(&app->state.head.options, version, key);
 }
 
-static const char *earlier(const App *app, AppCopyKey key) {
-        return app_copying_overall(app->copies_before, app->current, key);
+static const char *earlier(const App *app, CopyKey key) {
+        return copies_overall(&app->state.head.before, app->state.current, key);
 }
 
 /* Whether a service of this one's group has that setting, which then holds for all their volumes. */
-static bool group_has(const App *app, const json_t *version, const char *service, AppCopyKey key) {
+static bool group_has(const App *app, const Version *version, const char *service, CopyKey key) {
         _cleanup_string_list_ StringList group = {0};
 
-        if (!app_service(version, service))
+        if (!version_service(version, service))
                 return *wanted(app, version, key);
-        (void)app_group_of(version, service, &group);
+        (void)version_group_of(version, service, &group);
         for (size_t i = 0; i < group.length; i++)
-                if (*app_copying_value(json_object_get(app->head, "copies"), version, group.items[i], key))
+                if (*copies_value(&app->state.head.options, version, version_service(version, group.items[i]), key))
                         return true;
         return false;
 }
 
-bool app_copies_change(const App *app, const json_t *version, const char *service) {
-        for (AppCopyKey key = 0; key < APP_COPY_KEYS; key++)
-                if (!str_equals(app_copying_value(app->copies_before, app->current, service, key),
-                                app_copying_value(json_object_get(app->head, "copies"), version, service, key)))
+bool app_copies_change(const App *app, const Version *version, const Service *service) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++)
+                if (!str_equals(copies_value(&app->state.head.before, app->state.current,
+                                             version_service(app->state.current, service->name), key),
+                                copies_value(&app->state.head.options, version, service, key)))
                         return true;
         return false;
 }
@@ -57,23 +57,19 @@ static void warn_of_unknown_holders(const App *app, const char *to) {
         }
 }
 
-static void name_uncopied(const App *app, const json_t *version) {
-        const json_t *record;
-        const char *service;
-
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                if (json_array_size(json_object_get(record, "volumes")) > 0 &&
-                    !group_has(app, version, service, APP_COPY_EVERY))
+static void name_uncopied(const App *app, const Version *version) {
+        version_foreach (version, service)
+                if (service->volumes.length > 0 && !group_has(app, version, service->name, COPY_KEY_EVERY))
                         printf("The data of %s has no copy. A copy_every at the top of the file holds for all "
                                "services.\n",
-                               service);
+                               service->name);
 }
 
-void app_describe_copies(const App *app, const json_t *version) {
-        const char *every = wanted(app, version, APP_COPY_EVERY), *to = wanted(app, version, APP_COPY_TO);
-        const char *keep = wanted(app, version, APP_COPY_KEEP);
+void app_describe_copies(const App *app, const Version *version) {
+        const char *every = wanted(app, version, COPY_KEY_EVERY), *to = wanted(app, version, COPY_KEY_TO);
+        const char *keep = wanted(app, version, COPY_KEY_KEEP);
 
-        if (!app_is_tied(version))
+        if (!version_is_tied(version))
                 return;
         if (*every)
                 printf("The data is copied every %s%s%s, and copies are kept for %s.\n", every,
@@ -81,9 +77,9 @@ void app_describe_copies(const App *app, const json_t *version) {
                        : strchr(to, ' ') ? " to one of "
                                          : " to ",
                        to, *keep ? keep : "7d");
-        else if (*earlier(app, APP_COPY_EVERY))
+        else if (*earlier(app, COPY_KEY_EVERY))
                 printf("The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.\n",
-                       earlier(app, APP_COPY_EVERY));
+                       earlier(app, COPY_KEY_EVERY));
         else
                 printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
         if (*every)
@@ -92,18 +88,18 @@ void app_describe_copies(const App *app, const json_t *version) {
 }
 
 /* Appends the volumes of the service's instances that have a home, from fleet_get_volumes(). */
-static int add_volumes(const App *app, const json_t *version, const char *service, json_t *all, json_t *volumes) {
-        const json_t *names = json_object_get(app_service(version, service), "volumes");
-        const unsigned replicas = app_replicas(app, version, service);
+static int add_volumes(const App *app, const Service *service, json_t *all, json_t *volumes) {
+        const StringList *names = &service->volumes;
+        const unsigned replicas = app_replicas(app, service);
 
-        for (size_t i = 0; i < json_array_size(names); i++) {
-                const unsigned count = strstr(json_item(names, i), APP_INSTANCE) ? replicas : min_of(replicas, 1U);
+        for (size_t i = 0; i < names->length; i++) {
+                const unsigned count = strstr(names->items[i], APP_INSTANCE) ? replicas : min_of(replicas, 1U);
 
                 for (unsigned number = 1; number <= count; number++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
                         json_t *volume;
 
-                        app_put_instance(json_item(names, i), number, &name);
+                        app_put_instance(names->items[i], number, &name);
                         volume = fleet_find_volume(all, buffer_string(&name) ?: "");
                         if (*json_text(volume, "machine") && json_array_append(volumes, volume) < 0)
                                 return app_out_of_memory(app);
@@ -123,24 +119,23 @@ static bool note_group(const json_t *volume, json_t *seen) {
 
 /* ---- before a change ---- */
 
-static bool is_replaced(const json_t *from, const json_t *to, const char *service) {
-        return !str_equals(json_text(app_service(from, service), "unit"), json_text(app_service(to, service), "unit"));
+static bool is_replaced(const Version *from, const Version *to, const char *name) {
+        const Service *old = version_service(from, name), *new = version_service(to, name);
+
+        return !old || !new || !str_equals(old->unit, new->unit);
 }
 
-/* A job that runs endangers all data, because a migration reaches its database over the network. */
-static bool is_endangered(const json_t *from, const json_t *to, const char *service) {
-        const json_t *record;
-        const char *name;
-
-        if (json_array_size(json_object_get(app_service(from, service), "volumes")) == 0)
+/* A job that runs endangers all data that it can reach, because a migration reaches its database over the network. */
+static bool is_endangered(const App *app, const Version *from, const Version *to, const Service *service) {
+        if (service->volumes.length == 0 || application_why_away(&app->state, from, service->name))
                 return false;
-        json_object_foreach (json_object_get(to, "services"), name, record)
-                if (str_equals(json_text(record, "kind"), "job") && is_replaced(from, to, name))
+        version_foreach (to, other)
+                if (other->kind == SERVICE_JOB && is_replaced(from, to, other->name))
                         return true;
-        return is_replaced(from, to, service);
+        return is_replaced(from, to, service->name);
 }
 
-static int copy_group(App *app, const char *name) {
+static int copy_group(App *app, const char *name, Pairs *copies) {
         json_auto_t *order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", name, "reason", "deploy"),
                     *transfer = NULL;
         _cleanup_buffer_ Buffer word = BUFFER_INIT, volumes = BUFFER_INIT;
@@ -159,27 +154,23 @@ static int copy_group(App *app, const char *name) {
                buffer_string(&word), json_text(transfer, "copy"));
         if (*json_text(transfer, "problem"))
                 ui_complain(app->ui, "warning: %s", json_text(transfer, "problem"));
-        return 0;
+        return pairs_set(copies, name, json_text(transfer, "copy")) < 0 ? app_out_of_memory(app) : 0;
 }
 
 /* Appends the volumes that the switch from one version to the other endangers, and that are copied or about to be. */
-static int list_endangered(App *app, const json_t *from, const json_t *to, json_t **all, json_t *volumes) {
-        const json_t *record;
-        const char *service;
-
-        json_object_foreach (json_object_get(from, "services"), service, record) {
+static int list_endangered(App *app, const Version *from, const Version *to, json_t **all, json_t *volumes) {
+        version_foreach (from, service) {
                 /* Machines that this deploy is the first to name are not known to fleet yet, and no other may get the data. */
-                const bool begins =
-                        group_has(app, to, service, APP_COPY_EVERY) && !group_has(app, to, service, APP_COPY_TO);
+                const bool begins = group_has(app, to, service->name, COPY_KEY_EVERY) &&
+                                    !group_has(app, to, service->name, COPY_KEY_TO);
                 json_auto_t *own = json_array();
                 json_t *volume;
                 size_t i;
                 int code;
 
-                if (!is_endangered(from, to, service))
+                if (!is_endangered(app, from, to, service))
                         continue;
-                code = (*all ? 0 : fleet_get_volumes(app_group(app), all))
-                               ?: add_volumes(app, from, service, *all, own);
+                code = (*all ? 0 : fleet_get_volumes(app_group(app), all)) ?: add_volumes(app, service, *all, own);
                 if (code != 0)
                         return code;
                 json_array_foreach (own, i, volume)
@@ -189,10 +180,10 @@ static int list_endangered(App *app, const json_t *from, const json_t *to, json_
         return 0;
 }
 
-int app_preview_copy(App *app, const json_t *version) {
+int app_preview_copy(App *app, const Version *version) {
         json_auto_t *all = NULL, *volumes = json_array(), *names = json_array();
-        const int code = list_endangered(app, app->current, version, &all, volumes)
-                                 ?: list_endangered(app, app->pending, version, &all, volumes);
+        const int code = list_endangered(app, app->state.current, version, &all, volumes)
+                                 ?: list_endangered(app, app->state.pending, version, &all, volumes);
 
         for (size_t i = 0; i < json_array_size(volumes); i++)
                 if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
@@ -202,18 +193,18 @@ int app_preview_copy(App *app, const json_t *version) {
         return code;
 }
 
-int app_copy_before(App *app, const json_t *version) {
+int app_copy_before(App *app, const Version *version, Pairs *copies) {
         json_auto_t *all = NULL, *volumes = json_array(), *seen = json_array();
         const json_t *volume;
         size_t i;
-        int code = list_endangered(app, app->current, version, &all, volumes)
-                           ?: list_endangered(app, app->pending, version, &all, volumes);
+        int code = list_endangered(app, app->state.current, version, &all, volumes)
+                           ?: list_endangered(app, app->state.pending, version, &all, volumes);
 
         if (code != 0 || json_array_size(volumes) == 0)
                 return code;
         printf("Copying the data first\n");
         json_array_foreach (volumes, i, volume) {
-                code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name")) : 0;
+                code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name"), copies) : 0;
                 if (code != 0)
                         return code;
         }
@@ -222,8 +213,8 @@ int app_copy_before(App *app, const json_t *version) {
 
 /* ---- after it ---- */
 
-bool app_copies_begin(const App *app, const json_t *version) {
-        return *wanted(app, version, APP_COPY_EVERY) && !*earlier(app, APP_COPY_EVERY);
+bool app_copies_begin(const App *app, const Version *version) {
+        return *wanted(app, version, COPY_KEY_EVERY) && !*earlier(app, COPY_KEY_EVERY);
 }
 
 /* Returns whether there was anything to say. A copy of an earlier time with copies does not count. */
@@ -255,15 +246,14 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
 static bool tell_first_copies(const App *app, Usec began, json_t *told) {
         json_auto_t *all = NULL, *volumes = json_array();
         const json_t *value;
-        const char *service;
         bool is_left = false;
         size_t i;
 
         if (fleet_get_volumes(app_group(app), &all) != 0)
                 return false;
-        json_object_foreach (json_object_get(app->current, "services"), service, value)
-                if (group_has(app, app->current, service, APP_COPY_EVERY) &&
-                    add_volumes(app, app->current, service, all, volumes) != 0)
+        version_foreach (app->state.current, service)
+                if (group_has(app, app->state.current, service->name, COPY_KEY_EVERY) &&
+                    add_volumes(app, service, all, volumes) != 0)
                         return false;
         json_array_foreach (volumes, i, value) {
                 if (json_has_text(told, json_text(value, "name")))

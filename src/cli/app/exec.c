@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
-#include "base/json.h"
+#include "cli/app/change.h"
 #include "cli/app/command.h"
-#include "cli/app/rollout.h"
+#include "cli/app/list.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
 
@@ -47,9 +47,9 @@ static int open_service(App *app, FleetGroup *group, const VerbCall *call) {
         const char *service = call->arguments.items[1];
         const int code = app_open_in(app, group, call->arguments.items[0], str_equals(call->verb->name, "run"));
 
-        if (code != 0 || app_service(app->current, service))
+        if (code != 0 || version_service(app->state.current, service))
                 return code;
-        return app_check_service(app, app_latest(app), service);
+        return app_check_service(app, application_latest(&app->state), service);
 }
 
 bool app_command_read(AppCommand *command, FleetGroup *group, VerbCall *call, const Option *own) {
@@ -79,43 +79,38 @@ bool app_command_read(AppCommand *command, FleetGroup *group, VerbCall *call, co
         return call->exit_code == 0;
 }
 
-/* Without a number, it takes the first instance that runs. */
-static const json_t *find_running(const App *app, const char *service, unsigned first, uint64_t *number,
-                                  const json_t *running) {
-        for (unsigned i = first; *number == 0 || i == first; i++) {
-                const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, i, "service").text);
-                const InstanceState state = app_judge_instance(app, service, i, running).state;
+/* With the number 0, it takes the first instance that runs. */
+static const Instance *find_running(const App *app, const char *service, unsigned number, const json_t *running) {
+        for (unsigned i = max_of(number, 1U); number == 0 || i == number; i++) {
+                const Instance *instance = application_instance(&app->state, service, i);
+                const UnitVerdict verdict = app_judge_instance(app, instance, running);
 
-                if (!entry)
+                if (!instance->exists)
                         break;
-                if (state >= INSTANCE_STARTING && state <= INSTANCE_UNHEALTHY) {
-                        *number = i;
-                        return entry;
-                }
+                if (verdict_is_running(&verdict))
+                        return instance;
         }
         return NULL;
 }
 
 /* The engines are asked only if fleet knows of none. NULL after saying why. */
-static const json_t *find_instance(App *app, const char *service, uint64_t *number) {
-        const unsigned first = (unsigned)min_of(*number ?: 1, (uint64_t)APP_REPLICAS_MAX + 1);
-        const Instance instance = app_judge_instance(app, service, first, NULL);
-        const json_t *entry = find_running(app, service, first, number, NULL);
-        json_auto_t *running = NULL;
+static const Instance *find_instance(App *app, const char *service, uint64_t given) {
+        const unsigned number = (unsigned)min_of(given, (uint64_t)APP_REPLICAS_MAX + 1);
+        const Instance *found = find_running(app, service, number, NULL);
+        const Instance *first = application_instance(&app->state, service, max_of(number, 1U));
+        json_auto_t *running = found ? NULL : app_running_containers(app);
+        const InstanceWords words = app_describe_instance(app, first, NULL);
 
-        if (entry)
-                return entry;
-        running = app_running_containers(app);
-        entry = find_running(app, service, first, number, running);
-        if (entry)
-                return entry;
-        if (!json_object_get(app->units, app_unit_name(app->name, service, first, "service").text))
-                ui_complain(app->ui, "%s has no instance %u; \"faering app ps %s\" lists all", service, first,
-                            app->name);
+        found = found ? found : find_running(app, service, number, running);
+        if (found)
+                return found;
+        if (!first->exists)
+                ui_complain(app->ui, "%s has no instance %u; \"faering app ps %s\" lists all", service,
+                            max_of(number, 1U), app->name);
         else
                 ui_complain(app->ui,
                             "%s does not run: it is %s%s%s. \"faering app run\" starts a container for one command",
-                            service, instance_state_name(instance.state), *instance.why ? ", " : "", instance.why);
+                            service, app_state_name(words.state), *words.why ? ", " : "", words.why);
         return NULL;
 }
 
@@ -148,17 +143,17 @@ int app_verb_exec(void *group, VerbCall *call) {
         _cleanup_app_command_ AppCommand command = {0};
         _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_string_list_ StringList words = {0};
-        const json_t *entry;
+        const Instance *instance;
         int code;
 
         if (!app_command_read(&command, group, call, options))
                 return call->exit_code;
-        entry = find_instance(&command.app, call->arguments.items[1], &number);
-        if (!entry)
+        instance = find_instance(&command.app, call->arguments.items[1], number);
+        if (!instance)
                 return CLI_FAILED;
-        if (list_words(&command, (unsigned)number, &words) < 0)
+        if (list_words(&command, instance->number, &words) < 0)
                 return app_out_of_memory(&command.app);
-        code = app_engine_open(&command.app, json_text(entry, "machine"), &engine);
+        code = app_engine_open(&command.app, instance->machine, &engine);
         if (code != 0)
                 return code;
         return containers_run_verb(command.app.ui->program, engine, &words);

@@ -1,25 +1,59 @@
 /* "faering app list" and "ps". Each makes its rows as JSON, and prints them as that or as a table. */
 
+#include "cli/app/list.h"
 #include "app/publish.h"
 #include "base/human.h"
 #include "base/json.h"
-#include "cli/app/rollout.h"
+#include "base/text.h"
+#include "cli/app/change.h"
 #include "cli/app/verbs.h"
 #include "cli/listing.h"
 #include "fleetclient/names.h"
 
-/* While a deploy is under way, a unit can be of either version. */
-static const json_t *record_of(const App *app, const char *service) {
-        return app_service(app->pending, service) ?: app_service(app->current, service);
+const char *app_state_name(ShownState state) {
+        static const char *const names[] = {"done", "stopped", "running", "waiting", "failed"};
+
+        return names[state];
 }
 
-static Instance judge(const App *app, const char *service, unsigned number, const json_t *running) {
-        const json_t *timer = json_object_get(app->units, app_unit_name(app->name, service, number, "timer").text);
-        const Instance instance = app_judge_instance(app, service, number, running);
+static InstanceWords describe_verdict(const Instance *instance, UnitVerdict verdict) {
+        if (verdict.reason == REASON_UNCHECKED)
+                return (InstanceWords){verdict, SHOWN_RUNNING, "its health check has not passed yet"};
+        if (verdict.reason == REASON_PORT_CLOSED)
+                return (InstanceWords){verdict, SHOWN_RUNNING, "its published port accepts no connections yet"};
+        if (verdict_is_running(&verdict))
+                return (InstanceWords){verdict, SHOWN_RUNNING, verdict.why};
+        if (verdict.kind == VERDICT_DONE)
+                return (InstanceWords){verdict, SHOWN_DONE,
+                                       verdict.reason == REASON_EXITED ? "it has ended by itself" : ""};
+        if (verdict.kind == VERDICT_FAILED && verdict.reason != REASON_UNPLACEABLE)
+                return (InstanceWords){verdict, SHOWN_FAILED, verdict.why};
+        if (verdict.reason == REASON_INTERRUPTED ||
+            (verdict.kind == VERDICT_STOPPED && instance->desired != UNIT_LAUNCHED))
+                return (InstanceWords){verdict, SHOWN_STOPPED, verdict.why};
+        return (InstanceWords){verdict, SHOWN_WAITING, verdict.why};
+}
 
-        return timer && instance.state == INSTANCE_WAITING && !str_equals(json_text(timer, "desired"), "launched")
-                       ? (Instance){INSTANCE_STOPPED, ""}
-                       : instance;
+/* A scheduled service rests between its runs, and is stopped only if its timer is. */
+InstanceWords app_describe_instance(const App *app, const Instance *instance, const json_t *running) {
+        const Instance *timer =
+                app_unit(app, app_unit_name(app->name, instance->service.text, instance->number, "timer").text);
+        InstanceWords words = describe_verdict(instance, app_judge_instance(app, instance, running));
+
+        if (!timer->exists || words.state == SHOWN_RUNNING || words.state == SHOWN_FAILED)
+                return words;
+        if (timer->desired != UNIT_LAUNCHED)
+                return (InstanceWords){words.verdict, SHOWN_STOPPED, ""};
+        return (InstanceWords){words.verdict, SHOWN_WAITING,
+                               words.state == SHOWN_WAITING ? words.why : "for its schedule"};
+}
+
+/* The instance beyond a service's number, which serves while the others are replaced. */
+static bool is_additional(const App *app, const Instance *instance) {
+        const Service *service = application_service(&app->state, instance->service.text);
+
+        return service && app->state.pending && instance->number == app_replicas(app, service) + 1 &&
+               app_options_replicas(&app->state.head.before, service) < instance->number;
 }
 
 /* ---- ps ---- */
@@ -38,37 +72,45 @@ static void add_published(json_t *rows, const json_t *published) {
 }
 
 /* Only the engine knows the ports that it has chosen. Without its answer, those of the file are shown. */
-static json_t *describe_instance(const App *app, const char *unit, const json_t *entry, const json_t *running) {
-        unsigned number;
-        const AppName service = app_service_of(app, unit, &number);
-        const json_t *record = record_of(app, service.text);
-        const Instance instance = judge(app, service.text, number, running);
-        _cleanup_free_ char *why = machine_names_apply(fleet_names(), instance.why);
-        const char *machine = json_text(entry, "machine"), *health = json_text(entry, "health");
-        const char *note = instance.state == INSTANCE_UNHEALTHY    ? "unhealthy: "
-                           : instance.state == INSTANCE_RESTARTING ? "restarting: "
-                                                                   : "";
-        const bool is_healthy = instance.state == INSTANCE_RUNNING && *health;
+static json_t *make_row(const App *app, const Instance *instance, const json_t *running) {
+        const Service *service = application_service(&app->state, instance->service.text);
+        const InstanceWords words = app_describe_instance(app, instance, running);
+        const char *machine = instance->machine;
+        json_auto_t *ports = json_incref(app_running_ports(app, instance, running));
+        _cleanup_free_ char *why = machine_names_apply(fleet_names(), words.why);
+        _cleanup_buffer_ Buffer note = BUFFER_INIT;
 
-        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s+, s:I, s:s, s:O}", "service", service.text, "instance", number, "unit", unit,
-                         "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address", json_text(entry, "address"),
-                         "state", instance_state_name(instance.state), "health", health, "why", is_healthy ? "healthy" : note, why ?: "",
-                         "since", json_int(entry, "since"), "image", json_text(json_object_get(record, "image"), "name"), "ports",
-                         app_running_ports(app, service.text, number, running) ?: json_object_get(record, "ports") ?: json_null());
+        if (words.verdict.reason == REASON_HEALTHY)
+                (void)buffer_append_string(&note, "healthy");
+        else if (words.verdict.reason == REASON_UNHEALTHY || words.verdict.reason == REASON_RESTARTING)
+                (void)buffer_append_string(&note,
+                                           words.verdict.reason == REASON_UNHEALTHY ? "unhealthy: " : "restarting: ");
+        (void)buffer_append_string(&note, why ?: "");
+        if (is_additional(app, instance))
+                (void)buffer_printf(&note, "%sadditional, until the change has finished",
+                                    buffer_length(&note) > 0 ? "; " : "");
+        if (!ports && service)
+                ports = json_from_list(&service->ports);
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?}", "service",
+                         instance->service.text, "instance", instance->number, "unit", instance->unit, "machine",
+                         *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address",
+                         instance->address, "state", app_state_name(words.state), "health", instance->state.health,
+                         "why", text_of(&note), "since", (json_int_t)instance->state.since, "image",
+                         service ? service->image.name : "", "ports", ports);
 }
 
 static void note_unasked(const App *app, const json_t *rows, const json_t *running) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
-        json_auto_t *machines = json_array();
+        _cleanup_string_list_ StringList machines = {0};
         const json_t *row;
         size_t i;
 
         json_array_foreach (rows, i, row)
                 if (str_equals(json_text(row, "state"), "running") &&
                     json_is_null(json_object_get(running, json_text(row, "machineID"))))
-                        (void)app_list_add(machines, json_text(row, "machineID"));
-        app_name_machines(machines, &names);
-        if (json_array_size(machines) > 0)
+                        (void)list_add_once(&machines, json_text(row, "machineID"));
+        app_name_machines(&machines, &names);
+        if (machines.length > 0)
                 ui_complain(app->ui,
                             "only fixed ports are shown for %s, where the container engine cannot be asked: it "
                             "does not answer, or you lack full access on a voter",
@@ -99,8 +141,6 @@ int app_verb_ps(void *group, VerbCall *call) {
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *rows = json_array(), *running = NULL, *published = NULL;
         _cleanup_app_ App app = {0};
-        const json_t *entry;
-        const char *unit;
         int code;
 
         if (!verb_read(call, options))
@@ -109,12 +149,12 @@ int app_verb_ps(void *group, VerbCall *call) {
         if (code != 0)
                 return code;
         running = app_running_containers(&app);
-        json_object_foreach (app.units, unit, entry)
-                if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
-                    json_array_append_new(rows, describe_instance(&app, unit, entry, running)) < 0)
+        instances_foreach (&app.state.instances, instance)
+                if (!instance->is_timer && !instance->is_one_off &&
+                    json_array_append_new(rows, make_row(&app, instance, running)) < 0)
                         return app_out_of_memory(&app);
         note_unasked(&app, rows, running);
-        published = app_list_published(&app, app_latest(&app));
+        published = app_list_published(&app, application_latest(&app.state));
         add_published(rows, published);
         code = app_print_rows(rows, as_json, columns);
         if (code != 0 || as_json || json_array_size(published) == 0)
@@ -125,54 +165,63 @@ int app_verb_ps(void *group, VerbCall *call) {
 
 /* ---- list ---- */
 
+typedef struct Summary {
+        ShownState state;
+        size_t well, total;
+        const char *why;
+} Summary;
+
 /* The state of an application is the worst of its instances'. A service that waits for its schedule is well. */
-static json_t *describe_app(const App *app) {
-        size_t counts[INSTANCE_FAILED + 1] = {0}, total = 0, well;
-        const json_t *version = app->current ?: app->pending, *value;
-        json_auto_t *ports = json_array(), *machines = json_array(), *names = json_object();
-        _cleanup_buffer_ Buffer places = BUFFER_INIT;
-        _cleanup_free_ char *ready = NULL;
-        const char *name, *state, *why = "";
-        _cleanup_free_ char *named = NULL;
+static Summary sum_up(const App *app) {
+        Summary sum = {.state = SHOWN_DONE, .why = ""};
 
-        json_object_foreach (app->units, name, value) {
-                unsigned number;
-                const AppName service = app_service_of(app, name, &number);
-                InstanceState one;
+        instances_foreach (&app->state.instances, instance) {
+                const Service *service = application_service(&app->state, instance->service.text);
+                const InstanceWords words = app_describe_instance(app, instance, NULL);
+                ShownState state = words.state;
 
-                if (!str_ends_with(name, ".service") || !app_is_instance(app, name))
+                if (instance->is_timer || instance->is_one_off)
                         continue;
-                one = judge(app, service.text, number, NULL).state;
-                counts[one == INSTANCE_WAITING && json_object_get(record_of(app, service.text), "timer") &&
-                                       json_flag(value, "present")
-                               ? INSTANCE_RUNNING
-                               : one]++;
-                why = *why                                                ? why
-                      : *json_text(value, "waiting")                      ? json_text(value, "waiting")
-                      : one >= INSTANCE_UNHEALTHY && one != INSTANCE_DONE ? judge(app, service.text, number, NULL).why
-                                                                          : "";
-                total++;
+                if (state == SHOWN_RUNNING && words.verdict.kind != VERDICT_WORKS)
+                        state = words.verdict.kind == VERDICT_FAILED ? SHOWN_FAILED : SHOWN_WAITING;
+                else if (state == SHOWN_WAITING && service && *service->timer && instance->is_present)
+                        state = SHOWN_RUNNING;
+                if (!*sum.why)
+                        sum.why = state == SHOWN_FAILED ? words.why : instance->waiting;
+                sum.state = max_of(sum.state, state);
+                sum.well += state == SHOWN_RUNNING || state == SHOWN_DONE;
+                sum.total++;
         }
-        (void)app_machines(app, machines);
-        app_name_machines(machines, &places);
-        (void)app_publish_list(version, names);
-        json_object_foreach (names, name, value)
-                (void)json_array_append_new(ports, json_sprintf("https://%s", name));
-        json_object_foreach (json_object_get(version, "services"), name, value)
-                (void)json_array_extend(ports, json_object_get(value, "ports"));
-        well = counts[INSTANCE_RUNNING] + counts[INSTANCE_DONE];
-        state = counts[INSTANCE_FAILED] + counts[INSTANCE_RESTARTING] + counts[INSTANCE_UNHEALTHY] > 0 ? "failed"
-                : counts[INSTANCE_WAITING] + counts[INSTANCE_STARTING] > 0                             ? "waiting"
-                : counts[INSTANCE_RUNNING] > 0                                                         ? "running"
-                : counts[INSTANCE_STOPPED] > 0 || total == 0                                           ? "stopped"
-                                                                                                       : "done";
-        named = machine_names_apply(fleet_names(), why);
-        ready = str_printf("%zu/%zu", well, total);
-        return json_pack("{s:s, s:I, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
-                         json_int(version, "number"), "state", state, "ready", ready, "machine",
-                         buffer_string(&places) ?: "", "since",
-                         json_int(version, "time"), "ports", ports, "why",
-                         app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
+        if (sum.total == 0)
+                sum.state = SHOWN_STOPPED;
+        return sum;
+}
+
+static json_t *describe_app(const App *app) {
+        const Version *version = app->state.current ? app->state.current : app->state.pending;
+        const ChangeVerb unfinished = head_unfinished(&app->state.head);
+        const Summary sum = sum_up(app);
+        _cleanup_string_list_ StringList machines = {0};
+        _cleanup_buffer_ Buffer places = BUFFER_INIT;
+        _cleanup_free_ char *ready = str_printf("%zu/%zu", sum.well, sum.total);
+        _cleanup_free_ char *why = unfinished == CHANGE_NONE ? machine_names_apply(fleet_names(), sum.why)
+                                                             : str_printf("a %s is under way, or has not ended well",
+                                                                          change_verb_name(unfinished));
+        _cleanup_pairs_ Pairs names = {0};
+        json_auto_t *ports = json_array();
+
+        (void)app_machines(app, &machines);
+        app_name_machines(&machines, &places);
+        (void)app_publish_list(version, &names);
+        for (size_t i = 0; i < names.keys.length; i++)
+                (void)json_array_append_new(ports, json_sprintf("https://%s", names.keys.items[i]));
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->ports.length; i++)
+                        (void)json_array_append_new(ports, json_string(service->ports.items[i]));
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
+                         version_number(version), "state", app_state_name(sum.state), "ready", ready, "machine",
+                         text_of(&places), "since", (json_int_t)(version ? version->time : 0), "ports", ports, "why",
+                         why ?: "");
 }
 
 int app_verb_list(void *userdata, VerbCall *call) {
@@ -190,9 +239,8 @@ int app_verb_list(void *userdata, VerbCall *call) {
         };
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        json_auto_t *heads = NULL, *rows = json_array();
-        const json_t *head;
-        const char *name;
+        json_auto_t *rows = json_array();
+        _cleanup_heads_ Heads heads = {0};
         int code;
 
         if (!verb_read(call, options))
@@ -200,12 +248,12 @@ int app_verb_list(void *userdata, VerbCall *call) {
         code = fleet_check(group, app_load_heads(&group->client, &heads, &group->error));
         if (code != 0)
                 return code;
-        json_object_foreach (heads, name, head) {
+        for (size_t i = 0; i < heads.names.length; i++) {
                 _cleanup_app_ App app = {0};
 
-                if (json_flag(head, "removed"))
+                if (heads.items[i].is_removed)
                         continue;
-                if (app_open_in(&app, group, name, false) != 0)
+                if (app_open_in(&app, group, heads.names.items[i], false) != 0)
                         code = CLI_FAILED;
                 else if (json_array_append_new(rows, describe_app(&app)) < 0)
                         return app_out_of_memory(&app);

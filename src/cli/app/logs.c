@@ -1,6 +1,6 @@
 /* "faering app logs": the journal of an application's units, from whichever machines have run them. */
 #include "base/json.h"
-#include "cli/app/rollout.h"
+#include "cli/app/change.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/journal.h"
 
@@ -17,32 +17,30 @@ static bool is_selected(void *userdata, const char *unit) {
         const Selection *selection = userdata;
         App *app = selection->app;
         unsigned number;
-        const AppName service = app_service_of(app, unit, &number);
+        const AppName service = instance_service_of(app->name, unit, &number);
 
-        if (!app_is_instance(app, unit) ||
+        if (number == 0 || number > APP_REPLICAS_MAX ||
             !str_equals(unit, app_unit_name(app->name, service.text, number, "service").text) ||
             (selection->instance > 0 && selection->instance != number) ||
             (selection->services.length > 0 && !string_list_contains(&selection->services, service.text)))
                 return false;
-        if (!json_object_get(app->units, unit) && !json_object_get(app->foreign, unit))
+        if (!app_unit(app, unit)->exists && !json_object_get(app->foreign, unit))
                 (void)app_look(app);
-        return json_object_get(app->units, unit);
+        return app_unit(app, unit)->exists;
 }
 
 static int list_units(Selection *selection, StringList *units) {
         const StringList *services = &selection->services;
         App *app = selection->app;
-        const json_t *entry;
-        const char *unit;
 
         for (size_t i = 0; i < services->length; i++)
-                if (!app_service(app->current, services->items[i]) &&
-                    app_check_service(app, app_latest(app), services->items[i]) != 0)
+                if (!version_service(app->state.current, services->items[i]) &&
+                    app_check_service(app, application_latest(&app->state), services->items[i]) != 0)
                         return CLI_FAILED;
-        json_object_foreach (app->units, unit, entry)
-                if (is_selected(selection, unit) &&
-                    (*json_text(entry, "machine") || !str_equals(json_text(entry, "desired"), "inactive")) &&
-                    string_list_add(units, unit) < 0)
+        instances_foreach (&app->state.instances, instance)
+                if (is_selected(selection, instance->unit) &&
+                    (*instance->machine || instance->desired != UNIT_INACTIVE) &&
+                    string_list_add(units, instance->unit) < 0)
                         return app_out_of_memory(app);
         return 0;
 }

@@ -1,11 +1,12 @@
 cli_sources += files(
-  'apply.c',
   'control.c',
   'copies.c',
+  'drive.c',
   'exec.c',
   'list.c',
   'logs.c',
   'plan.c',
+  'preview.c',
   'published.c',
   'remove.c',
   'run.c',

@@ -1,21 +1,25 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
-#include "app/copying.h"
 #include "app/deploy/neighbours.h"
 #include "app/diff.h"
-#include "app/placement.h"
+#include "app/model/units.h"
 #include "base/json.h"
-#include "cli/app/rollout.h"
+#include "base/text.h"
+#include "cli/app/change.h"
 #include "cli/table.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
-int app_compare(App *app, const json_t *from, const json_t *to, const json_t *files, json_t *phrases) {
-        const bool is_same = str_equals(json_text(from, "bundle"), json_text(to, "bundle"));
-        json_auto_t *old = NULL, *new = json_incref((json_t *)files);
-        int code = is_same ? 0 : app_read_bundle(app, json_text(from, "bundle"), &old) ?: new ? 0 : app_read_bundle(app, json_text(to, "bundle"), &new);
+void app_plan_deinit(AppPlan *plan) {
+        string_list_deinit(&plan->left_out);
+}
 
-        if (code != 0)
-                return code;
+int app_compare(App *app, const Service *from, const Service *to, const json_t *files, json_t *phrases) {
+        const bool is_same = str_equals(from->bundle, to->bundle);
+        json_auto_t *old = NULL, *new = json_incref((json_t *)files);
+
+        if (!is_same &&
+            (app_read_bundle(app, from->bundle, &old) != 0 || (!new && app_read_bundle(app, to->bundle, &new) != 0)))
+                return CLI_FAILED;
         if (app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0)
                 return app_out_of_memory(app);
         if (is_same || (old && new))
@@ -51,55 +55,50 @@ static void describe_data(const App *app, const char *target, const char *source
                 (void)buffer_append_string(to, strstr(source, APP_INSTANCE) ? target : source);
 }
 
-static void describe_service(const App *app, const json_t *record, unsigned replicas, const char *machine,
-                             Buffer *notes) {
-        const char *kind = json_text(record, "kind"), *key, *separator;
-        const json_t *value;
+static void describe_needs(const Service *service, Buffer *notes) {
+        if (service->kind != SERVICE_LASTING || service->n_needs > 0)
+                begin_note(notes);
+        if (service->kind != SERVICE_LASTING)
+                (void)buffer_printf(notes, "%s%s",
+                                    service->kind == SERVICE_JOB ? "once" : "scheduled: ", service->schedule);
+        for (size_t i = 0; i < service->n_needs; i++) {
+                const Dependency *need = &service->needs[i];
 
-        if (replicas != 1) {
-                begin_note(notes);
-                (void)buffer_printf(notes, "%u instances", replicas);
+                (void)buffer_printf(notes, "%s%s%s", i > 0 || service->kind != SERVICE_LASTING ? ", " : "",
+                                    i == 0 ? "after " : "", need->service);
+                if (need->kind != NEED_STARTED)
+                        (void)buffer_printf(notes, " is %s", need_kind_name(need->kind));
         }
-        if (!str_equals(kind, "service") || json_object_size(json_object_get(record, "needs")) > 0)
-                begin_note(notes);
-        (void)buffer_printf(notes, "%s%s",
-                            str_equals(kind, "job")         ? "once"
-                            : str_equals(kind, "scheduled") ? "scheduled: "
-                                                            : "",
-                            json_text(record, "schedule"));
-        separator = str_equals(kind, "service") ? "after " : ", after ";
-        json_object_foreach (json_object_get(record, "needs"), key, value) {
-                const bool is_plain = str_equals(json_as_text(value), "started");
+}
 
-                (void)buffer_printf(notes, "%s%s%s%s", separator, key, is_plain ? "" : " is ",
-                                    is_plain ? "" : json_string_value(value));
-                separator = ", ";
-        }
-        if (json_array_size(json_object_get(record, "ports")) > 0) {
+static void describe_service(const App *app, const Service *service, const char *machine, Buffer *notes) {
+        if (app_replicas(app, service) != 1) {
                 begin_note(notes);
-                (void)buffer_append_string(notes, "publishes ");
-                app_list_join(json_object_get(record, "ports"), ", ", notes);
+                (void)buffer_printf(notes, "%u instances", app_replicas(app, service));
         }
-        separator = buffer_length(notes) > 0 ? "; data: " : "data: ";
-        json_object_foreach (json_object_get(record, "data"), key, value) {
-                (void)buffer_append_string(notes, separator);
-                describe_data(app, key, json_as_text(value), notes);
-                separator = ", ";
+        describe_needs(service, notes);
+        if (service->ports.length > 0)
+                begin_note(notes);
+        for (size_t i = 0; i < service->ports.length; i++)
+                (void)buffer_printf(notes, "%s%s", i == 0 ? "publishes " : ", ", service->ports.items[i]);
+        if (service->data.keys.length > 0)
+                begin_note(notes);
+        for (size_t i = 0; i < service->data.keys.length; i++) {
+                (void)buffer_append_string(notes, i == 0 ? "data: " : ", ");
+                describe_data(app, service->data.keys.items[i], service->data.values.items[i], notes);
         }
-        if (json_array_size(json_object_get(record, "volumes")) > 0)
+        if (service->volumes.length > 0)
                 (void)buffer_printf(notes, " (stays on %s)", machine);
 }
 
-static void warn_of_other_data(const App *app, const char *service, const json_t *from, const json_t *to) {
-        const json_t *old;
-        const char *target;
+static void warn_of_other_data(const App *app, const Service *from, const Service *to) {
+        for (size_t i = 0; i < from->data.keys.length; i++) {
+                const char *target = from->data.keys.items[i], *old = from->data.values.items[i];
+                const char *new = pairs_get(&to->data, target);
 
-        json_object_foreach (json_object_get(from, "data"), target, old) {
-                const char *new = json_text(json_object_get(to, "data"), target);
-
-                if (!str_equals(json_as_text(old), new))
+                if (!str_equals(old, new))
                         ui_complain(app->ui, "warning: %s no longer gets the data of %s at %s%s%s. That data is kept",
-                                    service, json_string_value(old), target, *new ? ", but " : "", new);
+                                    to->name, old, target, *new ? ", but " : "", new);
         }
 }
 
@@ -110,27 +109,27 @@ typedef struct Rows {
 
 /* Appends the names of the machines that the service's instances get. Returns whether one of them has another now. */
 static bool name_places(const App *app, const char *service, unsigned replicas, Buffer *to) {
-        json_auto_t *machines = json_array();
+        _cleanup_string_list_ StringList machines = {0};
         bool moves = false;
 
         for (unsigned number = 1; number <= replicas; number++) {
                 const char *now = app_machine_of(app, service, number);
                 const char *planned =
-                        json_text(app->planned, app_unit_name(app->name, service, number, "service").text);
+                        pairs_get(&app->planned, app_unit_name(app->name, service, number, "service").text);
 
                 moves |= *now && *planned && !str_equals(now, planned);
                 if (*planned || *now)
-                        (void)app_list_add(machines, *planned ? planned : now);
+                        (void)list_add_once(&machines, *planned ? planned : now);
         }
-        app_name_machines(machines, to);
-        if (json_array_size(machines) == 0)
+        app_name_machines(&machines, to);
+        if (machines.length == 0)
                 (void)buffer_append_byte(to, '-');
         return moves;
 }
 
-static int add_row(App *app, Rows *rows, const char *service, const json_t *record, Buffer *places, Buffer *notes) {
-        const char *cells[COLUMNS] = {"", service, json_text(json_object_get(record, "image"), "name"),
-                                      buffer_string(places), buffer_string(notes)};
+static int add_row(App *app, Rows *rows, const Service *service, Buffer *places, Buffer *notes) {
+        const char *cells[COLUMNS] = {"", service->name, service->image.name, buffer_string(places),
+                                      buffer_string(notes)};
 
         for (size_t i = 0; i < COLUMNS; i++)
                 if (!cells[i] || table_add(&rows->table, cells[i]) < 0)
@@ -138,50 +137,55 @@ static int add_row(App *app, Rows *rows, const char *service, const json_t *reco
         return 0;
 }
 
-static unsigned count_instances(const App *app, const char *service) {
+/* The additional instance that an interrupted change has left does not count. */
+static unsigned count_instances(const App *app, const Service *old) {
         unsigned count = 0;
 
-        while (json_object_get(app->units, app_unit_name(app->name, service, count + 1, "service").text))
+        while (application_instance(&app->state, old->name, count + 1)->exists)
                 count++;
-        return count;
+        return app->state.pending ? min_of(count, app_options_replicas(&app->state.head.before, old)) : count;
+}
+
+static bool has_same_copies(const Service *a, const Service *b) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++)
+                if (!a->copies[key] != !b->copies[key] ||
+                    (a->copies[key] && !str_equals(a->copies[key], b->copies[key])))
+                        return false;
+        return true;
 }
 
 /* The options for copies are no part of a version, but they change units, too. */
-static int compare_copies(App *app, const json_t *version, const char *service, json_t *phrases) {
-        _cleanup_free_ char *old = app_unit_text(app->copies_before, app->current, service, false);
-        _cleanup_free_ char *new = app_unit_text(json_object_get(app->head, "copies"), version, service, false);
-        const json_t *from = app_service(app->current, service), *to = app_service(version, service);
+static int compare_copies(App *app, const Version *version, const Service *from, const Service *to, json_t *phrases) {
+        _cleanup_free_ char *old = service_text(&app->state.head.before, app->state.current, from, false);
+        _cleanup_free_ char *new = service_text(&app->state.head.options, version, to, false);
         const char *phrase = NULL;
 
         if (!old || !new)
                 return app_out_of_memory(app);
-        if (app_copies_change(app, version, service) &&
-            (json_object_get(from, "copies") == json_object_get(to, "copies") ||
-             json_equal(json_object_get(from, "copies"), json_object_get(to, "copies"))))
+        if (app_copies_change(app, version, to) && has_same_copies(from, to))
                 phrase = "copies";
         else if (json_array_size(phrases) == 0 && !str_equals(old, new))
                 phrase = "its unit file";
         return phrase && app_list_add(phrases, phrase) < 0 ? app_out_of_memory(app) : 0;
 }
 
-static int add_service(App *app, Rows *rows, const json_t *version, const char *service, const json_t *files) {
-        const json_t *record = app_service(version, service), *old = app_service(app->current, service);
-        const unsigned replicas = app_replicas(app, version, service), before = count_instances(app, service);
+static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *service) {
+        const Service *old = version_service(app->state.current, service->name);
+        const unsigned replicas = app_replicas(app, service), before = old ? count_instances(app, old) : 0;
         _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
-        const bool moves = name_places(app, service, replicas, &places);
+        const bool moves = name_places(app, service->name, replicas, &places);
         json_auto_t *phrases = json_array();
-        const int code =
-                old ? app_compare(app, old, record, files, phrases) ?: compare_copies(app, version, service, phrases)
-                    : 0;
-        const size_t count = json_array_size(phrases);
+        size_t count;
 
-        if (code != 0)
-                return code;
+        if (old && (app_compare(app, old, service, json_object_get(plan->bundles, service->name), phrases) != 0 ||
+                    compare_copies(app, plan->version, old, service, phrases) != 0))
+                return CLI_FAILED;
+        count = json_array_size(phrases);
         rows->changed += !old || count > 0 || replicas != before;
         if (!old) {
-                (void)buffer_append_string(&notes, app->current ? "new" : "");
-                describe_service(app, record, replicas, buffer_string(&places) ?: "", &notes);
-                return add_row(app, rows, service, record, &places, &notes);
+                (void)buffer_append_string(&notes, app->state.current ? "new" : "");
+                describe_service(app, service, text_of(&places), &notes);
+                return add_row(app, rows, service, &places, &notes);
         }
         for (size_t i = 0; i < min_of(count, (size_t)PHRASES_MAX); i++)
                 (void)buffer_printf(&notes, "%s%s", i == 0 ? "changed: " : ", ", json_item(phrases, i));
@@ -197,97 +201,123 @@ static int add_service(App *app, Rows *rows, const json_t *version, const char *
         }
         if (buffer_length(&notes) == 0)
                 (void)buffer_append_string(&notes, "unchanged");
-        warn_of_other_data(app, service, old, record);
-        return add_row(app, rows, service, record, &places, &notes);
+        warn_of_other_data(app, old, service);
+        return add_row(app, rows, service, &places, &notes);
 }
 
 /* fleet asks the machines for a path or an external volume only when a unit wants it. */
-static bool may_find_data(const App *app, const json_t *version) {
-        const json_t *record;
-        const char *name;
-
-        json_object_foreach (json_object_get(version, "services"), name, record)
-                for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++)
-                        if (!str_starts_with(json_item(json_object_get(record, "volumes"), i), app->name) &&
-                            !*app_machine_of(app, name, 1))
+static bool may_find_data(const App *app, const Version *version) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->volumes.length; i++)
+                        if (!str_starts_with(service->volumes.items[i], app->name) &&
+                            !*app_machine_of(app, service->name, 1))
                                 return true;
         return false;
 }
 
-static bool has_data(const json_t *version) {
-        const json_t *record;
-        const char *name;
-
-        json_object_foreach (json_object_get(version, "services"), name, record)
-                if (json_array_size(json_object_get(record, "volumes")) > 0 ||
-                    str_equals(json_text(record, "kind"), "job"))
+static bool has_data(const Version *version) {
+        version_foreach (version, service)
+                if (service->volumes.length > 0 || service->kind == SERVICE_JOB)
                         return true;
         return false;
 }
 
-static int add_rows(App *app, Rows *rows, const json_t *version, const json_t *bundles) {
-        const json_t *order = json_object_get(version, "order"), *record;
-        const char *service;
-        int code = 0;
-
-        for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
-                code = add_service(app, rows, version, json_item(order, i),
-                                   json_object_get(bundles, json_item(order, i)));
-        json_object_foreach (json_object_get(app->current, "services"), service, record) {
+static int add_rows(App *app, AppPlan *plan, Rows *rows) {
+        version_foreach (plan->version, service)
+                if (add_service(app, plan, rows, service) != 0)
+                        return CLI_FAILED;
+        version_foreach (app->state.current, service) {
                 _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
 
-                if (code != 0 || app_service(version, service))
+                if (version_service(plan->version, service->name))
                         continue;
                 rows->changed++;
-                (void)buffer_printf(&notes, "removed%s",
-                                    json_array_size(json_object_get(record, "volumes")) > 0 ? "; its data is kept"
-                                                                                            : "");
-                (void)name_places(app, service, count_instances(app, service), &places);
-                code = add_row(app, rows, service, record, &places, &notes);
+                (void)buffer_printf(&notes, "removed%s", service->volumes.length > 0 ? "; its data is kept" : "");
+                (void)name_places(app, service->name, count_instances(app, service), &places);
+                if (add_row(app, rows, service, &places, &notes) != 0)
+                        return CLI_FAILED;
         }
-        return code;
+        return 0;
 }
 
-static int check_needs(App *app, const json_t *version) {
-        const json_t *record, *condition;
-        const char *service, *other;
+/* ---- what rules a version out ---- */
 
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                json_object_foreach (json_object_get(record, "needs"), other, condition) {
-                        if (app_replicas(app, version, other) == 0 && app_replicas(app, version, service) > 0)
-                                ui_complain(app->ui,
-                                            "%s would wait for %s, which would have no instance. Nothing was "
-                                            "changed: scale both to 0, or take it out of depends_on",
-                                            service, other);
-                        else if (str_equals(json_as_text(condition), "healthy") &&
-                                 json_int(app_service(version, other), "healthMsec") == 0)
-                                ui_complain(app->ui,
-                                            "%s waits for %s to be healthy, but that has no health check. Nothing "
-                                            "was changed: give it a healthcheck, or wait for service_started",
-                                            service, other);
-                        else
-                                continue;
-                        return CLI_FAILED;
+static int check_needs(App *app, const Version *version) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->n_needs; i++) {
+                        const Dependency *need = &service->needs[i];
+                        const Service *other = version_service(version, need->service);
+
+                        if (app_replicas(app, other) == 0 && app_replicas(app, service) > 0)
+                                return ui_fail(app->ui,
+                                               "%s would wait for %s, which would have no instance. Nothing was "
+                                               "changed: scale both to 0, or take it out of depends_on",
+                                               service->name, need->service);
+                        if (need->kind == NEED_HEALTHY && other && other->health_msec == 0)
+                                return ui_fail(app->ui,
+                                               "%s waits for %s to be healthy, but that has no health check. Nothing "
+                                               "was changed: give it a healthcheck, or wait for service_started",
+                                               service->name, need->service);
                 }
         return 0;
 }
 
-static bool changes_kind(const json_t *from, const json_t *to, bool spread) {
-        const json_t *record;
-        const char *service;
+/* A lost machine rules out only the change of a service that needs it. Going back must always be possible. */
+static int check_blocked(App *app, AppPlan *plan) {
+        const bool goes_back = app->state.pending && plan->version->number == app->state.head.current &&
+                               app->state.head.pending != app->state.head.current;
+        _cleanup_string_list_ StringList changing = {0};
+        _cleanup_pairs_ Pairs blocked = {0};
 
-        json_object_foreach (json_object_get(to, "services"), service, record)
-                if (app_service(from, service) && app_is_spread(record) == spread &&
-                    app_is_spread(app_service(from, service)) != spread)
+        if (application_find_blocked(&app->state, plan->version, &blocked) < 0)
+                return app_out_of_memory(app);
+        for (size_t i = 0; i < blocked.keys.length; i++) {
+                const Service *service = version_service(plan->version, blocked.keys.items[i]);
+                bool is_same = true;
+
+                for (unsigned number = 1; is_same && number <= app_replicas(app, service); number++)
+                        if (app_has_text(app, plan->version, service,
+                                         application_instance(&app->state, service->name, number), &is_same) != 0)
+                                return CLI_FAILED;
+                if (string_list_add(is_same || goes_back ? &plan->left_out : &changing, service->name) < 0)
+                        return app_out_of_memory(app);
+        }
+        return app_check_present(app, plan->version, &changing);
+}
+
+/* A deploy has read them for its draft. */
+static int read_neighbours(App *app) {
+        _cleanup_heads_ Heads heads = {0};
+
+        if (app->on_bridge)
+                return 0;
+        return app_read_heads(app, &heads) != 0 ? CLI_FAILED : neighbours_read(app, &heads);
+}
+
+int app_check_plan(App *app, AppPlan *plan) {
+        if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
+            app_check_published(app, plan->version) != 0)
+                return CLI_FAILED;
+        return app_forecast(app, plan->version, &plan->has_changes);
+}
+
+/* ---- the whole plan ---- */
+
+static bool changes_kind(const Version *from, const Version *to, bool spread) {
+        version_foreach (to, service) {
+                const Service *old = version_service(from, service->name);
+
+                if (old && service->is_spread == spread && old->is_spread != spread)
                         return true;
+        }
         return false;
 }
 
 /* The lines below the table. */
-static void print_remarks(App *app, const json_t *version) {
-        if (changes_kind(app->current, version, true))
+static void print_remarks(App *app, const Version *version) {
+        if (changes_kind(app->state.current, version, true))
                 printf("The services stop, and start again in the cluster network. Jobs count as changed.\n");
-        if (changes_kind(app->current, version, false))
+        if (changes_kind(app->state.current, version, false))
                 printf("The services stop, and start again on one machine.\n");
         neighbours_describe(app, version);
         if (may_find_data(app, version))
@@ -296,35 +326,20 @@ static void print_remarks(App *app, const json_t *version) {
         app_describe_copies(app, version);
 }
 
-/* A deploy has read them for its draft. */
-static int read_neighbours(App *app) {
-        json_auto_t *heads = NULL;
-
-        return app->on_bridge ? 0 : app_read_heads(app, &heads) ?: neighbours_read(app, heads);
-}
-
-int app_check_plan(App *app, const json_t *version, bool *ret_differs) {
-        const int code = app_check_present(app, version, NULL) ?: check_needs(app, version) ?: read_neighbours(app);
-
-        if (code != 0)
-                return code;
-        return app_check_published(app, version) ?: app_forecast(app, version, ret_differs);
-}
-
-int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes) {
-        const size_t count = json_array_size(json_object_get(version, "order"));
+int app_show_plan(App *app, AppPlan *plan) {
+        const Version *current = app->state.current;
+        const size_t count = plan->version->n_services;
         Rows rows = {0};
-        bool differs = false;
-        int code = app_check_plan(app, version, &differs);
+        int code;
 
-        if (code != 0)
-                return code;
+        if (app_check_plan(app, plan) != 0)
+                return CLI_FAILED;
         table_init(&rows.table, COLUMNS);
-        code = add_rows(app, &rows, version, bundles);
-        *ret_changes = differs || rows.changed > 0;
-        if (code == 0 && (!app->current || rows.changed == 0))
+        code = add_rows(app, plan, &rows);
+        plan->has_changes |= rows.changed > 0;
+        if (code == 0 && (!current || rows.changed == 0))
                 printf("%s: %zu service%s, %s\n", app->name, count, count == 1 ? "" : "s",
-                       app->current ? "unchanged" : "new");
+                       current ? "unchanged" : "new");
         else if (code == 0)
                 printf("%s: %zu service%s, %zu to change\n", app->name, count, count == 1 ? "" : "s", rows.changed);
         if (code == 0 && rows.changed > 0)
@@ -333,12 +348,12 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         if (code != 0)
                 return code;
         if (rows.changed > 0)
-                print_remarks(app, version);
-        if (app->current && app->pending)
+                print_remarks(app, plan->version);
+        if (current && app->state.pending)
                 printf("This continues a change that was interrupted.\n");
-        if (app->current && rows.changed > 0 && has_data(version))
-                printf("If a service fails, version %lld comes back. Going back undoes no migration: data stays as it "
+        if (current && rows.changed > 0 && has_data(plan->version))
+                printf("If a service fails, version %u comes back. Going back undoes no migration: data stays as it "
                        "is.\n",
-                       (long long)json_int(app->current, "number"));
+                       current->number);
         return 0;
 }

@@ -10,8 +10,8 @@
 #include "app/deploy/engine.h"
 #include "base/json.h"
 #include "base/random.h"
+#include "cli/app/change.h"
 #include "cli/app/command.h"
-#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/spec.h"
@@ -23,7 +23,8 @@ typedef struct OneOff {
         AppCommand command;
         char *entrypoint;
         bool no_dependencies;
-        const json_t *version, *record;
+        Version *version;
+        const Service *record;
         const char *service;
         unsigned number;
         AppName unit, container;
@@ -48,7 +49,7 @@ static size_t kept_of(Slice line) {
 
 /* It keeps the service's group, files and shared data, but takes no port and waits for nobody. */
 static char *write_unit(const OneOff *run) {
-        Slice rest = slice_from(json_text(run->record, "unit")), line;
+        Slice rest = slice_from(run->record->unit), line;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)buffer_printf(
@@ -67,45 +68,53 @@ static char *write_unit(const OneOff *run) {
 /* Standard output is the container's alone, so progress goes to standard error. */
 static int start_dependencies(OneOff *run) {
         _cleanup_string_list_ StringList services = {0};
-        AppChange change = {.version = run->version, .only = &services};
         _cleanup_close_ int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
+        AppChange change = {.request = {.verb = CHANGE_START, .version = run->version}};
         App *app = &run->command.app;
-        const json_t *value;
-        const char *other;
+        const char *away = application_why_away(&app->state, run->version, run->service);
+        StringList others;
         int code;
 
-        code = app_check_present(app, run->version,
-                                 &(StringList){.items = run->command.arguments->items + 1, .length = 1});
-        if (code != 0 || run->no_dependencies || (app->pending && app->current))
-                return code;
-        json_object_foreach (json_object_get(run->record, "needs"), other, value)
-                if (string_list_add(&services, other) < 0)
-                        return app_out_of_memory(app);
+        if (away)
+                return ui_fail(app->ui, "nothing was changed: %s", away);
+        if (run->no_dependencies || (app->state.pending && app->state.current))
+                return 0;
+        if (string_list_add(&services, run->service) < 0)
+                return app_out_of_memory(app);
+        if (app_add_dependencies(app, run->version, &services) != 0)
+                return CLI_FAILED;
+        others = (StringList){.items = services.items + 1, .length = services.length - 1};
+        if (others.length == 0)
+                return 0;
+        if (app_check_present(app, run->version, &others) != 0)
+                return CLI_FAILED;
+        change.request.services = &others;
         (void)dup2(STDERR_FILENO, STDOUT_FILENO);
-        code = app_add_dependencies(app, run->version, &services) ?: app_check_present(app, run->version, &services) ?: app_apply(app, &change);
+        code = app_drive(app, &change);
         cli_flush();
         (void)dup2(output, STDOUT_FILENO);
-        return code;
+        return code == 0 && change.result.outcome == ROLLOUT_APPLIED && change.result.is_well ? 0 : CLI_FAILED;
 }
 
+/* The unit is a oneshot that only creates the container. */
 static int await_container(OneOff *run, const char **ret_machine) {
         App *app = &run->command.app;
         int code = app_look(app);
 
         for (; code == 0; code = app_wait(app, 0)) {
-                const json_t *entry = json_object_get(app->units, run->unit.text);
-                const Instance instance = instance_judge(entry, "job");
+                const Instance *instance = app_unit(app, run->unit.text);
+                const UnitVerdict verdict = instance_verdict(instance, SERVICE_SCHEDULED);
+                const bool has_failed = verdict.kind == VERDICT_FAILED;
 
-                *ret_machine = json_text(entry, "machine");
-                if (str_equals(json_text(entry, "sub"), "exited"))
+                *ret_machine = instance->machine;
+                if (verdict.kind == VERDICT_DONE)
                         return 0;
-                if (instance.state != INSTANCE_FAILED && instance.state != INSTANCE_STOPPED &&
-                    !json_flag(entry, "unplaceable") && !json_flag(entry, "needsDecision") &&
-                    (!**ret_machine || json_flag(entry, "present")))
+                if (!has_failed && instance->desired == UNIT_LAUNCHED && verdict.reason != REASON_INTERRUPTED &&
+                    !instance->needs_decision && !instance_is_away(instance))
                         continue;
-                ui_complain(app->ui, "the container cannot be made: %s", instance.why);
-                if (instance.state == INSTANCE_FAILED)
-                        fleet_print_log_tail(app_group(app), run->unit.text, NULL, FLEET_TAIL_LINES, "    ", stderr);
+                ui_complain(app->ui, "the container cannot be made: %s", verdict.why);
+                if (has_failed && instance->is_present)
+                        fleet_print_own_lines(app_group(app), run->unit.text, NULL, FLEET_TAIL_LINES);
                 return CLI_FAILED;
         }
         return code;
@@ -183,7 +192,7 @@ static int run_one_off(OneOff *run) {
 
         if (code != 0)
                 return code;
-        code = app_put_unit(app, run->unit.text, text, "launched");
+        code = app_put_unit(app, run->unit.text, text, UNIT_LAUNCHED);
         if (code != 0)
                 return code;
         code = await_container(run, &machine) ?: app_engine_open(app, machine, &engine) ?: create_again(run, engine);
@@ -210,8 +219,8 @@ int app_verb_run(void *group, VerbCall *call) {
         if (!app_command_read(&run.command, group, call, options))
                 return call->exit_code;
         run.service = call->arguments.items[1];
-        run.version = app_service(app->current, run.service) ? app->current : app->pending;
-        run.record = app_service(run.version, run.service);
+        run.version = version_service(app->state.current, run.service) ? app->state.current : app->state.pending;
+        run.record = version_service(run.version, run.service);
         random_secret(&run.number, sizeof(run.number));
         run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
         run.unit = app_unit_name(app->name, run.service, run.number, "service");

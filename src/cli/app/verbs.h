@@ -21,6 +21,7 @@ VerbRun app_verb_logs;
 VerbRun app_verb_ps;
 VerbRun app_verb_remove;
 VerbRun app_verb_restart;
+VerbRun app_verb_resume;
 VerbRun app_verb_rollback;
 VerbRun app_verb_run;
 VerbRun app_verb_scale;

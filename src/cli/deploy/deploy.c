@@ -10,7 +10,8 @@
 #include "app/deploy/takeover.h"
 #include "app/publish.h"
 #include "base/json.h"
-#include "cli/app/rollout.h"
+#include "base/text.h"
+#include "cli/app/change.h"
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
@@ -21,14 +22,19 @@ typedef struct Deploy {
         ComposeRequest request;
         char *name;
         StringList scale, publish, unpublish;
-        json_t *names;                     /* what the last two say, checked */
-        char *copy_options[APP_COPY_KEYS]; /* as they were given, or NULL */
-        json_t *copies;                    /* the same, checked */
-        bool yes, print, pull, no_copy;
+        json_t *names;                 /* what the last two say, checked */
+        char *copy_options[COPY_KEYS]; /* as they were given, or NULL */
+        CopySettings copies;           /* the same, checked */
+        bool print, pull, no_copy;
         Project project;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
         Takeover takeover;
+        AppPlan plan;
+        AppChange change;
+        StringList lacking; /* the draft's volumes that the cluster does not have */
+        StringList uploads; /* the services that have any */
+        Pairs copied;       /* volume → the copy that was made before the change */
 } Deploy;
 
 static void deploy_deinit(Deploy *deploy) {
@@ -44,24 +50,53 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->unpublish);
         json_decref(deploy->names);
         free(deploy->name);
-        for (size_t i = 0; i < APP_COPY_KEYS; i++)
+        for (size_t i = 0; i < COPY_KEYS; i++)
                 free(deploy->copy_options[i]);
-        json_decref(deploy->copies);
+        copy_settings_deinit(&deploy->copies);
+        app_plan_deinit(&deploy->plan);
+        string_list_deinit(&deploy->lacking);
+        string_list_deinit(&deploy->uploads);
+        pairs_deinit(&deploy->copied);
 }
 
 /* A job that the interrupted deploy has run already must not run again, so its unit counts as an earlier one, too. */
-static int finish_service(Deploy *deploy, const char *service, const char *version) {
-        App *app = &deploy->app;
-        AppDraft *draft = &deploy->project.draft;
-        const json_t *current = app_service(app->current, service), *pending = app_service(app->pending, service);
-        const unsigned number = (unsigned)json_int(app->head, "last") + 1;
-        _cleanup_free_ char *bundle = str_printf("%s@%s", app_container_name(app->name, service, 0).text, version);
-        int r = bundle ? app_draft_finish(draft, service, bundle, current, number) : -ENOMEM;
+static int finish_service(Deploy *deploy, Service *service, const char *version) {
+        const Application *state = &deploy->app.state;
+        const Service *current = version_service(state->current, service->name);
+        AppEarlier earlier = {state->current, &deploy->lacking, state->head.last + 1};
+        _cleanup_free_ char *bundle =
+                str_printf("%s@%s", app_container_name(state->name, service->name, 0).text, version);
+        int r = bundle ? app_draft_finish(&deploy->project.draft, service, bundle, &earlier) : -ENOMEM;
 
-        if (r == 0 && pending &&
-            !str_equals(json_text(current, "unit"), json_text(app_service(draft->version, service), "unit")))
-                r = app_draft_finish(draft, service, bundle, pending, number);
-        return r < 0 ? app_out_of_memory(app) : 0;
+        earlier.version = state->pending;
+        if (r == 0 && version_service(state->pending, service->name) &&
+            (!current || !str_equals(current->unit, service->unit)))
+                r = app_draft_finish(&deploy->project.draft, service, bundle, &earlier);
+        return r < 0 ? app_out_of_memory(&deploy->app) : 0;
+}
+
+/* A volume that was removed comes back under its name, and empty. Only a job cares. */
+static int find_lacking(Deploy *deploy) {
+        const Version *version = deploy->project.draft.version;
+        json_auto_t *all = NULL;
+        bool has_job = false;
+
+        version_foreach (version, service)
+                has_job |= service->kind == SERVICE_JOB;
+        if (!has_job || !version_is_tied(version))
+                return 0;
+        if (app_get_volumes(&deploy->app, &all) != 0)
+                return CLI_FAILED;
+        version_foreach (version, service)
+                for (size_t i = 0; app_replicas(&deploy->app, service) > 0 && i < service->volumes.length; i++) {
+                        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                        app_put_instance(service->volumes.items[i], 1, &name);
+                        if (json_has_text(json_object_get(all, "removed"), text_of(&name)) &&
+                            list_add_once(&deploy->lacking, service->volumes.items[i]) < 0)
+                                return app_out_of_memory(&deploy->app);
+                }
+        return 0;
 }
 
 /* Counts the machines of the list that may have secrets; with `ids` NULL, all that may. */
@@ -99,12 +134,12 @@ static int begin_sealing(App *app) {
 }
 
 /* With `look`, nothing is written: a bundle that the cluster lacks is kept for later, and its version is a placeholder. */
-static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
+static int seal(Deploy *deploy, Service *service, json_t *files, bool look) {
         App *app = &deploy->app;
         json_auto_t *body = json_pack("{s:i, s:O}", "format", 1, "files", files);
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = body ? app_request(app, "POST", body, &answer, "/faering/v1/files/%s%s",
-                                      app_container_name(app->name, service, 0).text, look ? "?look=true" : "")
+                                      app_container_name(app->name, service->name, 0).text, look ? "?look=true" : "")
                         : app_out_of_memory(app);
 
         if (code != 0)
@@ -113,87 +148,84 @@ static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
                 return finish_service(deploy, service, json_text(answer.json, "version"));
         if (!look)
                 return app_fail_refused(app, &answer);
-        return json_object_set(deploy->bundles, service, files) < 0 ? app_out_of_memory(app)
-                                                                    : finish_service(deploy, service, "new");
+        return json_object_set(deploy->bundles, service->name, files) < 0 ? app_out_of_memory(app)
+                                                                          : finish_service(deploy, service, "new");
 }
 
 static int gather_all(Deploy *deploy) {
         AppDraft *draft = &deploy->project.draft;
-        const json_t *order = json_object_get(draft->version, "order");
-        json_auto_t *uploads = json_array();
 
-        for (size_t i = 0; i < json_array_size(order); i++) {
-                const json_t *own = json_object_get(json_object_get(draft->work, json_item(order, i)), "uploads");
+        version_foreach (draft->version, service) {
+                const json_t *own = json_object_get(json_object_get(draft->work, service->name), "uploads");
                 json_auto_t *files = NULL;
-                int code = project_gather(deploy->app.ui, &deploy->project, json_item(order, i), &files);
 
-                if (code != 0)
-                        return code;
-                code = seal(deploy, json_item(order, i), files, true);
-                if (code != 0)
-                        return code;
-                for (size_t k = 0; k < json_array_size(own); k++)
-                        if (app_list_add(uploads, json_text(json_array_get(own, k), "incoming")) < 0)
+                if (project_gather(deploy->app.ui, &deploy->project, service->name, &files) != 0 ||
+                    seal(deploy, service, files, true) != 0)
+                        return CLI_FAILED;
+                for (size_t i = 0; i < json_array_size(own); i++)
+                        if (list_add_once(&draft->version->uploads, json_text(json_array_get(own, i), "incoming")) <
+                                    0 ||
+                            list_add_once(&deploy->uploads, service->name) < 0)
                                 return app_out_of_memory(&deploy->app);
         }
-        return json_object_set(draft->version, "uploads", uploads) < 0 ? app_out_of_memory(&deploy->app) : 0;
+        return 0;
 }
 
 /* All are finished again, since a unit can depend on the text of another. */
 static int seal_all(Deploy *deploy) {
         const AppDraft *draft = &deploy->project.draft;
-        const json_t *order = json_object_get(draft->version, "order");
-        int code = app_check_lock(&deploy->app);
 
-        for (size_t i = 0; code == 0 && i < json_array_size(order); i++) {
-                const char *service = json_item(order, i),
-                           *at = strchr(json_text(app_service(draft->version, service), "bundle"), '@');
-                json_t *files = json_object_get(deploy->bundles, service);
+        if (app_check_lock(&deploy->app) != 0)
+                return CLI_FAILED;
+        version_foreach (draft->version, service) {
+                json_t *files = json_object_get(deploy->bundles, service->name);
+                const char *at = strchr(service->bundle, '@');
 
-                if (files)
-                        code = seal(deploy, service, files, false);
-                else if (at && json_object_get(draft->work, service))
-                        code = finish_service(deploy, service, at + 1);
-        }
-        return code;
-}
-
-/* As in Compose, a service whose profile is not selected is left as it is. */
-static int keep_other_profiles(Deploy *deploy) {
-        const json_t *current = deploy->app.current, *order = json_object_get(current, "order");
-        json_t *version = deploy->project.draft.version;
-
-        for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *service = json_item(order, i), *other;
-                json_t *record = app_service(current, service), *value;
-                bool is_whole = string_list_contains(&deploy->project.compose.disabled, service);
-
-                json_object_foreach (json_object_get(record, "needs"), other, value)
-                        is_whole &= app_service(version, other) != NULL;
-                if (is_whole && (json_object_set(json_object_get(version, "services"), service, record) < 0 ||
-                                 json_array_append(json_object_get(version, "order"), json_array_get(order, i)) < 0))
-                        return app_out_of_memory(&deploy->app);
+                if (files && seal(deploy, service, files, false) != 0)
+                        return CLI_FAILED;
+                if (!files && at && json_object_get(draft->work, service->name) &&
+                    finish_service(deploy, service, at + 1) != 0)
+                        return CLI_FAILED;
         }
         return 0;
 }
 
-static bool is_same_version(const json_t *a, const json_t *b) {
-        return b && json_equal(json_object_get(a, "services"), json_object_get(b, "services"));
+/* As in Compose, a service whose profile is not selected is left as it is. */
+static int keep_other_profiles(Deploy *deploy) {
+        AppDraft *draft = &deploy->project.draft;
+        Pairs *orders = &deploy->app.state.head.options.orders;
+
+        version_foreach (deploy->app.state.current, service) {
+                bool is_whole = string_list_contains(&deploy->project.compose.disabled, service->name);
+
+                for (size_t i = 0; i < service->n_needs; i++)
+                        is_whole &= version_service(draft->version, service->needs[i].service) != NULL;
+                if (!is_whole)
+                        continue;
+                if (version_copy_service(draft->version, service) < 0 ||
+                    string_list_add(&deploy->plan.left_out, service->name) < 0 ||
+                    (pairs_has(orders, service->name) &&
+                     pairs_set(&draft->orders, service->name, pairs_get(orders, service->name)) < 0))
+                        return app_out_of_memory(&deploy->app);
+        }
+        pairs_deinit(orders);
+        *orders = draft->orders;
+        draft->orders = (Pairs){0};
+        return 0;
 }
 
-static json_t *choose_version(App *app, json_t *drafted) {
+/* NULL without memory. */
+static Version *choose_version(App *app, Version *drafted) {
         _cleanup_free_ char *user = app_user();
 
-        if (is_same_version(drafted, app->current))
-                return app->current;
-        if (is_same_version(drafted, app->pending))
-                return app->pending;
-        return json_object_update_new(drafted,
-                                      json_pack("{s:I, s:I, s:I, s:s}", "number", json_int(app->head, "last") + 1,
-                                                "previous", json_int(app->head, "current"), "time",
-                                                (json_int_t)(clock_wall() / USEC_PER_SEC), "by", user)) < 0
-                       ? NULL
-                       : drafted;
+        if (version_has_same_services(drafted, app->state.current))
+                return app->state.current;
+        if (version_has_same_services(drafted, app->state.pending))
+                return app->state.pending;
+        drafted->number = app->state.head.last + 1;
+        drafted->previous = app->state.head.current;
+        drafted->time = clock_wall() / (WallUsec)USEC_PER_SEC;
+        return user && keep_text(&drafted->room, user, &drafted->by) == 0 ? drafted : NULL;
 }
 
 static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
@@ -204,7 +236,7 @@ static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
         int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app);
 
-        code = code ?: project_remember_published(app->ui, &deploy->project, deploy->names, app->head);
+        code = code ?: project_remember_published(app->ui, &deploy->project, deploy->names, &app->state.head.options);
         code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
         project_print_warnings(app->ui, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
@@ -215,50 +247,60 @@ static int prepare(Deploy *deploy) {
                        ?: app_resolve_images(app, &deploy->project.draft, deploy->pull, build);
         if (code != 0)
                 return code;
-        code = project_settle_copies(app->ui, &deploy->project, deploy->copies, app->head);
+        code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, &app->state.head.options);
         if (code != 0)
                 return code;
         code = takeover_plan(&deploy->takeover);
         if (code != 0)
                 return code;
-        return gather_all(deploy) ?: keep_other_profiles(deploy);
+        if (find_lacking(deploy) != 0 || gather_all(deploy) != 0)
+                return CLI_FAILED;
+        return keep_other_profiles(deploy);
+}
+
+static int carry_out(Deploy *deploy) {
+        App *app = &deploy->app;
+        Version *drafted = deploy->project.draft.version;
+        RolloutRequest *request = &deploy->change.request;
+
+        if (takeover_confirm(&deploy->takeover, deploy->plan.has_changes, deploy->change.yes) != 0 ||
+            app_ask_terms(app, drafted, deploy->change.yes) != 0 ||
+            (!deploy->no_copy && app_copy_before(app, drafted, &deploy->copied) != 0) ||
+            takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
+                return CLI_FAILED;
+        request->verb = CHANGE_DEPLOY;
+        request->version = choose_version(app, drafted);
+        request->unselected = &deploy->plan.left_out;
+        request->uploads = &deploy->uploads;
+        request->copies = &deploy->copied;
+        deploy->change.work = deploy->project.draft.work;
+        return request->version ? app_switch(app, &deploy->change) : app_out_of_memory(app);
 }
 
 static int run(Deploy *deploy) {
         App *app = &deploy->app;
-        AppChange change = {.yes = deploy->yes};
-        json_auto_t *version = NULL;
-        bool changes = false;
-        int code = prepare(deploy) ?: app_show_plan(app, deploy->project.draft.version, deploy->bundles, &changes);
+        const int code = prepare(deploy);
 
         if (code != 0)
                 return code;
+        deploy->plan.version = deploy->project.draft.version;
+        deploy->plan.bundles = deploy->bundles;
+        if (app_show_plan(app, &deploy->plan) != 0)
+                return CLI_FAILED;
         app_warn_of_unfit_machines(app, &deploy->project.draft);
-        if (!changes && !deploy->pull)
-                printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
-        if (changes)
+        if (deploy->plan.has_changes)
                 app_suggest_published(&deploy->project.draft);
-        code = takeover_confirm(&deploy->takeover, changes, deploy->yes)
-                       ?: app_ask_terms(app, deploy->project.draft.version, deploy->yes);
-        if (code != 0)
-                return code;
-        code = deploy->no_copy ? 0 : app_copy_before(app, deploy->project.draft.version);
-        if (code != 0)
-                return code;
-        code = takeover_copy(&deploy->takeover) ?: seal_all(deploy);
-        if (code != 0)
-                return code;
-        version = json_incref(choose_version(app, deploy->project.draft.version));
-        change.work = deploy->project.draft.work;
-        return version ? app_switch(app, version, &change) : app_out_of_memory(app);
+        else if (!deploy->pull)
+                printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
+        return carry_out(deploy);
 }
 
 static int read_copy_options(FleetGroup *group, Deploy *deploy) {
-        for (AppCopyKey key = 0; key < APP_COPY_KEYS; key++) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++) {
                 Error error = {.text = "out of memory"};
 
                 if (deploy->copy_options[key] &&
-                    app_copying_read_option(key, deploy->copy_options[key], deploy->copies, &error) < 0)
+                    app_copying_read_option(key, deploy->copy_options[key], &deploy->copies, &error) < 0)
                         return fleet_refuse(group, "%s", error.text);
         }
         return 0;
@@ -276,8 +318,7 @@ static int read_names(FleetGroup *group, const StringList *list, bool takes_back
 
 static int run_deploy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_(deploy_deinit)
-                Deploy deploy = {.bundles = json_object(), .copies = json_object(), .names = json_object()};
+        _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object(), .names = json_object()};
         const Option options[] = {
                 {"file", 'f', OPTION_LIST, "FILE", NULL, "a Compose file; later ones override earlier ones",
                  &deploy.request.files, NULL},
@@ -295,22 +336,24 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name", &deploy.unpublish, NULL},
                 {"copy-every", 0, OPTION_STRING, "TIME", NULL,
                  "copy the data to another machine this often, such as 1h, or never; the cluster remembers this",
-                 &deploy.copy_options[APP_COPY_EVERY], NULL},
+                 &deploy.copy_options[COPY_KEY_EVERY], NULL},
                 {"copy-keep", 0, OPTION_STRING, "TIME", NULL, "keep a copy of each day for this long (default: 7d)",
-                 &deploy.copy_options[APP_COPY_KEEP], NULL},
+                 &deploy.copy_options[COPY_KEY_KEEP], NULL},
                 {"copy-pause", 0, OPTION_STRING, "TIME", NULL,
-                 "pause the services for a copy at most this long (default: 10s)", &deploy.copy_options[APP_COPY_PAUSE],
+                 "pause the services for a copy at most this long (default: 10s)", &deploy.copy_options[COPY_KEY_PAUSE],
                  NULL},
                 {"copy-to", 0, OPTION_STRING, "MACHINE,…", NULL,
-                 "keep the copies only on these machines; \"\": on any voter", &deploy.copy_options[APP_COPY_TO], NULL},
+                 "keep the copies only on these machines; \"\": on any voter", &deploy.copy_options[COPY_KEY_TO], NULL},
                 APP_NO_COPY_OPTION(deploy.no_copy),
+                APP_WAIT_OPTION(deploy.change),
+                APP_NO_ROLLBACK_OPTION(deploy.change),
                 {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
                  NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
                  "where to copy the data of docker compose from: a machine, docker, or none", &deploy.takeover.from,
                  NULL},
                 {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
-                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.yes, NULL},
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.change.yes, NULL},
                 {0},
         };
         int code;
@@ -333,7 +376,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
         if (project_is_empty(&group->ui, &deploy.project) && !deploy.print)
                 return CLI_FAILED;
         if (deploy.print)
-                return project_print(&group->ui, &deploy.project, &deploy.scale, deploy.copies, deploy.names);
+                return project_print(&group->ui, &deploy.project, &deploy.scale, &deploy.copies, deploy.names);
         deploy.app = app_of_group(group, deploy.project.compose.name);
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;

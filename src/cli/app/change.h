@@ -1,0 +1,141 @@
+#pragma once
+/*
+ * What "faering deploy" and the verbs of "faering app" share on top of app/deploy: the plan that they print, and the
+ * rollout that they watch. Functions return 0, or the exit code after they have said why.
+ */
+#include "app/deploy/app.h"
+#include "app/rollout/rollout.h"
+#include "cli/fleet-group.h"
+
+static inline App app_of_group(FleetGroup *group, const char *name) {
+        return (App){.fleet = &group->client, .ui = &group->ui, .name = name};
+}
+
+static inline int app_open_in(App *app, FleetGroup *group, const char *name, bool changes) {
+        *app = app_of_group(group, name);
+        return app_open(app, changes);
+}
+
+/* The group that an App of these two functions belongs to. */
+static inline FleetGroup *app_group(const App *app) {
+        return container_of(app->fleet, FleetGroup, client);
+}
+
+/* ---- drive.c ---- */
+
+typedef struct AppChange {
+        RolloutRequest request;
+        const json_t *work; /* AppDraft.work, for its uploads; may be NULL */
+        bool yes;           /* to questions about volumes */
+
+        /* What came of it. */
+        RolloutStep result; /* the last step, without its actions */
+        Error failure;
+} AppChange;
+
+#define APP_WAIT_OPTION(change)                                                                                        \
+        {"wait",                                                                                                       \
+         0,                                                                                                            \
+         OPTION_CALL,                                                                                                  \
+         "TIME",                                                                                                       \
+         NULL,                                                                                                         \
+         "how long a service may run before it works (default with data: 3m)",                                         \
+         &(change).request.wait,                                                                                       \
+         app_read_wait}
+#define APP_NO_ROLLBACK_OPTION(change)                                                                                 \
+        {"no-rollback",                                                                                                \
+         0,                                                                                                            \
+         OPTION_SWITCH,                                                                                                \
+         NULL,                                                                                                         \
+         NULL,                                                                                                         \
+         "if a service fails, leave everything as it is",                                                              \
+         &(change).request.no_rollback,                                                                                \
+         NULL}
+
+int app_read_wait(void *target, const char *text, Error *error);
+
+/* Runs the rollout to its end. 0 means only that: `result` says how it has ended. */
+int app_drive(App *app, AppChange *change);
+
+/* ---- preview.c ---- */
+
+/* Only says what that would do. The request names its services. */
+int app_preview(App *app, const RolloutRequest *request);
+
+/* ---- switch.c ---- */
+
+/* Makes the request's version the current one, or goes back to that if it fails. */
+int app_switch(App *app, AppChange *change);
+
+/* ---- published.c ---- */
+
+/* Sets `routes`, and fails if another owner has one of the version's names. */
+int app_check_published(App *app, const Version *version);
+
+/* Print the plan's lines about the version's names, and the options that would replace labels for Traefik. */
+void app_describe_published(const App *app, const Version *version);
+void app_suggest_published(const AppDraft *draft);
+
+/* Lets the entrance ask about its CA, if the version has a new name. */
+int app_ask_terms(App *app, const Version *version, bool yes);
+
+/* A row for each name, with "url", "service", "port", "certificate" and "problem". The caller releases them. */
+json_t *app_list_published(const App *app, const Version *version);
+
+/* ---- plan.c ---- */
+
+/* Zeroed but for the first two, it is ready. */
+typedef struct AppPlan {
+        const Version *version; /* to switch to */
+        const json_t *bundles;  /* service → the entries of a bundle that is not stored yet; may be NULL */
+        bool has_changes;       /* there is anything to confirm */
+        StringList left_out;    /* the services that do not change, and cannot start while a machine is away */
+} AppPlan;
+
+void app_plan_deinit(AppPlan *plan);
+#define _cleanup_app_plan_ _cleanup_(app_plan_deinit)
+
+/* Fails if the cluster cannot run the version. */
+int app_check_plan(App *app, AppPlan *plan);
+
+/* The same, and prints what a switch to the version would do. */
+int app_show_plan(App *app, AppPlan *plan);
+
+/* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
+int app_compare(App *app, const Service *from, const Service *to, const json_t *files, json_t *phrases);
+
+/* ---- copies.c ---- */
+
+/* Whether the switch to the version changes the service's settings for copies; whether it is the first to ask for copies. */
+bool app_copies_change(const App *app, const Version *version, const Service *service);
+bool app_copies_begin(const App *app, const Version *version);
+
+/* Prints the plan's line about the copies of the version's data, if it has data. */
+void app_describe_copies(const App *app, const Version *version);
+
+/* Copies the data of the services that the switch to the version replaces or removes; all data if it runs a job. It sets
+ * the ID of each copy for a volume of its group. */
+int app_copy_before(App *app, const Version *version, Pairs *copies);
+/* Only says whose data that would copy. */
+int app_preview_copy(App *app, const Version *version);
+#define APP_NO_COPY_OPTION(no_copy)                                                                                    \
+        {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
+
+/* Waits some seconds for the first copy of each group, and says where it is or why there is none. */
+void app_report_first_copy(App *app);
+
+/* ---- control.c ---- */
+
+/* Adds the services that those in the list depend on, directly or not. An optional one is left out while its machine is away. */
+int app_add_dependencies(const App *app, const Version *version, StringList *services);
+
+/* Fails if one of the services needs data on a machine that is away. */
+int app_check_present(const App *app, const Version *version, const StringList *services);
+
+/* Starts, restarts or stops the request's services, and records that. `named` are those that the user has named. */
+int app_control(App *app, AppChange *change, const StringList *named);
+
+/* ---- remove.c ---- */
+
+/* Asks, and removes the application. */
+int app_remove(App *app, bool yes);
