@@ -77,23 +77,23 @@ const UnitPublished *networking_find_published(const UnitNetworking *networking,
 
 /* ---- instances ---- */
 
-static void drop_instance(DirectoryUnit *unit, Instance *instance) {
+static void drop_instance(DirectoryUnit *unit, DirectoryInstance *instance) {
         free(instance->machine);
         text_deinit(&instance->text);
         *instance = unit->instances[--unit->n_instances];
 }
 
-static Instance *find_instance(DirectoryUnit *unit, const char *machine) {
+static DirectoryInstance *find_instance(DirectoryUnit *unit, const char *machine) {
         for (size_t i = 0; i < unit->n_instances; i++)
                 if (str_equals(unit->instances[i].machine, machine))
                         return &unit->instances[i];
         return NULL;
 }
 
-static Instance *add_instance(DirectoryUnit *unit, const char *machine) {
+static DirectoryInstance *add_instance(DirectoryUnit *unit, const char *machine) {
         if (array_reserve(&unit->instances, &unit->capacity, unit->n_instances + 1) < 0)
                 return NULL;
-        unit->instances[unit->n_instances] = (Instance){.machine = strdup(machine)};
+        unit->instances[unit->n_instances] = (DirectoryInstance){.machine = strdup(machine)};
         return unit->instances[unit->n_instances].machine ? &unit->instances[unit->n_instances++] : NULL;
 }
 
@@ -108,7 +108,7 @@ static Fitness judge(const StateRecord *state) {
 /* The store forgets a text some time after its unit has got another. The unit's present one is then the best guess. */
 static int take_state(const Directory *directory, DirectoryUnit *unit, const char *machine,
                       const RegistryState *state) {
-        Instance *instance = find_instance(unit, machine) ?: add_instance(unit, machine);
+        DirectoryInstance *instance = find_instance(unit, machine) ?: add_instance(unit, machine);
         const RegistryUnit *known = registry_unit(directory->registry, unit->name);
         const char *hash = state->record.hash, *source = registry_text(directory->registry, hash);
 
@@ -130,7 +130,7 @@ static bool is_instance(const DirectoryUnit *unit, const RegistryState *state) {
 /* `wholesale`: states may have gone without their agents' doing. */
 static int refresh_instances(const Directory *directory, DirectoryUnit *unit, bool wholesale) {
         for (size_t i = unit->n_instances; i > 0; i--) {
-                Instance *instance = &unit->instances[i - 1];
+                DirectoryInstance *instance = &unit->instances[i - 1];
                 const RegistryState *state = registry_state(directory->registry, instance->machine, unit->name);
 
                 instance->stateless |= wholesale;
@@ -253,7 +253,7 @@ bool directory_update(Directory *directory, RegistryChange change, const char *s
 
 static void settle_unit(Directory *directory, DirectoryUnit *unit, Usec now) {
         for (size_t i = unit->n_instances; i > 0; i--) {
-                Instance *instance = &unit->instances[i - 1];
+                DirectoryInstance *instance = &unit->instances[i - 1];
                 const RegistryMachine *machine = registry_machine(directory->registry, instance->machine);
                 Usec end;
 
@@ -288,7 +288,7 @@ bool directory_is_placed(const Directory *directory, const char *name, const cha
                str_equals(known->source ?: "", machine);
 }
 
-Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const Instance *instance) {
+Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const DirectoryInstance *instance) {
         if (!directory_is_placed(directory, unit->name, instance->machine))
                 return FITNESS_NONE;
         return instance->doubted ? min_of(instance->fitness, (Fitness)FITNESS_DOUBTFUL) : instance->fitness;
@@ -311,7 +311,7 @@ bool directory_has_substitute(const Directory *directory, const char *name, cons
                 const DirectoryUnit *unit = entry->value;
 
                 for (size_t i = 0; i < unit->n_instances; i++) {
-                        const Instance *instance = &unit->instances[i];
+                        const DirectoryInstance *instance = &unit->instances[i];
 
                         if ((!str_equals(unit->name, name) || !str_equals(instance->machine, machine)) &&
                             share_a_name(networking, &instance->text.networking) &&

@@ -21,7 +21,7 @@ typedef struct DirectoryText {
         bool global;
 } DirectoryText;
 
-typedef struct Instance {
+typedef struct DirectoryInstance {
         char *machine;
         DirectoryText text; /* that runs there */
         uint32_t address;   /* as that machine says; 0: it has none */
@@ -29,12 +29,12 @@ typedef struct Instance {
         Fitness fitness;    /* by its state */
         bool stateless;     /* its state went together with all others of its machine */
         Usec doubted;       /* since when it is stateless or its machine is away; 0: it is not */
-} Instance;
+} DirectoryInstance;
 
 typedef struct DirectoryUnit {
         char *name;
         DirectoryText wanted; /* zeroed if the unit is gone, or has none of the keys any more */
-        Instance *instances;
+        DirectoryInstance *instances;
         size_t n_instances, capacity;
 } DirectoryUnit;
 
@@ -58,7 +58,7 @@ int directory_settle(Directory *directory, Usec now);
 /* Whether the store wants the unit on that machine. */
 bool directory_is_placed(const Directory *directory, const char *unit, const char *machine);
 
-Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const Instance *instance);
+Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const DirectoryInstance *instance);
 
 /* Whether an instance other than that of `unit` on `machine` takes connections for one of these names. */
 bool directory_has_substitute(const Directory *directory, const char *unit, const char *machine,

@@ -21,7 +21,7 @@ typedef struct Member {
         const OwnMember *own; /* NULL: it is on another machine */
         const UnitNetworking *networking;
         const DirectoryUnit *unit; /* these two are NULL while the mirror does not show an own member */
-        const Instance *instance;
+        const DirectoryInstance *instance;
 } Member;
 
 /* A service, and one instance of it. Each also has one without an address. */
@@ -197,7 +197,7 @@ static int find_members(Draft *draft, const Map *own) {
                 const DirectoryUnit *unit = entry->value;
 
                 for (size_t i = 0; i < unit->n_instances; i++) {
-                        const Instance *one = &unit->instances[i];
+                        const DirectoryInstance *one = &unit->instances[i];
                         const Member member = {one->address, one->index, NULL, &one->text.networking, unit, one};
 
                         if (map_get(&draft->peers, slice_from(one->machine)) &&

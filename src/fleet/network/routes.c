@@ -23,7 +23,7 @@ static int compare_claims(const void *x, const void *y) {
 }
 
 /* NULL: the instance cannot be reached. */
-static const char *address_of(const Registry *registry, const Instance *instance, AddressText *room) {
+static const char *address_of(const Registry *registry, const DirectoryInstance *instance, AddressText *room) {
         const RegistryMachine *machine = registry_machine(registry, instance->machine);
         const char *address = machine ? machine->record.address : NULL;
         struct in6_addr parsed;
@@ -38,7 +38,7 @@ static const char *address_of(const Registry *registry, const Instance *instance
 /* Replaces the backends as soon as it finds a fitter instance. An instance of an earlier text keeps that text's port. */
 static int add_backends(const Directory *directory, const Claim *claim, Fitness *best, json_t *backends) {
         for (size_t i = 0; i < claim->unit->n_instances; i++) {
-                const Instance *instance = &claim->unit->instances[i];
+                const DirectoryInstance *instance = &claim->unit->instances[i];
                 const UnitPublished *own = networking_find_published(&instance->text.networking, claim->published);
                 const Fitness fitness = directory_fitness(directory, claim->unit, instance);
                 AddressText room;
