@@ -27,6 +27,7 @@ typedef struct ComposePlaces ComposePlaces;
 
 typedef struct ComposeProject {
         char *name, *directory;
+        bool is_named;           /* by an option, a variable or the file, and not after its folder */
         json_t *model;           /* services of inactive profiles are left out */
         json_t *variables;       /* name → value: the shell's and those of .env */
         StringList disabled;     /* names of the services of inactive profiles */

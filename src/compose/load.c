@@ -196,6 +196,10 @@ static void apply_includes(Loader *l, json_t *document, const json_t *resets, co
         json_array_foreach (includes, i, include) {
                 const json_t *model = load_included(l, include, chain);
 
+                if (json_object_get(model, "x-faering"))
+                        loader_check(l, compose_warn(l->project, model, "x-faering",
+                                                     "x-faering has no effect at the top of an included file: move it "
+                                                     "into the services, or into the main file"));
                 for (const Field *section = schema_project.below; section->name; section++)
                         json_object_foreach (json_object_get(model, section->name), name, item) {
                                 json_t *to = model_member(l, document, section->name), *own = json_object_get(to, name);
@@ -245,6 +249,7 @@ static void set_name(Loader *l, const Source *sources, size_t n) {
                         if (entry && entry->value->text.length > 0)
                                 text = json_as_text(where = document_convert(l, sources[i].start, entry, &resets));
                 }
+        l->project->is_named = given[0] || where;
         name = l->project->name = calloc(strlen(text) + 1, 1);
         if (!name) {
                 loader_check(l, -ENOMEM);
