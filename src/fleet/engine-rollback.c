@@ -60,7 +60,9 @@ static UnitVerdict look_at(const Engine *engine, const Picture *picture, const P
                 Decision decision = schedule_decide(picture, pictured);
 
                 (void)schedule_describe(&decision, room);
-                return verdict_of_reason(schedule_is_hopeless(&decision) ? REASON_UNPLACEABLE : REASON_WAITS,
+                return verdict_of_reason(cluster_is_hopeless(engine->registry, picture, pictured, &decision)
+                                                 ? REASON_UNPLACEABLE
+                                                 : REASON_WAITS,
                                          buffer_string(room) ?: "");
         }
         /* There is no state while its machine is away, or checks its volumes. */

@@ -2,9 +2,11 @@
 
 #include <errno.h>
 
+#include "fleet/registry/copies.h"
 #include "fleet/registry/disks.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/move.h"
 #include "fleet/schedule/teams.h"
 
 /* Machines that are kept from one unit; of more, some are tried again. */
@@ -216,4 +218,17 @@ const char *cluster_lingering_member(Cluster *cluster, const char *machine, cons
                                 return picture_unit_name(known->team->members.items[i]);
         }
         return NULL;
+}
+
+/* The volumes of a group get their new home one after the other. The engine may also be about to move the group. */
+bool cluster_is_hopeless(const Registry *registry, const Picture *picture, const PictureUnit *unit, const Decision *decision) {
+        if (!schedule_is_hopeless(decision))
+                return false;
+        map_foreach(registry_transfers(registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (decision->volume && transfer->step == STEP_SWITCHING && json_object_get(transfer->volumes, decision->volume))
+                        return false;
+        }
+        return !schedule_team_will_move(picture, unit);
 }

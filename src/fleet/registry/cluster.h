@@ -1,6 +1,7 @@
 #pragma once
 /* The scheduler's picture, kept in step with the registry's mirror. */
 #include "fleet/registry/registry.h"
+#include "fleet/schedule/schedule.h"
 
 typedef struct Cluster {
         Registry *registry; /* borrowed */
@@ -30,3 +31,6 @@ const char *cluster_lingering_member(Cluster *cluster, const char *machine, cons
 
 /* The unit's requirements from its text; -EBADMSG: it cannot be parsed. */
 int cluster_read_requirements(const RegistryUnit *unit, UnitRequirements *ret);
+
+/* Whether waiting will not help a unit for which the scheduler has made that decision. */
+bool cluster_is_hopeless(const Registry *registry, const Picture *picture, const PictureUnit *unit, const Decision *decision);
