@@ -9,6 +9,7 @@
 
 #include "base/time-text.h"
 #include "fleet/agent/attempt.h"
+#include "fleet/registry/runs.h"
 
 enum {
         LOG_LINES = 60,
@@ -132,6 +133,8 @@ static void revive_dependents(const AgentUnit *recovered) {
 }
 
 void attempt_succeed(Attempt *attempt) {
+        const RegistryUnit *wanted = registry_unit(attempt->unit->agent->registry, attempt->unit->name);
+
         attempt_end_watch(attempt);
         end_readings(attempt);
         if (attempt->failed > 0) {
@@ -140,6 +143,9 @@ void attempt_succeed(Attempt *attempt) {
                 revive_dependents(attempt->unit);
         }
         forget_transients(attempt);
+        if (wanted && registry_state_is_dated(attempt->unit->agent->registry, wanted) &&
+            str_equals(attempt->unit->state.sub, "running"))
+                attempt_plan(attempt, &attempt->steady_at, VERDICT_STEADY);
         agent_follow_ports(attempt->unit);
         agent_touch_state(attempt->unit);
 }
@@ -391,7 +397,8 @@ void agent_attempt_adopt(AgentUnit *unit) {
         attempt->begun = now.since;
         attempt->failed = (unsigned)min_of(state->record.retries, (uint64_t)INT32_MAX);
         if (is_under_way(now.active, now.sub)) {
-                if (*state->record.progress)
+                if (*state->record.progress || state->record.young ||
+                    (state->record.since > 0 && state->record.since != (uint64_t)now.since / USEC_PER_SEC))
                         attempt_begin_watch(attempt);
         } else if (attempt->failed > 0) {
                 attempt->text = strdup(state->record.text);
@@ -437,6 +444,7 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
         if (!attempt)
                 return;
         record->retries = attempt->failed;
+        record->young = attempt->steady_at > 0;
         if (attempt->phase != RETRY_NONE) {
                 record->load = "loaded";
                 record->active = record->sub = "failed";
@@ -464,6 +472,10 @@ static void tend(Attempt *attempt, Usec now) {
 
         if (attempt->look_at && attempt->look_at <= now)
                 attempt_look(attempt);
+        if (attempt->steady_at && attempt->steady_at <= now) {
+                attempt->steady_at = 0;
+                agent_touch_state(unit);
+        }
         if (attempt->read_at && attempt->read_at <= now && !attempt->log)
                 read_log(attempt);
         if (attempt->phase != RETRY_WAITING || attempt->again > now)
@@ -485,6 +497,7 @@ void agent_tend_attempts(Agent *agent) {
 
                 tend(attempt, agent->now);
                 agent->attempts_next = min_of(agent->attempts_next, attempt->look_at ?: USEC_INFINITY);
+                agent->attempts_next = min_of(agent->attempts_next, attempt->steady_at ?: USEC_INFINITY);
                 if (!attempt->log)
                         agent->attempts_next = min_of(agent->attempts_next, attempt->read_at ?: USEC_INFINITY);
                 if (attempt->phase == RETRY_WAITING)

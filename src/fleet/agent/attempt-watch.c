@@ -15,7 +15,7 @@ void attempt_end_watch(Attempt *attempt) {
                 attempt->unit->agent->host->cancel(take_ptr(attempt->look));
         free(take_ptr(attempt->progress));
         attempt->starting = attempt->seen_running = false;
-        attempt->look_at = attempt->absent_since = attempt->engine_missed = 0;
+        attempt->look_at = attempt->steady_at = attempt->absent_since = attempt->engine_missed = 0;
 }
 
 void attempt_begin_watch(Attempt *attempt) {

@@ -30,6 +30,7 @@ struct Attempt {
         bool starting;  /* the container is not known to run yet */
         char *progress; /* what happens meanwhile; NULL: nothing special */
         Usec look_at;   /* 0: no look is planned */
+        Usec steady_at; /* when the container will have run for VERDICT_STEADY; 0: it has, or it does not run */
         Usec watched_since;
         Usec client_seen;    /* when a client was last seen, or could first have been */
         Usec absent_since;   /* 0: the last look found the container */

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "fleet/api/volume-waits.h"
+#include "fleet/registry/cluster.h"
 #include "fleet/registry/runs.h"
 #include "net/url.h"
 
@@ -22,6 +23,7 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
         json_field_u64(json, "retries", record->retries);
         json_field_u64(json, "since", record->since);
         json_field_bool(json, "interrupted", record->interrupted);
+        json_field_bool(json, "young", record->young);
         json_field_u64(json, "closedPort", record->closed_port);
 }
 
@@ -35,8 +37,7 @@ static int write_wait(JsonWriter *json, const Registry *registry, const Picture 
         if (wanted && !unit->target) {
                 Decision decision = schedule_decide(picture, unit);
 
-                /* the engine may be about to move its group to a machine that suits it */
-                hopeless = schedule_is_hopeless(&decision) && !schedule_team_will_move(picture, unit);
+                hopeless = cluster_is_hopeless(registry, picture, unit, &decision);
                 if (!decision.machine)
                         (void)schedule_describe(&decision, &why);
         } else if (wanted && !unit->target->present) {
@@ -65,7 +66,7 @@ static int write_instance(JsonWriter *json, const Registry *registry, const Pict
         json_field_string(json, "address", machine ? machine->record.address ?: "" : "");
         json_field_bool(json, "present", machine && machine->present);
         write_state(json, state);
-        json_field_bool(json, "restartable", state && state->record.round > 0);
+        json_field_bool(json, "restartable", !state || state->record.round > 0);
         json_field_bool(json, "restarting",
                         state && state->record.round > 0 &&
                                 state->record.round != registry_done(registry, unit->name)->round + 1);

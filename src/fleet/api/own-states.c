@@ -26,6 +26,8 @@ static void write_state(JsonWriter *json, const RegistryMachine *machine, const 
                 json_field_u64(json, "retries", record->retries);
         if (record->interrupted)
                 json_field_bool(json, "interrupted", true);
+        if (record->young)
+                json_field_bool(json, "young", true);
         if (record->closed_port > 0)
                 json_field_u64(json, "closedPort", record->closed_port);
         json_end_object(json);

@@ -97,6 +97,8 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_bool(&json, "interrupted", true);
         if (record->round > 0)
                 json_field_u64(&json, "round", record->round);
+        if (record->young)
+                json_field_bool(&json, "young", true);
         if (record->closed_port > 0)
                 json_field_u64(&json, "closedPort", record->closed_port);
         if (record->awaits && *record->awaits)
@@ -309,6 +311,7 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.since = read_amount(object, "since");
                 record.finished = read_amount(object, "finished");
                 record.round = read_amount(object, "round");
+                record.young = json_is_true(json_object_get(object, "young"));
                 record.closed_port = (uint16_t)read_amount(object, "closedPort");
                 record.interrupted = json_is_true(json_object_get(object, "interrupted"));
                 record.leaving = json_is_true(json_object_get(object, "leaving"));

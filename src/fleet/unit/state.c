@@ -20,6 +20,7 @@ StateRecord state_record_borrow(const json_t *row) {
                 .retries = json_amount(row, "retries"),
                 .interrupted = json_flag(row, "interrupted"),
                 .closed_port = (uint16_t)json_amount(row, "closedPort"),
+                .young = json_flag(row, "young"),
                 .awaits = "",
                 .since = json_amount(row, "since"),
                 .address = "",

@@ -42,6 +42,7 @@ typedef struct StateRecord {
         uint64_t finished;    /* Once=: it has finished in round `finished` - 1 of its DoneRecord; 0: it has not */
         uint64_t round;       /* its run belongs to round `round` - 1 of its DoneRecord; 0: its agent does not say */
         uint16_t closed_port; /* a port of its Publish= that has accepted no connection in this run; 0: there is none */
+        bool young;           /* its container has not been running for VERDICT_STEADY yet */
         const char *address;  /* of its container in the cluster network; may be "" or NULL */
         bool leaving;         /* it is about to be stopped, and takes no new connections */
         char *room;           /* what was read, and the strings lie in; NULL: they are somebody else's */

@@ -86,6 +86,7 @@ UnitVerdict unit_verdict(const StateRecord *state, bool is_oneshot) {
         verdict.crash = state->ended;
         verdict.is_up = is_up(state);
         verdict.is_launched = state->launched;
+        verdict.is_young = state->young;
         verdict.port = state->closed_port;
         verdict.run = state->since;
         return verdict;
@@ -208,6 +209,9 @@ WatchOutcome verdict_watch(Watch *watch, const WatchTerms *terms, const UnitVerd
                 return WATCH_PASSED;
         if (verdict.kind != VERDICT_WORKS)
                 return check_time(watch, terms, &verdict, now, why);
+        if (verdict.is_young &&
+            terms->steady >= VERDICT_STEADY) /* the silence of a machine that has died proves nothing */
+                return WATCH_OPEN;
         if (is_due(watch, watch->works_since + max_of(terms->steady, *verdict.crash ? STEADY_AFTER_CRASH : 0), now))
                 return WATCH_PASSED;
         return WATCH_OPEN;

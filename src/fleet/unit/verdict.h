@@ -56,6 +56,7 @@ typedef struct UnitVerdict {
         const char *crash; /* why it last failed or was restarted since fleet started it */
         bool is_up;        /* the supervisor calls it active */
         bool is_launched;  /* fleet has started it. Otherwise the verdict is about an earlier start, or a timer's */
+        bool is_young;     /* its agent has yet to confirm that it has run for VERDICT_STEADY */
         uint16_t port;     /* of REASON_PORT_CLOSED */
         uint64_t run;      /* differs from one run of its program to the next, if its agent dates them */
 } UnitVerdict;
