@@ -209,6 +209,8 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         r = app_check_top_keys(input->project, error);
         if (r < 0)
                 return r;
+        if (app_find_misplaced(input->project) < 0)
+                return -ENOMEM;
         draft->version = version_new(input->project->name);
         draft->work = json_object();
         r = jobs && order && draft->version && draft->work ? put_in_order(services, order) : -ENOMEM;

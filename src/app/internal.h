@@ -55,6 +55,9 @@ int app_read_copy_keys(const ComposeProject *project, const json_t *own, CopySet
 int app_keep_copy_keys(Service *service, const CopySettings *settings);
 int app_read_before_copy(Drafting *service, const json_t *own, Error *error);
 
+/* misplaced.c: warns of each x-faering that has no effect. -ENOMEM. */
+int app_find_misplaced(ComposeProject *project);
+
 /* schedule.c: appends the values of OnCalendar= for a calendar expression of systemd, or for a line of cron. */
 int app_schedule_read(const char *text, json_t *calendars, Error *error);
 
@@ -62,3 +65,6 @@ int app_schedule_read(const char *text, json_t *calendars, Error *error);
 int app_check_top_keys(const ComposeProject *project, Error *error);
 int app_draft_own_keys(Drafting *service, Error *error);
 int app_draft_unit(Drafting *service, const json_t *body, Error *error);
+
+/* unit-settings.c: the key of x-faering that is like this one, or NULL. */
+const char *app_nearest_own_key(const char *key);

@@ -3,6 +3,7 @@ app_sources = files(
   'copying.c',
   'diff.c',
   'draft.c',
+  'misplaced.c',
   'model/application.c',
   'model/head.c',
   'model/instance.c',

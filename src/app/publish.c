@@ -228,6 +228,25 @@ static int check_reachable(Drafting *service, const json_t *body, Error *error) 
 }
 
 /* The names are sorted, so that their order in the file and in the head does not change the unit. */
+/* "8080:80" gives the machine the port 8080, and the entrance connects to the container. */
+static int warn_of_machine_port(Drafting *service, const char *port) {
+        const json_t *entry, *mistaken = NULL;
+        size_t i;
+
+        json_array_foreach (json_object_get(service->model, "ports"), i, entry) {
+                if (json_int(entry, "target") == strtol(port, NULL, 10))
+                        return 0;
+                if (str_equals(json_text(entry, "published"), port))
+                        mistaken = entry;
+        }
+        if (!mistaken)
+                return 0;
+        return compose_warn(service->project, mistaken, NULL,
+                            "the published port %s is that of the machine, but the entrance connects to the container. "
+                            "Did you mean %s:%lld?",
+                            port, service->name, (long long)json_int(mistaken, "target"));
+}
+
 int app_draft_published(Drafting *service, json_t *body, Error *error) {
         _cleanup_string_list_ StringList names = {0};
         const json_t *target;
@@ -243,7 +262,8 @@ int app_draft_published(Drafting *service, json_t *body, Error *error) {
         for (size_t i = 0; i < names.length; i++) {
                 const char *port = json_text(service->published, names.items[i]) + strlen(service->name) + 1;
 
-                if (pairs_set(&service->record->publish, names.items[i], port) < 0)
+                if (pairs_set(&service->record->publish, names.items[i], port) < 0 ||
+                    warn_of_machine_port(service, port) < 0)
                         return -ENOMEM;
         }
         return check_reachable(service, body, error)

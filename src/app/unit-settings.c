@@ -58,18 +58,23 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
         return 0;
 }
 
-/* `node` is a service, or the whole model. */
-static int check_keys(const ComposeProject *project, const json_t *node, Error *error) {
+const char *app_nearest_own_key(const char *key) {
         static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to",
                                            "machines",    "publish", /* also at the top */
                                            "before_copy", "once",      "schedule",   "shared"};
+
+        return suggest_nearest(key, keys, ARRAY_SIZE(keys));
+}
+
+/* `node` is a service, or the whole model. */
+static int check_keys(const ComposeProject *project, const json_t *node, Error *error) {
         json_t *own = json_object_get(node, "x-faering"), *value;
         const char *key;
 
         if (own && !json_is_object(own) && !json_is_null(own))
                 return compose_refuse(project, node, "x-faering", error, "x-faering must be a mapping");
         json_object_foreach (own, key, value) {
-                const char *near = suggest_nearest(key, keys, ARRAY_SIZE(keys));
+                const char *near = app_nearest_own_key(key);
 
                 if (!near || !str_equals(near, key))
                         return compose_refuse(project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
