@@ -7,6 +7,7 @@ app_sources = files(
   'model/application.c',
   'model/head.c',
   'model/instance.c',
+  'model/origin.c',
   'model/pairs.c',
   'model/units.c',
   'model/version-json.c',

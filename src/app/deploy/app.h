@@ -29,6 +29,7 @@ typedef struct App {
         /* For the plan: */
         Pairs homes;                    /* new volume → the ID of the machine that has its data */
         Pairs planned;                  /* unit → the ID of the machine that the plan has named */
+        Pairs pins;                     /* those of them that must get just that machine, if they have none */
         StringList crowded;             /* the services that have no room for an additional instance */
         json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */

@@ -14,6 +14,7 @@ void app_deinit(App *app) {
         json_decref(app->foreign);
         pairs_deinit(&app->homes);
         pairs_deinit(&app->planned);
+        pairs_deinit(&app->pins);
         string_list_deinit(&app->crowded);
         json_decref(app->routes);
         json_decref(app->on_bridge);
@@ -168,6 +169,14 @@ int app_read(App *app, bool must_exist) {
         if ((state->head.current > 0 && app_read_version(app, state->head.current, &state->current) != 0) ||
             (state->head.pending > 0 && app_read_version(app, state->head.pending, &state->pending) != 0))
                 return UI_FAILED;
+        for (size_t i = 0; i < state->head.change.superseded.length; i++) {
+                _cleanup_version_ Version *version = NULL;
+
+                if (app_find_version(app, state->head.change.superseded.items[i], &version) != 0)
+                        return UI_FAILED;
+                if (version && application_add_superseded(state, version) < 0)
+                        return app_out_of_memory(app);
+        }
         return app_look(app);
 }
 

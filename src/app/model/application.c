@@ -3,11 +3,24 @@
 
 #include <errno.h>
 
+#include "base/array.h"
+
 void application_deinit(Application *app) {
         head_deinit(&app->head);
         app->current = version_unref(app->current);
         app->pending = version_unref(app->pending);
+        while (app->n_superseded > 0)
+                (void)version_unref(app->superseded[--app->n_superseded]);
+        free(take_ptr(app->superseded));
+        app->superseded_capacity = 0;
         instances_deinit(&app->instances);
+}
+
+int application_add_superseded(Application *app, Version *version) {
+        if (array_reserve(&app->superseded, &app->superseded_capacity, app->n_superseded + 1) < 0)
+                return -ENOMEM;
+        app->superseded[app->n_superseded++] = version_ref(version);
+        return 0;
 }
 
 const Service *application_service(const Application *app, const char *name) {
@@ -24,6 +37,11 @@ UnitVerdict application_verdict(const Application *app, const Instance *instance
         const Service *service = application_service(app, instance->service.text);
 
         return instance_verdict(instance, service ? service->kind : SERVICE_LASTING);
+}
+
+bool application_names_volume(const Application *app, const char *volume) {
+        return (str_starts_with(volume, app->name) && volume[strlen(app->name)] == '.') ||
+               string_list_contains(&app->head.volumes, volume);
 }
 
 /* ---- what is in the way ---- */
@@ -61,6 +79,9 @@ static bool blocks(const Application *app, const Version *version, const Version
 }
 
 bool application_is_in_the_way(const Application *app, const Version *version, const char *service) {
+        for (size_t i = 0; i < app->n_superseded; i++)
+                if (blocks(app, version, app->superseded[i], service))
+                        return true;
         return blocks(app, version, app->pending, service) || blocks(app, version, app->current, service);
 }
 
@@ -125,6 +146,9 @@ Order application_order(const Application *app, const Version *version, const Se
         const char *asked = pairs_get(&app->head.options.orders, service->name);
         const unsigned replicas = application_replicas(app, service);
 
+        for (size_t i = 0; i < app->n_superseded; i++)
+                if (writes_data(app->superseded[i], service->name))
+                        return ORDER_WRITES_DATA;
         if (service->writes_data || writes_data(app->current, service->name) ||
             writes_data(app->pending, service->name))
                 return ORDER_WRITES_DATA;

@@ -7,12 +7,17 @@
 typedef struct Application {
         const char *name;
         Head head;
-        Version *current; /* the version that was last deployed with success, or NULL */
-        Version *pending; /* that of a change that has not ended well, or NULL */
+        Version *current;     /* the version that was last deployed with success, or NULL */
+        Version *pending;     /* that of a change that has not ended well, or NULL */
+        Version **superseded; /* earlier pending ones, whose units may still be there */
+        size_t n_superseded, superseded_capacity;
         Instances instances;
 } Application;
 
 void application_deinit(Application *app);
+
+/* Adds a reference of its own. -ENOMEM. */
+int application_add_superseded(Application *app, Version *version);
 
 /* The pending version, or else the current one. */
 static inline Version *application_latest(const Application *app) {
@@ -31,6 +36,9 @@ const Instance *application_instance(const Application *app, const char *service
 
 /* Its verdict, by the kind of its service. */
 UnitVerdict application_verdict(const Application *app, const Instance *instance);
+
+/* Whether the volume is named after the application. Such a one outlasts its service, and also a removal. */
+bool application_names_volume(const Application *app, const char *volume);
 
 /* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
 bool application_is_in_the_way(const Application *app, const Version *version, const char *service);

@@ -56,13 +56,6 @@ static json_t *flag_if_set(bool flag) {
 
 /* ---- options ---- */
 
-void origin_deinit(Origin *origin) {
-        string_list_deinit(&origin->remotes);
-        free(origin->path);
-        free(origin->folder);
-        *origin = (Origin){0};
-}
-
 void app_options_deinit(AppOptions *options) {
         for (size_t i = 0; i < options->n_scale; i++)
                 free(options->scale[i].service);
@@ -202,7 +195,9 @@ void change_deinit(Change *change) {
         string_list_deinit(&change->services);
         string_list_deinit(&change->restarts);
         string_list_deinit(&change->unselected);
+        free(change->superseded.items);
         pairs_deinit(&change->copies);
+        pairs_deinit(&change->homes);
         *change = (Change){0};
 }
 
@@ -214,7 +209,9 @@ int change_copy(Change *to, const Change *from) {
         if (string_list_add_all(&to->services, &from->services) < 0 ||
             string_list_add_all(&to->restarts, &from->restarts) < 0)
                 return -ENOMEM;
-        return string_list_add_all(&to->unselected, &from->unselected);
+        return pairs_add_missing(&to->homes, &from->homes) < 0
+                       ? -ENOMEM
+                       : string_list_add_all(&to->unselected, &from->unselected);
 }
 
 /* 0.3.0 leaves the member alone, so it counts only while the head has the numbers with which it was written. */
@@ -231,7 +228,9 @@ static int read_change(const json_t *record, Head *head) {
         if (list_read(json_object_get(own, "services"), &change->services) < 0 ||
             list_read(json_object_get(own, "restarts"), &change->restarts) < 0 ||
             list_read(json_object_get(own, "unselected"), &change->unselected) < 0 ||
-            pairs_read(json_object_get(own, "copies"), &change->copies) < 0)
+            pairs_read(json_object_get(own, "copies"), &change->copies) < 0 ||
+            pairs_read(json_object_get(own, "homes"), &change->homes) < 0 ||
+            read_numbers(json_object_get(own, "superseded"), &change->superseded) < 0)
                 return -ENOMEM;
         return read_options(head->pending > 0 ? json_object_get(own, "before") : record, &head->before);
 }
@@ -239,12 +238,13 @@ static int read_change(const json_t *record, Head *head) {
 static json_t *write_change(const Head *head) {
         const Change *change = &head->change;
 
-        return json_pack("{s:s, s:I, s:I, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "verb", verb_names[change->verb],
-                         "pending", (json_int_t)head->pending, "last", (json_int_t)head->last, "services",
-                         json_from_list(&change->services), "restarts", json_from_list(&change->restarts), "unselected",
-                         json_from_list(&change->unselected), "copies", pairs_write(&change->copies), "sending",
-                         change->is_sending, "back", change->goes_back, "failed", change->has_failed, "before",
-                         write_options(&head->before, false));
+        return json_pack("{s:s, s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "verb",
+                         verb_names[change->verb], "pending", (json_int_t)head->pending, "last", (json_int_t)head->last,
+                         "services", json_from_list(&change->services), "restarts", json_from_list(&change->restarts),
+                         "unselected", json_from_list(&change->unselected), "copies", pairs_write(&change->copies),
+                         "homes", pairs_write(&change->homes), "superseded", write_numbers(&change->superseded),
+                         "sending", change->is_sending, "back", change->goes_back, "failed", change->has_failed,
+                         "before", write_options(&head->before, false));
 }
 
 ChangeVerb head_unfinished(const Head *head) {

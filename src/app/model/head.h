@@ -3,6 +3,7 @@
  * The head of an application: which of its versions count, what the command line has added to them, and which change is
  * under way. It is one record, so all of this changes at once (docs/formats/applications.md). Pure.
  */
+#include "app/model/origin.h"
 #include "app/model/version.h"
 
 typedef struct Numbers {
@@ -24,15 +25,6 @@ typedef struct CopyOption {
         char *value; /* NULL: it was not given */
         StringList instead;
 } CopyOption;
-
-/* The project that an application is deployed from. */
-typedef struct Origin {
-        StringList remotes; /* of its git repository, without scheme and credentials */
-        char *path;         /* in that repository. This and the next may be NULL */
-        char *folder;       /* HOST:/PATH */
-} Origin;
-
-void origin_deinit(Origin *origin);
 
 /* What a command sets beside the version. A change that fails takes it back. Zeroed is empty. */
 typedef struct AppOptions {
@@ -81,7 +73,9 @@ typedef struct Change {
         StringList services;   /* that it concerns; empty: all */
         StringList restarts;   /* those of them that it restarts */
         StringList unselected; /* these stay stopped if they are, because their profile was not selected */
+        Numbers superseded;    /* the versions that were pending before the present one */
         Pairs copies;          /* volume → the ID of the copy that was made before the change */
+        Pairs homes;           /* unit with data → the machine that the plan has named for it */
         bool is_sending;       /* it still needs files that only the project's folder has */
         bool goes_back;        /* to the current version */
         bool has_failed;       /* its command has ended, and has left it as it was */
@@ -89,7 +83,7 @@ typedef struct Change {
 
 void change_deinit(Change *change);
 
-/* Fills the zeroed `to`, but for its copies. -ENOMEM. */
+/* Fills the zeroed `to`, but for what a later change inherits. -ENOMEM. */
 int change_copy(Change *to, const Change *from);
 
 /* Zeroed is that of a new application. */

@@ -51,6 +51,14 @@ int pairs_set(Pairs *pairs, const char *key, const char *value) {
         return -ENOMEM;
 }
 
+int pairs_add_missing(Pairs *to, const Pairs *from) {
+        for (size_t i = 0; from && i < from->keys.length; i++)
+                if (!pairs_has(to, from->keys.items[i]) &&
+                    pairs_set(to, from->keys.items[i], from->values.items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 void pairs_remove(Pairs *pairs, const char *key) {
         const size_t i = find(pairs, key);
 

@@ -19,6 +19,9 @@ const char *pairs_get(const Pairs *pairs, const char *key);
 
 /* Copies both. -ENOMEM. */
 int pairs_set(Pairs *pairs, const char *key, const char *value);
+
+/* Adds those whose keys `to` lacks. `from` may be NULL. -ENOMEM. */
+int pairs_add_missing(Pairs *to, const Pairs *from);
 void pairs_remove(Pairs *pairs, const char *key);
 
 /* These add the members of an object, and the items of an array. -ENOMEM. */

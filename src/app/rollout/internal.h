@@ -20,12 +20,13 @@ typedef struct Unit {
         unsigned number;
         bool is_timer;
         Phase phase;
-        bool is_new;      /* the current version lacks it in this form, so the change stands or falls with it */
-        bool is_touched;  /* this rollout has changed it */
-        bool is_alone;    /* it was replaced or restarted, and no other instance may be meanwhile */
-        bool is_pinned;   /* its text names the plan's machine, until its data has a home */
-        bool has_passed;  /* it has worked once */
-        bool has_renewed; /* the trial that an earlier command has left */
+        bool is_new;       /* the current version lacks it in this form, so the change stands or falls with it */
+        bool is_touched;   /* this rollout has changed it */
+        bool is_alone;     /* it was replaced or restarted, and no other instance may be meanwhile */
+        bool is_pinned;    /* its text names the plan's machine, until its data has a home */
+        bool has_passed;   /* it has worked once */
+        bool was_launched; /* after a failure, without being watched */
+        bool has_renewed;  /* the trial that an earlier command has left */
         bool has_more_time, was_refused_time; /* the answer to ROLLOUT_ASK */
         WatchTerms terms;
         Watch watch;
@@ -136,6 +137,11 @@ static inline bool unit_counts(const Unit *unit) {
 static inline bool list_has(const StringList *list, const char *name) {
         return list && string_list_contains(list, name);
 }
+
+/* ---- rollout.c ---- */
+
+/* Whether a failure has a version or options to return to. */
+bool rollout_can_go_back(const Rollout *run);
 
 /* ---- actions.c ---- */
 

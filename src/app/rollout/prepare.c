@@ -120,7 +120,7 @@ bool rollout_clear(Rollout *run, bool is_end) {
 /* ---- machines ---- */
 
 static const char *planned_home(const Rollout *run, const Unit *unit) {
-        return run->request.homes ? pairs_get(run->request.homes, unit->name.text) : "";
+        return run->goes_back ? "" : pairs_get(&run->app->head.change.homes, unit->name.text);
 }
 
 /* A volume stays where it is made. So while fleet chooses that, the unit's text allows only the machine of the plan. */
@@ -218,8 +218,20 @@ bool rollout_unpin(Rollout *run) {
 
 /* ---- large files ---- */
 
+static bool gives_up(Rollout *run, Unit *unit) {
+        const Instance *instance = unit_instance(run, unit);
+
+        if (unit->stranded_since == 0 || instance->needs_decision)
+                unit->stranded_since = run->now;
+        rollout_look_again(run, unit->stranded_since + ROLLOUT_PATIENCE);
+        if (run->now < unit->stranded_since + ROLLOUT_PATIENCE)
+                return false;
+        unit_fail(run, unit, *instance->waiting ? instance->waiting : "it has no machine", "");
+        return true;
+}
+
 /* They go to their machine before their service starts, so that machine must be chosen first. Returns whether that is over. */
-static bool upload_for(Rollout *run, const Unit *unit) {
+static bool upload_for(Rollout *run, Unit *unit) {
         const Instance *instance = unit_instance(run, unit);
         const UnitVerdict verdict = unit_verdict_now(run, unit);
         RolloutAction *action;
@@ -230,8 +242,9 @@ static bool upload_for(Rollout *run, const Unit *unit) {
                 rollout_put(run, unit->name.text, NULL, UNIT_LOADED);
         else if (instance->needs_decision && !*instance->machine)
                 (void)rollout_act(run, ROLLOUT_SETTLE_VOLUMES, unit->name.text, NULL);
-        if (!*instance->machine)
-                return instance->is_unplaceable;
+        if (!instance->is_present)
+                return instance->is_unplaceable || gives_up(run, unit);
+        unit->stranded_since = 0;
         action = rollout_act(run, ROLLOUT_UPLOAD, unit->name.text, NULL);
         action->service = unit->part->service;
         action->machine = instance->machine;
@@ -246,7 +259,7 @@ bool rollout_upload(Rollout *run) {
                     !upload_for(run, &part->units[0]))
                         return false;
         }
-        if (run->is_marked && run->app->head.change.is_sending) {
+        if (run->is_marked && run->app->head.change.is_sending && !run->has_failed) {
                 run->app->head.change.is_sending = false;
                 (void)rollout_act(run, ROLLOUT_WRITE_HEAD, NULL, NULL);
         }

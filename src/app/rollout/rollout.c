@@ -108,6 +108,9 @@ static int set_pending(Application *app, Version *version) {
         if (head->pending > 0 && head->pending != version_number(version) &&
             !numbers_have(&head->versions, head->pending) && numbers_add(&head->abandoned, head->pending) < 0)
                 return -ENOMEM;
+        if (old && version && old->number != version->number && !numbers_have(&head->change.superseded, old->number) &&
+            (numbers_add(&head->change.superseded, old->number) < 0 || application_add_superseded(app, old) < 0))
+                return -ENOMEM;
         app->pending = version_ref(version);
         head->pending = version_number(version);
         (void)version_unref(old);
@@ -150,19 +153,18 @@ static int mark_change(Rollout *run) {
         Head *head = &run->app->head;
         Change change = {.verb = request->verb,
                          .copies = head->change.copies,
+                         .superseded = head->change.superseded,
                          .is_sending = request->uploads && request->uploads->length > 0,
                          .goes_back = run->goes_back};
 
         head->change.copies = (Pairs){0};
+        head->change.superseded = (Numbers){0};
         change_deinit(&head->change);
         head->change = change;
         run->is_marked = true;
-        for (size_t i = 0; request->copies && i < request->copies->keys.length; i++)
-                if (!pairs_has(&head->change.copies, request->copies->keys.items[i]) &&
-                    pairs_set(&head->change.copies, request->copies->keys.items[i], request->copies->values.items[i]) <
-                            0)
-                        return -ENOMEM;
-        if (copy_list(&head->change.services, request->services) < 0 ||
+        if (pairs_add_missing(&head->change.copies, request->copies) < 0 ||
+            pairs_add_missing(&head->change.homes, request->homes) < 0 ||
+            copy_list(&head->change.services, request->services) < 0 ||
             copy_list(&head->change.restarts, request->restarts) < 0)
                 return -ENOMEM;
         return copy_list(&head->change.unselected, request->unselected);
@@ -246,7 +248,7 @@ static int begin(Rollout *run, Error *error) {
 
 /* ---- the end ---- */
 
-static bool can_go_back(const Rollout *run) {
+bool rollout_can_go_back(const Rollout *run) {
         const Application *app = run->app;
 
         return run->switches && app->current && !run->goes_back &&
@@ -263,7 +265,6 @@ static int go_back(Rollout *run, Error *error) {
         app->head.change.goes_back = run->goes_back = run->has_undone_failure = true;
         app->head.change.is_sending = run->has_failed = false;
         run->request.uploads = run->request.crowded = NULL;
-        run->request.homes = NULL;
         run->request.wait = 0;
         (void)rollout_act(run, ROLLOUT_WRITE_HEAD, NULL, NULL);
         forget_parts(run);
@@ -280,11 +281,22 @@ static bool is_all_well(const Rollout *run) {
         return true;
 }
 
+/* Whether the cluster has just the units that are wanted, whether they work or not. */
+static bool is_complete(Rollout *run) {
+        for (const Part *part = run->parts; part && part < run->parts + run->n_parts; part++)
+                for (size_t i = 0; i < part->n_units; i++)
+                        if (!unit_has_its_text(run, &part->units[i]))
+                                return false;
+        rollout_find_leaving(run, true);
+        return run->leaving.length == 0;
+}
+
 /* A change that has brought neither a version nor options has nothing to finish, whether it has worked or not. */
 static int end(Rollout *run, Error *error) {
         Head *head = &run->app->head;
-        const bool could_go_back = can_go_back(run);
-        const bool stays = run->has_failed && run->switches && (could_go_back || run->goes_back || !run->app->current);
+        const bool could_go_back = rollout_can_go_back(run);
+        const bool stays = run->has_failed && run->switches &&
+                           (could_go_back || run->goes_back || !run->app->current || !is_complete(run));
 
         if (run->has_failed && !run->has_undone_failure) {
                 rollout_tell(run, ROLLOUT_RECORD_FAILURE, "%s", run->failure.text);
@@ -311,6 +323,13 @@ static int end(Rollout *run, Error *error) {
 
 /* ---- the stages ---- */
 
+/* The services must still work when the last unit has gone. */
+static bool tidy(Rollout *run) {
+        const bool is_clear = run->has_failed || rollout_clear(run, true);
+
+        return rollout_run(run) && is_clear;
+}
+
 static bool work_on_stage(Rollout *run) {
         switch (run->stage) {
         case STAGE_CLEAR:
@@ -325,8 +344,8 @@ static bool work_on_stage(Rollout *run) {
                 return run->has_failed || rollout_upload(run);
         case STAGE_RUN:
                 return run->has_failed && !run->has_entered ? true : rollout_run(run);
-        case STAGE_TIDY: /* the services must still work when the last unit has gone */
-                return run->has_failed ? rollout_run(run) : rollout_clear(run, true) & rollout_run(run);
+        case STAGE_TIDY:
+                return tidy(run);
         default:
                 assert(!"this stage is no work on units");
                 return true;
@@ -410,5 +429,6 @@ RolloutRequest rollout_resumption(const Application *app, const Change *change) 
                                 .version = goes_back ? app->current : application_latest(app),
                                 .services = change->services.length > 0 ? &change->services : NULL,
                                 .restarts = &change->restarts,
+                                .homes = &change->homes,
                                 .unselected = &change->unselected};
 }

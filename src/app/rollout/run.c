@@ -5,6 +5,24 @@
  */
 #include "app/rollout/internal.h"
 
+/* A health check may pass at once, and the program may still find a missing setting a moment later. */
+static bool is_settled(Rollout *run, const Unit *unit) {
+        const Usec steady = unit->watch.running_since + VERDICT_STEADY;
+
+        if (unit->phase != PHASE_GOOD || !unit_counts(unit) || unit->watch.running_since == 0 || unit->is_timer ||
+            unit->part->service->kind != SERVICE_LASTING)
+                return unit->phase >= PHASE_GOOD;
+        rollout_look_again(run, steady);
+        return run->now >= steady && !unit_verdict_now(run, unit).is_young;
+}
+
+static bool is_part_settled(Rollout *run, const Part *part) {
+        for (size_t i = 0; i < part->n_units; i++)
+                if (!is_settled(run, &part->units[i]))
+                        return false;
+        return true;
+}
+
 /* ---- dependencies ---- */
 
 /* Returns whether the part may begin, and sets its `obstacle`. A service that is no part of the rollout holds up nobody. */
@@ -62,7 +80,7 @@ static bool needs_stand_in(const Rollout *run, const Part *part) {
 static void follow_stand_in(Rollout *run, Part *part) {
         if (part->stand_in <= STAND_IN_SERVES)
                 unit_follow(run, &part->extra);
-        if (part->stand_in == STAND_IN_STARTS && part->extra.phase == PHASE_GOOD)
+        if (part->stand_in == STAND_IN_STARTS && part->extra.phase == PHASE_GOOD && is_settled(run, &part->extra))
                 part->stand_in = STAND_IN_SERVES;
         if (part->stand_in == STAND_IN_LEAVES && !unit_instance(run, &part->extra)->exists)
                 part->stand_in = STAND_IN_GONE;
@@ -72,7 +90,8 @@ static void follow_stand_in(Rollout *run, Part *part) {
 static void dismiss_stand_in(Rollout *run, Part *part) {
         const bool is_there = part->stand_in == STAND_IN_STARTS || part->stand_in == STAND_IN_SERVES;
 
-        if (is_there && !run->has_failed && (part->is_good || part->extra.phase == PHASE_BAD)) {
+        if (is_there && !run->has_failed &&
+            ((part->is_good && is_part_settled(run, part)) || part->extra.phase == PHASE_BAD)) {
                 part->stand_in = STAND_IN_LEAVES;
                 run->touched++;
                 if (part->is_good)
@@ -90,11 +109,11 @@ static bool is_disturbed(const Rollout *run, const Unit *unit) {
 }
 
 /* The new instances of a published service take the visitors while the others are replaced. */
-static bool awaits_new_instances(const Rollout *run, const Part *part) {
+static bool awaits_new_instances(Rollout *run, const Part *part) {
         if (part->service->publish.keys.length == 0 || part->service->writes_data)
                 return false;
         for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++)
-                if (unit->phase < PHASE_GOOD && !unit->is_alone && unit_counts(unit) && !is_disturbed(run, unit))
+                if (!is_settled(run, unit) && !unit->is_alone && unit_counts(unit) && !is_disturbed(run, unit))
                         return true;
         return false;
 }
@@ -113,7 +132,7 @@ static void begin_units(Rollout *run, Part *part, bool is_ready) {
 
                 if (unit->phase == PHASE_PENDING && (part->obstacle || (is_ready && !waits)))
                         unit_begin(run, unit);
-                is_busy |= unit->phase < PHASE_GOOD;
+                is_busy |= part->service->publish.keys.length > 0 ? !is_settled(run, unit) : unit->phase < PHASE_GOOD;
         }
 }
 
@@ -132,17 +151,6 @@ static void advance_part(Rollout *run, Part *part) {
 
 /* ---- all services ---- */
 
-/* A health check may pass at once, and the program may still find a missing setting a moment later. */
-static bool is_settled(Rollout *run, const Unit *unit) {
-        const Usec steady = unit->watch.running_since + VERDICT_STEADY;
-
-        if (unit->phase != PHASE_GOOD || !unit_counts(unit) || unit->watch.running_since == 0 || unit->is_timer ||
-            unit->part->service->kind != SERVICE_LASTING)
-                return unit->phase >= PHASE_GOOD;
-        rollout_look_again(run, steady);
-        return run->now >= steady;
-}
-
 /* After a failure, a job or a service that is busy with its data is not cut off for the sake of another. */
 static bool must_finish(const Rollout *run, const Unit *unit) {
         const Service *service = unit->part->service;
@@ -153,6 +161,17 @@ static bool must_finish(const Rollout *run, const Unit *unit) {
         return (unit->phase == PHASE_TRIAL || unit->phase == PHASE_WATCHED) && unit_counts(unit) &&
                (service->kind == SERVICE_JOB || service->writes_data) && verdict.kind != VERDICT_WORKS &&
                (verdict_is_running(&verdict) || verdict.reason == REASON_BEGINS || verdict.reason == REASON_ENDING);
+}
+
+/* A version that stays must not be off because one of its services does not work. fleet holds each unit until its turn. */
+static void launch_the_rest(Rollout *run) {
+        for (Part *part = run->parts; part && part < run->parts + run->n_parts; part++)
+                for (Unit *unit = part->units; unit < part->units + part->n_units; unit++)
+                        if (unit_instance(run, unit)->desired != unit_desired(unit) && unit->phase != PHASE_STOPPING &&
+                            !unit->was_launched && unit_needs_change(run, unit)) {
+                                unit->was_launched = true;
+                                rollout_put(run, unit->name.text, unit_text(unit), unit_desired(unit));
+                        }
 }
 
 bool rollout_run(Rollout *run) {
@@ -166,5 +185,8 @@ bool rollout_run(Rollout *run) {
                 is_over &= run->has_failed || part->broken || part->stand_in == STAND_IN_NONE ||
                            part->stand_in == STAND_IN_GONE;
         }
+        if (is_over && !run->has_acted &&
+            (!run->has_failed || (run->version->number == run->app->head.current && !rollout_can_go_back(run))))
+                launch_the_rest(run);
         return is_over && !run->has_acted;
 }
