@@ -7,6 +7,7 @@
 #include "app/copying.h"
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/text.h"
 
 json_t *app_container_of(const json_t *files) {
         for (size_t i = 0; i < json_array_size(files); i++) {
@@ -43,24 +44,63 @@ static int put_members(json_t *flat, const char *what, json_t *object, const cha
         return 0;
 }
 
-/* mounts.c has encoded the path in the container as the first part of the name. */
+/* mounts.c has encoded the path in the container as the first part of a name in the bundle. Returns the rest. */
+static const char *decode_target(const char *path, Buffer *to) {
+        const char *end;
+
+        path += strlen("files/");
+        for (end = path + strcspn(path, "/"); path < end; path++)
+                if (*path == '%' && end - path > 2 && decode_hex(to, (Slice){path + 1, 2}) == 0)
+                        path += 2;
+                else
+                        (void)buffer_append_byte(to, *path);
+        return end;
+}
+
 static int put_file(json_t *flat, json_t *file) {
         const char *path = json_text(file, "path");
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
-        const char *end;
 
         if (str_equals(path, APP_BEFORE_COPY))
                 return put(flat, "before_copy", slice_from(""), file);
         if (!str_starts_with(path, "files/"))
                 return 0;
-        path += strlen("files/");
-        for (end = path + strcspn(path, "/"); path < end; path++)
-                if (*path == '%' && end - path > 2 && decode_hex(&name, (Slice){path + 1, 2}) == 0)
-                        path += 2;
-                else
-                        (void)buffer_append_byte(&name, *path);
-        (void)buffer_append_string(&name, end);
+        (void)buffer_append_string(&name, decode_target(path, &name));
         return buffer_failed(&name) ?: put(flat, "file ", buffer_text(&name), file);
+}
+
+/* Whether the file of the old bundle was merged into a folder that the service keeps. A folder itself always stays. */
+static bool stays(AppSide from, AppSide to, const json_t *container, const json_t *file) {
+        const char *path = json_text(file, "path"), *source;
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        const json_t *seed;
+        Slice top;
+        size_t i;
+
+        if (!str_starts_with(path, "files/"))
+                return false;
+        top = (Slice){path, (size_t)(decode_target(path, &target) - path)};
+        source = pairs_get(&to.service->data, text_of(&target));
+        if (!*source || !str_equals(source, pairs_get(&from.service->data, text_of(&target))))
+                return false;
+        json_array_foreach (json_object_get(container, "seeds"), i, seed) {
+                const char *place = strchr(source, '/') ? strchr(source, '/') + 1 : "";
+
+                if (json_object_get(seed, "incoming") && str_equals(json_text(seed, "to"), place))
+                        return false; /* the folder has outgrown the bundle, and nobody knows what it has lost */
+                if (json_flag(seed, "clean") && slice_equals(top, slice_from(json_text(seed, "from"))))
+                        return json_flag(file, "directory");
+        }
+        return true;
+}
+
+/* With the same text before it, a higher mark means that the job meets new data. */
+static bool only_runs_again(const Service *from, const Service *to) {
+        const char *old = strstr(from->unit, "\nSince="), *new = strstr(to->unit, "\nSince=");
+
+        return old && new &&
+               old - from->unit == new - to->unit &&strncmp(from->unit, to->unit, (size_t)(old - from->unit)) == 0 &&
+               strtoul(new + strlen("\nSince="), NULL, 10) > strtoul(old + strlen("\nSince="), NULL, 10);
 }
 
 static int flatten_bundle(const json_t *files, json_t *flat) {
@@ -118,7 +158,7 @@ static int flatten(AppSide side, bool with_bundle, json_t *flat) {
 int app_diff(AppSide from, AppSide to, json_t *phrases) {
         const bool with_bundles = from.files && to.files;
         const size_t before = json_array_size(phrases);
-        json_auto_t *old = json_object(), *new = json_object();
+        json_auto_t *old = json_object(), *new = json_object(), *container = app_container_of(to.files);
         const char *phrase;
         json_t *value;
 
@@ -131,10 +171,16 @@ int app_diff(AppSide from, AppSide to, json_t *phrases) {
                         return -ENOMEM;
         json_object_foreach (old, phrase, value)
                 if (!json_object_get(new, phrase) &&
-                    json_array_append_new(phrases, json_sprintf("%s (removed)", phrase)) < 0)
+                    json_array_append_new(phrases, json_sprintf("%s%s", phrase,
+                                                                stays(from, to, container, value) ? APP_DIFF_STAYS
+                                                                                                  : " (removed)")) < 0)
                         return -ENOMEM;
         if (json_array_size(phrases) > before || str_equals(from.service->unit, to.service->unit))
                 return 0;
+        if (only_runs_again(from.service, to.service))
+                return app_list_add(phrases, "new data, so it runs again");
+        if (!str_equals(from.service->cleaned, to.service->cleaned) && *to.service->cleaned)
+                return app_list_add(phrases, "deleted files go");
         return app_list_add(phrases, with_bundles || str_equals(from.service->bundle, to.service->bundle)
                                              ? "its unit file"
                                              : "settings or files");

@@ -8,6 +8,9 @@ typedef struct AppSide {
         const json_t *files; /* NULL: they cannot be read */
 } AppSide;
 
+/* It ends the phrase for a file that the source has lost, and that the service still has. */
+#define APP_DIFF_STAYS " (deleted here, but it stays)"
+
 /* Appends a phrase for each difference to the array, such as "variable GREETING" or "file /etc/app.conf (new)". -ENOMEM. */
 int app_diff(AppSide from, AppSide to, json_t *phrases);
 

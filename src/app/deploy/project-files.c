@@ -40,7 +40,26 @@ static int gather_one(FilesGathered *gathered, const json_t *file, Error *error)
         return r;
 }
 
-static int gather(FilesGathered *gathered, json_t *work, Error *error) {
+/* The mark stays for as long as the files do, so that the next deploy without the option restarts nothing. */
+static int mark_cleaning(json_t *container, Service *service, const Service *old, bool deletes) {
+        json_t *seeds = json_object_get(container, "seeds"), *seed;
+        json_auto_t *files = json_pack("[O, s]", seeds, json_text(container, "files"));
+        char digest[APP_DIGEST_TEXT];
+        size_t i;
+
+        if (!files || app_digest_json(files, digest) < 0)
+                return -ENOMEM;
+        if (!deletes && (!old || !str_equals(old->cleaned, digest)))
+                return 0;
+        json_array_foreach (seeds, i, seed)
+                if (!json_flag(seed, "mirror") && (json_object_set(seed, "clean", json_true()) < 0 ||
+                                                   keep_text(&service->room, digest, &service->cleaned) < 0))
+                        return -ENOMEM;
+        return 0;
+}
+
+static int gather(FilesGathered *gathered, const Project *project, Service *service, const Service *old, Error *error) {
+        json_t *work = json_object_get(project->draft.work, service->name);
         json_t *container = json_object_get(work, "container"), *item;
         _cleanup_free_ char *text = NULL;
         char digest[APP_DIGEST_TEXT];
@@ -65,17 +84,19 @@ static int gather(FilesGathered *gathered, json_t *work, Error *error) {
         if (gathered->files && (app_digest_json(gathered->files, digest) < 0 ||
                                 json_object_set_new(container, "files", json_string(digest)) < 0))
                 return -ENOMEM;
+        if (mark_cleaning(container, service, old, project->deletes_files) < 0)
+                return -ENOMEM;
         text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
         return text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
 }
 
-int project_gather(const Ui *ui, Project *project, const char *service, json_t **ret_files) {
+int project_gather(const Ui *ui, Project *project, Service *service, const Service *old, json_t **ret_files) {
         FilesGathered gathered = {0};
         Error error = {.text = "out of memory"};
-        const int r = gather(&gathered, json_object_get(project->draft.work, service), &error);
+        const int r = gather(&gathered, project, service, old, &error);
 
         if (r < 0) {
-                ui_complain(ui, "the files of %s: %s%s", service, error.text,
+                ui_complain(ui, "the files of %s: %s%s", service->name, error.text,
                             r == -EACCES ? ". Change its modes, or deploy with \"sudo -E\"" : "");
                 json_decref(gathered.files);
                 return UI_FAILED;

@@ -6,6 +6,7 @@
 typedef struct Project {
         ComposeProject compose;
         AppDraft draft;
+        bool deletes_files; /* --delete-files */
 } Project;
 
 void project_deinit(Project *project);
@@ -31,5 +32,5 @@ int project_settle_copies(const Ui *ui, Project *project, const CopySettings *gi
 int project_print(const Ui *ui, Project *project, const StringList *scale, const CopySettings *copies,
                   const json_t *publish);
 
-/* project-files.c: reads the service's files, and returns the entries of its bundle, which the caller releases. */
-int project_gather(const Ui *ui, Project *project, const char *service, json_t **ret_files);
+/* project-files.c: reads the service's files, and returns the entries of its bundle, which the caller releases. `old` may be NULL. */
+int project_gather(const Ui *ui, Project *project, Service *service, const Service *old, json_t **ret_files);

@@ -119,7 +119,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         const char *incoming = json_text(entry, "incoming");
         Seed seed = {.volume = making->folder, .to = json_text(entry, "to"), .mirror = json_flag(entry, "mirror")};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
+        _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL, *version = NULL;
         Error error = {.text = "out of memory"};
         int r = *incoming ? docker_ask_about(making->engine, "GET", "volumes", incoming, "", NULL, &answer) : 0;
 
@@ -130,10 +130,12 @@ static int merge_seed(Making *making, const json_t *entry) {
         mark = str_printf("%s/complete", json_text(answer.json, "Mountpoint"));
         /* Each service merges a bundle once. Otherwise a restart of one with older files would bring those back. */
         seed.key = key = str_printf("%s:%s", *incoming ? "" : json_text(making->plan, "service"), seed.to);
-        seed.version = *incoming ? incoming : json_text(making->plan, "files");
+        seed.cleans = json_flag(entry, "clean");
+        seed.version = version = str_printf("%s%s", *incoming ? incoming : json_text(making->plan, "files"),
+                                            seed.cleans ? " clean" : "");
         seed.is_upload = *incoming;
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
-        r = from && key && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
+        r = from && key && version && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
         if (r < 0)
                 return ui_fail(making->engine->ui, "%s", error.text);
         if (r == SEED_NOT_AT_HAND)

@@ -217,7 +217,7 @@ static int open_parent(int root, const char *path, const char **ret_name) {
         return parent < 0 ? -errno : take_fd(parent);
 }
 
-static void remove_lost(Merge *merge) {
+static int remove_lost(Merge *merge) {
         const size_t length = strlen(merge->seed->to);
         const char *key, *name;
         json_t *last;
@@ -231,10 +231,15 @@ static void remove_lost(Merge *merge) {
                     json_object_get(merge->seen, key))
                         continue;
                 parent = open_parent(merge->root, key, &name);
-                if (parent >= 0 && take_print(parent, name, &there) == 0 && str_equals(there.text, json_as_text(last)))
+                if (parent < 0 || take_print(parent, name, &there) < 0)
+                        there = (Print){""};
+                if (*there.text && str_equals(there.text, json_as_text(last)))
                         (void)unlinkat(parent, name, 0);
+                else if (*there.text && merge->seed->cleans && string_list_add(merge->conflicts, key) < 0)
+                        return -ENOMEM;
                 (void)json_object_del(merge->files, key);
         }
+        return 0;
 }
 
 static bool was_filled(const Merge *merge) {
@@ -274,8 +279,8 @@ static int merge_all(Merge *merge, json_t *list, const char *list_path, Error *e
         if (r < 0)
                 return error_set_errno(error, r, "cannot copy %s into the volume",
                                        buffer_string(&merge->path) ?: seed->to);
-        if (seed->mirror)
-                remove_lost(merge);
+        if ((seed->mirror || seed->cleans) && remove_lost(merge) < 0)
+                return -ENOMEM;
         if (json_object_set_new(json_object_get(list, "merged"), seed->key, json_string(seed->version)) < 0)
                 return -ENOMEM;
         if (syncfs(merge->root) < 0) /* the list must not be ahead of the files after a power cut */

@@ -16,6 +16,7 @@ typedef struct Seed {
         const char *version;
         bool is_upload; /* `from` lies on the volume's disk, so its files may be linked */
         bool mirror;    /* containers only read the files, so those that the source has lost are removed */
+        bool cleans;    /* those are removed, too, unless a container has changed them */
 } Seed;
 
 enum { SEED_NOT_AT_HAND = 1 /* `from` is NULL, and the volume has another version */ };

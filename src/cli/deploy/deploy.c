@@ -159,7 +159,8 @@ static int gather_all(Deploy *deploy) {
                 const json_t *own = json_object_get(json_object_get(draft->work, service->name), "uploads");
                 json_auto_t *files = NULL;
 
-                if (project_gather(deploy->app.ui, &deploy->project, service->name, &files) != 0 ||
+                if (project_gather(deploy->app.ui, &deploy->project, service,
+                                   application_service(&deploy->app.state, service->name), &files) != 0 ||
                     seal(deploy, service, files, true) != 0)
                         return CLI_FAILED;
                 for (size_t i = 0; i < json_array_size(own); i++)
@@ -347,6 +348,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 APP_NO_COPY_OPTION(deploy.no_copy),
                 APP_WAIT_OPTION(deploy.change),
                 APP_NO_ROLLBACK_OPTION(deploy.change),
+                {"delete-files", 0, OPTION_SWITCH, NULL, NULL,
+                 "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,
+                 NULL},
                 {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
                  NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
