@@ -1,4 +1,5 @@
 app_deploy_sources = files(
+  'checkout.c',
   'claims.c',
   'engine.c',
   'fitness.c',

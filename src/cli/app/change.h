@@ -4,6 +4,7 @@
  * rollout that they watch. Functions return 0, or the exit code after they have said why.
  */
 #include "app/deploy/app.h"
+#include "app/deploy/checkout.h"
 #include "app/rollout/rollout.h"
 #include "cli/fleet-group.h"
 

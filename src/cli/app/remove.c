@@ -24,8 +24,7 @@ static int describe_volumes(App *app, Buffer *to) {
         json_array_foreach (json_object_get(all, "volumes"), i, volume) {
                 const char *name = json_text(volume, "name");
 
-                if ((str_starts_with(name, app->name) && name[strlen(app->name)] == '.') ||
-                    string_list_contains(&app->state.head.volumes, name) || is_used(app->state.current, name) ||
+                if (application_names_volume(&app->state, name) || is_used(app->state.current, name) ||
                     is_used(app->state.pending, name))
                         (void)buffer_printf(to, "  %s%s%s\n", name, *json_text(volume, "machine") ? " on " : "",
                                             *json_text(volume, "machine")

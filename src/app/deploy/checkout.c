@@ -1,0 +1,147 @@
+/* Asks git about a project, and keeps a project from taking over the application of another. */
+#include "app/deploy/checkout.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "app/deploy/engine.h"
+#include "base/encode.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "os/run-program.h"
+
+enum { OUTPUT_MAX = 1 << 16 };
+
+void checkout_deinit(Checkout *checkout) {
+        origin_deinit(&checkout->origin);
+        free(checkout->commit);
+}
+
+/*
+ * The output without its last line break, which the caller frees. NULL: git is missing, or has failed. The repository may
+ * be another user's, as under sudo. That is safe, since none of our questions runs a hook or a filter.
+ */
+static char *ask_git(const Checkout *checkout, const char *const words[static 4]) {
+        const char *const argv[] = {"git",    "-c",     "safe.directory=*", "-C",     checkout->directory,
+                                    words[0], words[1], words[2],           words[3], NULL};
+        _cleanup_buffer_ Buffer output = BUFFER_INIT;
+        Error error = ERROR_NONE;
+
+        if (run_program_output(argv, slice_from(""), OUTPUT_MAX, &output, &error) < 0)
+                return NULL;
+        if (str_ends_with(text_of(&output), "\n"))
+                buffer_truncate(&output, buffer_length(&output) - 1);
+        return strdup(text_of(&output));
+}
+
+/* JSON takes only UTF-8, and a control character must not reach another user's terminal. */
+static void make_printable(char *text) {
+        const bool is_valid = utf8_is_valid(slice_from(text));
+
+        for (; *text; text++)
+                if ((unsigned char)*text < ' ' || *text == '\x7f' || (!is_valid && (unsigned char)*text > '~'))
+                        *text = '?';
+}
+
+int checkout_read(const App *app, const Project *project, Checkout *checkout) {
+        _cleanup_free_ char *remotes = NULL;
+        char host[HOST_NAME_MAX + 1] = "";
+        Origin *origin = &checkout->origin;
+        Slice rest, line, key;
+
+        (void)gethostname(host, sizeof(host) - 1);
+        checkout->directory = project->compose.directory;
+        origin->folder = str_printf("%s:%s", host, checkout->directory);
+        if (!origin->folder)
+                return app_out_of_memory(app);
+        make_printable(origin->folder);
+        origin->path = ask_git(checkout, (const char *[4]){"rev-parse", "--show-prefix"});
+        if (!origin->path)
+                return 0;
+        make_printable(origin->path);
+        checkout->commit = ask_git(checkout, (const char *[4]){"rev-parse", "--verify", "HEAD"});
+        remotes = ask_git(checkout, (const char *[4]){"config", "--get-regexp", "^remote\\..*\\.url$"});
+        for (rest = slice_from(remotes ?: ""); slice_split(&rest, '\n', &line);)
+                if (slice_split(&line, ' ', &key) && line.data && origin_add_remote(origin, line) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+/* A shallow clone lacks most of its history. */
+bool checkout_lacks(const Checkout *checkout, const char *commit) {
+        _cleanup_free_ char *is_shallow = NULL, *found = NULL;
+
+        if (!checkout->commit || !*commit || commit[strspn(commit, "0123456789abcdef")] ||
+            str_equals(checkout->commit, commit))
+                return false;
+        is_shallow = ask_git(checkout, (const char *[4]){"rev-parse", "--is-shallow-repository"});
+        if (!str_equals(is_shallow ?: "", "false"))
+                return false;
+        found = ask_git(checkout, (const char *[4]){"merge-base", "--is-ancestor", commit, "HEAD"});
+        return !found;
+}
+
+/* ---- another project ---- */
+
+static void list_removed(const App *app, const Project *project, Buffer *to) {
+        version_foreach (app->state.current ?: app->state.pending, service)
+                if (!version_service(project->draft.version, service->name) &&
+                    !string_list_contains(&project->compose.disabled, service->name))
+                        text_list(to, service->name);
+}
+
+static int list_volumes(App *app, Buffer *to) {
+        json_auto_t *all = NULL;
+        const json_t *volume;
+        size_t i;
+
+        if (app_get_volumes(app, &all) != 0)
+                return UI_FAILED;
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (application_names_volume(&app->state, json_text(volume, "name")))
+                        text_list(to, json_text(volume, "name"));
+        return 0;
+}
+
+static void describe_origin(const Origin *origin, bool by_git, Buffer *to) {
+        if (!by_git)
+                (void)buffer_printf(to, "the folder %s", origin->folder);
+        else if (origin->path && *origin->path)
+                (void)buffer_printf(to, "%s in the repository %s", origin->path, origin->remotes.items[0]);
+        else
+                (void)buffer_printf(to, "the repository %s", origin->remotes.items[0]);
+}
+
+static int check_stranger(App *app, const Project *project, const Origin *own, bool by_git) {
+        _cleanup_buffer_ Buffer theirs = BUFFER_INIT, ours = BUFFER_INIT, names = BUFFER_INIT;
+        const char *harm = "remove the services ";
+
+        list_removed(app, project, &names);
+        if (by_git && buffer_length(&names) == 0) {
+                if (list_volumes(app, &names) != 0)
+                        return UI_FAILED;
+                harm = buffer_length(&names) > 0 ? "take the volumes " : "replace its services";
+        }
+        if (buffer_length(&names) == 0 && (!by_git || !application_latest(&app->state)))
+                return 0;
+        describe_origin(&app->state.head.options.origin, by_git, &theirs);
+        describe_origin(own, by_git, &ours);
+        return ui_fail(
+                app->ui,
+                "the application %s was deployed from %s. This is %s, and it would %s%s. Nothing was changed: if it "
+                "is another project, give it a name of its own with --name. If it is the same, add \"--name %s\"",
+                app->name, text_of(&theirs), text_of(&ours), harm, text_of(&names), app->name);
+}
+
+int checkout_claim(App *app, const Project *project, const Checkout *checkout) {
+        Origin *stored = &app->state.head.options.origin;
+        const OriginMatch match = origin_compare(stored, &checkout->origin);
+
+        if (match != ORIGIN_SAME && !project->compose.is_named) {
+                if (check_stranger(app, project, &checkout->origin, match == ORIGIN_OTHER_PROJECT) != 0)
+                        return UI_FAILED;
+                if (match == ORIGIN_OTHER_PROJECT) /* nothing is left of that one */
+                        origin_deinit(stored);
+        }
+        return origin_merge(stored, &checkout->origin) < 0 ? app_out_of_memory(app) : 0;
+}
