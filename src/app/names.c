@@ -47,6 +47,23 @@ AppName app_folder_volume(const char *app) {
         return app_container_name(app, "folder", 0);
 }
 
+/* mounts.c names the places "project", "home", and "up2" for "../..". */
+bool app_describe_place(const char *app, const char *source, Buffer *to) {
+        const AppName folder = app_folder_volume(app);
+        const char *place = str_starts_with(source, folder.text) ? source + strlen(folder.text) : "";
+
+        if (*place++ != '/')
+                return false;
+        if (str_starts_with(place, "up"))
+                for (unsigned long up = strtoul(place + strlen("up"), NULL, 10), i = 0;
+                     i < min_of(up, (unsigned long)NAME_MAX); i++)
+                        (void)buffer_append_string(to, i > 0 ? "/.." : "..");
+        else
+                (void)buffer_append_byte(to, str_starts_with(place, "home") ? '~' : '.');
+        (void)buffer_append_string(to, place + strcspn(place, "/"));
+        return true;
+}
+
 bool app_owns_unit(const char *app, const char *text) {
         char mark[APP_NAME_MAX + 32];
 

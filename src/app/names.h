@@ -52,6 +52,9 @@ AppName app_container_name(const char *app, const char *service, unsigned instan
 /* "shop.folder": the volume with the data beside the Compose file. */
 AppName app_folder_volume(const char *app);
 
+/* If the source lies in that volume, it appends the path that the Compose file has for it, such as "./uploads". */
+bool app_describe_place(const char *app, const char *source, Buffer *to);
+
 /* Whether the text of a unit file says that the unit belongs to the application. */
 bool app_owns_unit(const char *app, const char *text);
 

@@ -85,12 +85,17 @@ json_t *app_list_published(const App *app, const Version *version);
 
 /* ---- plan.c ---- */
 
-/* Zeroed but for the first two, it is ready. */
+/* Zeroed but for the first three, it is ready. */
 typedef struct AppPlan {
-        const Version *version; /* to switch to */
-        const json_t *bundles;  /* service → the entries of a bundle that is not stored yet; may be NULL */
-        bool has_changes;       /* there is anything to confirm */
-        StringList left_out;    /* the services that do not change, and cannot start while a machine is away */
+        const Version *version;   /* to switch to */
+        const json_t *bundles;    /* service → the entries of a bundle that is not stored yet; may be NULL */
+        const Checkout *checkout; /* that it comes from; may be NULL */
+        bool has_changes;         /* there is anything to confirm */
+        StringList left_out;      /* the services that do not change, and cannot start while a machine is away */
+        StringList changed;       /* the services that are new, or differ */
+        StringList searching;     /* those that go to whichever machine has their data */
+        StringList staying;       /* the files that were deleted at the source */
+        json_t *volumes;          /* fleet's; NULL: they do not matter */
 } AppPlan;
 
 void app_plan_deinit(AppPlan *plan);
@@ -104,6 +109,13 @@ int app_show_plan(App *app, AppPlan *plan);
 
 /* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
 int app_compare(App *app, const Service *from, const Service *to, const json_t *files, json_t *phrases);
+
+/* ---- remarks.c ---- */
+
+int app_print_remarks(App *app, const AppPlan *plan);
+
+/* One of them: which new instances begin with empty data. */
+void app_describe_new_instances(const App *app, const AppPlan *plan);
 
 /* ---- copies.c ---- */
 

@@ -187,9 +187,10 @@ int app_verb_scale(void *group, VerbCall *call) {
         if ((control.dry ? app_check_plan(app, &plan) : app_show_plan(app, &plan)) != 0 ||
             app_add_dependencies(app, plan.version, &control.services) != 0)
                 return CLI_FAILED;
-        if (control.dry)
-                return app_preview(app, &control.change.request);
-        return app_switch(app, &control.change);
+        if (!control.dry)
+                return app_switch(app, &control.change);
+        app_describe_new_instances(app, &plan);
+        return app_preview(app, &control.change.request);
 }
 
 int app_verb_stop(void *group, VerbCall *call) {

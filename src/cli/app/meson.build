@@ -8,6 +8,7 @@ cli_sources += files(
   'plan.c',
   'preview.c',
   'published.c',
+  'remarks.c',
   'remove.c',
   'run.c',
   'switch.c',

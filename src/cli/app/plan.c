@@ -1,4 +1,5 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
+#include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/diff.h"
 #include "app/model/units.h"
@@ -11,6 +12,10 @@ enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
 void app_plan_deinit(AppPlan *plan) {
         string_list_deinit(&plan->left_out);
+        string_list_deinit(&plan->changed);
+        string_list_deinit(&plan->searching);
+        string_list_deinit(&plan->staying);
+        json_decref(plan->volumes);
 }
 
 int app_compare(App *app, const Service *from, const Service *to, const json_t *files, json_t *phrases) {
@@ -44,12 +49,11 @@ static void begin_note(Buffer *notes) {
 
 /* "pgdata" for "shop_pgdata", and "./uploads" for a place in the folder volume. An unnamed volume is known by its path. */
 static void describe_data(const App *app, const char *target, const char *source, Buffer *to) {
-        const AppName folder = app_folder_volume(app->name);
         const size_t length = strlen(app->name);
 
-        if (str_starts_with(source, folder.text) && str_starts_with(source + strlen(folder.text), "/project"))
-                (void)buffer_printf(to, ".%s", source + strlen(folder.text) + strlen("/project"));
-        else if (strncmp(source, app->name, length) == 0 && source[length] == '_')
+        if (app_describe_place(app->name, source, to))
+                return;
+        if (strncmp(source, app->name, length) == 0 && source[length] == '_')
                 (void)buffer_append_string(to, source + length + 1);
         else
                 (void)buffer_append_string(to, strstr(source, APP_INSTANCE) ? target : source);
@@ -88,7 +92,7 @@ static void describe_service(const App *app, const Service *service, const char 
                 describe_data(app, service->data.keys.items[i], service->data.values.items[i], notes);
         }
         if (service->volumes.length > 0)
-                (void)buffer_printf(notes, " (stays on %s)", machine);
+                (void)buffer_printf(notes, " (stays on %s)", str_equals(machine, "-") ? "its first machine" : machine);
 }
 
 static void warn_of_other_data(const App *app, const Service *from, const Service *to) {
@@ -169,11 +173,24 @@ static int compare_copies(App *app, const Version *version, const Service *from,
         return phrase && app_list_add(phrases, phrase) < 0 ? app_out_of_memory(app) : 0;
 }
 
+static int note_change(AppPlan *plan, const Service *service, const json_t *phrases) {
+        for (size_t i = 0; i < json_array_size(phrases); i++) {
+                const char *phrase = json_item(phrases, i);
+
+                if (str_ends_with(phrase, APP_DIFF_STAYS) &&
+                    string_list_add_slice(&plan->staying, (Slice){phrase + strlen("file "),
+                                                                  strlen(phrase) - strlen("file " APP_DIFF_STAYS)}) < 0)
+                        return -ENOMEM;
+        }
+        return string_list_add(&plan->changed, service->name);
+}
+
 static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *service) {
         const Service *old = version_service(app->state.current, service->name);
         const unsigned replicas = app_replicas(app, service), before = old ? count_instances(app, old) : 0;
         _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
-        const bool moves = name_places(app, service->name, replicas, &places);
+        const bool moves = name_places(app, service->name,
+                                       string_list_contains(&plan->searching, service->name) ? 0 : replicas, &places);
         json_auto_t *phrases = json_array();
         size_t count;
 
@@ -182,6 +199,8 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
                 return CLI_FAILED;
         count = json_array_size(phrases);
         rows->changed += !old || count > 0 || replicas != before;
+        if ((!old || count > 0) && note_change(plan, service, phrases) < 0)
+                return app_out_of_memory(app);
         if (!old) {
                 (void)buffer_append_string(&notes, app->state.current ? "new" : "");
                 describe_service(app, service, text_of(&places), &notes);
@@ -203,16 +222,6 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
                 (void)buffer_append_string(&notes, "unchanged");
         warn_of_other_data(app, old, service);
         return add_row(app, rows, service, &places, &notes);
-}
-
-/* fleet asks the machines for a path or an external volume only when a unit wants it. */
-static bool may_find_data(const App *app, const Version *version) {
-        version_foreach (version, service)
-                for (size_t i = 0; i < service->volumes.length; i++)
-                        if (!str_starts_with(service->volumes.items[i], app->name) &&
-                            !*app_machine_of(app, service->name, 1))
-                                return true;
-        return false;
 }
 
 static bool has_data(const Version *version) {
@@ -253,7 +262,7 @@ static int check_needs(App *app, const Version *version) {
                                                "%s would wait for %s, which would have no instance. Nothing was "
                                                "changed: scale both to 0, or take it out of depends_on",
                                                service->name, need->service);
-                        if (need->kind == NEED_HEALTHY && other && other->health_msec == 0)
+                        if (need->kind == NEED_HEALTHY && other && *other->image.use && other->health_msec == 0)
                                 return ui_fail(app->ui,
                                                "%s waits for %s to be healthy, but that has no health check. Nothing "
                                                "was changed: give it a healthcheck, or wait for service_started",
@@ -294,11 +303,84 @@ static int read_neighbours(App *app) {
         return app_read_heads(app, &heads) != 0 ? CLI_FAILED : neighbours_read(app, &heads);
 }
 
+/* ---- the machines for new data ---- */
+
+/* fleet asks the machines for a path or an external volume only when a unit wants it. */
+static bool may_find_data(const App *app, const AppPlan *plan, const Service *service) {
+        for (size_t i = 0; i < service->volumes.length; i++) {
+                const char *name = service->volumes.items[i];
+
+                if (!str_starts_with(name, app->name) && !pairs_has(&app->homes, name) &&
+                    !*json_text(fleet_find_volume(plan->volumes, name), "machine"))
+                        return true;
+        }
+        return false;
+}
+
+static int find_searching(App *app, AppPlan *plan) {
+        _cleanup_string_list_ StringList machines = {0};
+
+        version_foreach (plan->version, service) {
+                _cleanup_string_list_ StringList group = {0};
+
+                if (*app_machine_of(app, service->name, 1) || !may_find_data(app, plan, service) ||
+                    string_list_contains(&plan->searching, service->name))
+                        continue;
+                if (version_group_of(plan->version, service->name, &group) < 0 ||
+                    string_list_add_all(&plan->searching, &group) < 0)
+                        return app_out_of_memory(app);
+        }
+        if (plan->searching.length > 0 && app_list_machines(app, &machines) != 0)
+                return CLI_FAILED;
+        if (machines.length == 1)
+                string_list_deinit(&plan->searching);
+        return 0;
+}
+
+/* Data that exists keeps its services on its machine anyway. */
+static bool gets_new_data(const AppPlan *plan, const char *service, unsigned number) {
+        _cleanup_string_list_ StringList group = {0};
+
+        (void)version_group_of(plan->version, service, &group);
+        for (size_t i = 0; i < group.length; i++) {
+                const StringList *volumes = &version_service(plan->version, group.items[i])->volumes;
+
+                for (size_t k = 0; k < volumes->length; k++) {
+                        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                        app_put_instance(volumes->items[k], str_equals(group.items[i], service) ? number : 1, &name);
+                        if (!*json_text(fleet_find_volume(plan->volumes, text_of(&name)), "machine"))
+                                return true;
+                }
+        }
+        return false;
+}
+
+static int choose_pins(App *app, AppPlan *plan) {
+        if (!plan->has_changes || !version_is_tied(plan->version))
+                return 0;
+        if (app_get_volumes(app, &plan->volumes) != 0 || find_searching(app, plan) != 0)
+                return CLI_FAILED;
+        for (size_t i = 0; i < app->planned.keys.length; i++) {
+                const char *unit = app->planned.keys.items[i];
+                unsigned number;
+                const AppName service = instance_service_of(app->name, unit, &number);
+
+                if ((!*app_unit(app, unit)->machine ||
+                     application_is_in_the_way(&app->state, plan->version, service.text)) &&
+                    !string_list_contains(&plan->searching, service.text) &&
+                    gets_new_data(plan, service.text, number) &&
+                    pairs_set(&app->pins, unit, app->planned.values.items[i]) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
 int app_check_plan(App *app, AppPlan *plan) {
         if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
-            app_check_published(app, plan->version) != 0)
+            app_check_published(app, plan->version) != 0 || app_forecast(app, plan->version, &plan->has_changes) != 0)
                 return CLI_FAILED;
-        return app_forecast(app, plan->version, &plan->has_changes);
+        return choose_pins(app, plan);
 }
 
 /* ---- the whole plan ---- */
@@ -314,16 +396,20 @@ static bool changes_kind(const Version *from, const Version *to, bool spread) {
 }
 
 /* The lines below the table. */
-static void print_remarks(App *app, const Version *version) {
+static int print_remarks(App *app, const AppPlan *plan) {
+        const Version *version = plan->version;
+
         if (changes_kind(app->state.current, version, true))
                 printf("The services stop, and start again in the cluster network. Jobs count as changed.\n");
         if (changes_kind(app->state.current, version, false))
                 printf("The services stop, and start again on one machine.\n");
         neighbours_describe(app, version);
-        if (may_find_data(app, version))
-                printf("If another machine has this data already, its services go there.\n");
+        if (plan->searching.length > 0)
+                printf("If a machine has this data already, its services go there. So the plan names no machine for "
+                       "them.\n");
         app_describe_published(app, version);
         app_describe_copies(app, version);
+        return app_print_remarks(app, plan);
 }
 
 int app_show_plan(App *app, AppPlan *plan) {
@@ -347,8 +433,8 @@ int app_show_plan(App *app, AppPlan *plan) {
         table_deinit(&rows.table);
         if (code != 0)
                 return code;
-        if (rows.changed > 0)
-                print_remarks(app, plan->version);
+        if (rows.changed > 0 && print_remarks(app, plan) != 0)
+                return CLI_FAILED;
         if (current && app->state.pending)
                 printf("This continues a change that was interrupted.\n");
         if (current && rows.changed > 0 && has_data(plan->version))

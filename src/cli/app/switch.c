@@ -170,6 +170,8 @@ int app_switch(App *app, AppChange *change) {
         if (app_options_copy(&before.options, &head->before) < 0)
                 return app_out_of_memory(app);
         change->request.crowded = &app->crowded;
+        if (!change->request.homes)
+                change->request.homes = &app->pins;
         if (app_drive(app, change) != 0)
                 return CLI_FAILED;
         if (change->result.outcome == ROLLOUT_FAILED)

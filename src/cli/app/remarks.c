@@ -1,0 +1,250 @@
+/* The sentences below a plan's table: what visitors will notice, what becomes of data and files, and whose work is undone. */
+#include "app/deploy/engine.h"
+#include "app/diff.h"
+#include "base/human.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "cli/app/change.h"
+#include "fleetclient/names.h"
+
+enum { NAMED_MAX = 5 };
+
+static void list_some(const StringList *names, Buffer *to) {
+        for (size_t i = 0; i < min_of(names->length, (size_t)NAMED_MAX); i++)
+                text_list(to, names->items[i]);
+        if (names->length > NAMED_MAX)
+                (void)buffer_printf(to, " and %zu more", names->length - NAMED_MAX);
+}
+
+/* ---- gaps ---- */
+
+#define START_FIRST "\"deploy: {update_config: {order: start-first}}\""
+
+static const char *const gap_reasons[] = {
+        [ORDER_STARTS_FIRST] =
+                "no machine has room for an additional instance. More free memory, or another machine where "
+                "its ports are free, would end that",
+        [ORDER_WRITES_DATA] =
+                "two containers must not write to the same data. Only a service without writable data can "
+                "start first",
+        [ORDER_IN_THE_WAY] = "a network, a port or the machine changes. That happens only this once",
+        [ORDER_ON_BRIDGES] =
+                "the application runs on the bridges of one machine. In the cluster network, a service can "
+                "start first",
+        [ORDER_SHARES_NAMESPACE] = "only a service with a network and processes of its own can start first",
+        [ORDER_FIXED_PORT] =
+                "two containers cannot have the same port of a machine. --publish instead of the port would "
+                "end that",
+        [ORDER_FILE_SAYS_SO] = "the file says \"order: stop-first\". \"start-first\" would end that",
+        [ORDER_SEVERAL] = "only one instance runs. " START_FIRST " would end that",
+        [ORDER_UNPUBLISHED] = "only a published service starts first by default. " START_FIRST " would end that",
+        [ORDER_UNCHECKED] = "there is no health check. One would end that, and so would " START_FIRST,
+        [ORDER_FROM_BEFORE] = "the application keeps the order that it had. " START_FIRST " would end that",
+};
+
+/* Several instances are replaced one by one, so the others serve meanwhile. */
+static bool has_gap(const App *app, const Version *version, const Service *service, Order order) {
+        unsigned running = 0;
+        bool is_same = true;
+
+        for (unsigned number = 1; number <= app_replicas(app, service); number++) {
+                const Instance *instance = application_instance(&app->state, service->name, number);
+
+                if (instance_verdict(instance, SERVICE_LASTING).kind != VERDICT_WORKS)
+                        continue;
+                running++;
+                (void)app_has_text(app, version, service, instance, &is_same);
+        }
+        if (is_same || service->kind != SERVICE_LASTING)
+                return false;
+        if (application_is_in_the_way(&app->state, version, service->name))
+                return true;
+        if (running > 1 ||
+            (app_replicas(app, service) > 1 && service->publish.keys.length > 0 && !service->writes_data))
+                return false;
+        return order != ORDER_STARTS_FIRST || string_list_contains(&app->crowded, service->name) ||
+               service->ports.length > 0;
+}
+
+static void describe_gaps(const App *app, const Version *version) {
+        Buffer names[ARRAY_SIZE(gap_reasons)] = {0};
+
+        version_foreach (version, service) {
+                const Order order = application_order(&app->state, version, service);
+                const bool is_only_port =
+                        order == ORDER_STARTS_FIRST && !string_list_contains(&app->crowded, service->name);
+
+                if (!has_gap(app, version, service, order))
+                        continue;
+                if (is_only_port)
+                        printf("%s starts first, but its port %s will have a gap, since that belongs to one machine. "
+                               "--publish instead of the port would end that.\n",
+                               service->name, service->ports.items[0]);
+                else
+                        text_list(&names[order], service->name);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+                if (buffer_length(&names[i]) > 0)
+                        printf("%s will have a gap: %s.\n", text_of(&names[i]), gap_reasons[i]);
+                buffer_deinit(&names[i]);
+        }
+}
+
+/* ---- data and files ---- */
+
+static void describe_folder(const App *app, const AppPlan *plan) {
+        const AppName volume = app_folder_volume(app->name);
+        _cleanup_string_list_ StringList folders = {0};
+        _cleanup_docker_ DockerClient *engine = NULL;
+        _cleanup_json_answer_ JsonAnswer info = {0};
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        const char *machine;
+
+        version_foreach (plan->version, service)
+                for (size_t i = 0; service->writes_data && i < service->data.values.length; i++) {
+                        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                        if (string_list_contains(&plan->changed, service->name) &&
+                            app_describe_place(app->name, service->data.values.items[i], &name))
+                                (void)list_add_once(&folders, text_of(&name));
+                }
+        if (folders.length == 0)
+                return;
+        machine = app_planned_home(app, plan->version, volume.text);
+        engine = machine ? app_engine_try(app, machine) : NULL;
+        list_some(&folders, &names);
+        printf("The services use a copy of %s, and what they write does not appear here. It lies in the volume %s",
+               text_of(&names), volume.text);
+        if (engine && docker_request(engine, "GET", "/info", NULL, &info) == 0)
+                printf(" on %s, below %s/volumes/%s/_data", fleet_machine_label(machine).text,
+                       json_text(info.json, "DockerRootDir"), volume.text);
+        printf(".\n");
+}
+
+static void describe_deleted(const AppPlan *plan) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        list_some(&plan->staying, &names);
+        if (plan->staying.length > 0)
+                printf("What was deleted here stays in the services' copy: %s. \"faering deploy --delete-files\" "
+                       "removes "
+                       "such files, unless a service has changed them.\n",
+                       text_of(&names));
+}
+
+/* An instance that a smaller scale has taken away has left its volumes, and gets them again. */
+static void describe_empty(const App *app, const Service *service, json_t *volumes) {
+        _cleanup_string_list_ StringList numbers = {0}, paths = {0};
+        _cleanup_buffer_ Buffer who = BUFFER_INIT, where = BUFFER_INIT;
+
+        for (unsigned number = 2; number <= app_replicas(app, service); number++)
+                for (size_t i = 0; i < service->data.keys.length; i++) {
+                        _cleanup_free_ char *label = str_printf("%s %u", service->name, number);
+                        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                        app_put_instance(service->data.values.items[i], number, &name);
+                        if (!label || !strstr(service->data.values.items[i], APP_INSTANCE) ||
+                            application_instance(&app->state, service->name, number)->exists ||
+                            fleet_find_volume(volumes, text_of(&name)))
+                                continue;
+                        (void)list_add_once(&numbers, label);
+                        (void)list_add_once(&paths, service->data.keys.items[i]);
+                }
+        list_some(&numbers, &who);
+        list_some(&paths, &where);
+        if (numbers.length > 0)
+                printf("%s will begin with empty data in %s: each instance has its own, and nothing is copied.\n",
+                       text_of(&who), text_of(&where));
+}
+
+void app_describe_new_instances(const App *app, const AppPlan *plan) {
+        version_foreach (plan->version, service)
+                describe_empty(app, service, plan->volumes);
+}
+
+/* ---- somebody else's version ---- */
+
+/* "variable MODE" of "variable MODE (new)". */
+static Slice subject_of(const char *phrase) {
+        const char *note = str_ends_with(phrase, ")") ? strrchr(phrase, '(') : NULL;
+
+        return (Slice){phrase, note && note > phrase ? (size_t)(note - 1 - phrase) : strlen(phrase)};
+}
+
+/* Adds what the current version has changed in the service, and the plan's has as it was before that. */
+static int find_undone(App *app, const AppPlan *plan, const Service *before, const Service *current,
+                       StringList *undone) {
+        const Service *wanted = version_service(plan->version, current->name);
+        json_auto_t *theirs = json_array(), *ours = json_array();
+
+        if (!before && !wanted && string_list_take(undone, str_printf("the service %s", current->name)) < 0)
+                return app_out_of_memory(app);
+        if (!before || !wanted || !string_list_contains(&plan->changed, current->name))
+                return 0;
+        if (app_compare(app, before, current, NULL, theirs) != 0 ||
+            app_compare(app, before, wanted, json_object_get(plan->bundles, current->name), ours) != 0)
+                return CLI_FAILED;
+        for (size_t i = 0; i < json_array_size(theirs); i++) {
+                const Slice subject = subject_of(json_item(theirs, i));
+                bool is_kept = false;
+
+                for (size_t k = 0; k < json_array_size(ours); k++)
+                        is_kept |= slice_equals(subject, subject_of(json_item(ours, k)));
+                if (!is_kept && string_list_take(undone, str_printf("%.*s of %s", (int)subject.length, subject.data,
+                                                                    current->name)) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+static int list_undone(App *app, const AppPlan *plan, StringList *undone) {
+        const Version *current = app->state.current;
+        _cleanup_version_ Version *before = NULL;
+
+        if (current->previous > 0 && app_find_version(app, current->previous, &before) != 0)
+                return CLI_FAILED;
+        version_foreach (before ? current : NULL, service)
+                if (find_undone(app, plan, version_service(before, service->name), service, undone) != 0)
+                        return CLI_FAILED;
+        version_foreach (before, service)
+                if (!version_service(current, service->name) && version_service(plan->version, service->name) &&
+                    string_list_take(undone, str_printf("the removal of %s", service->name)) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+/* Colleagues who log in as the same user have folders of their own. */
+static int warn_of_undoing(App *app, const AppPlan *plan) {
+        const Version *current = app->state.current;
+        const Checkout *checkout = plan->checkout;
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, age = BUFFER_INIT;
+        _cleanup_string_list_ StringList undone = {0};
+        _cleanup_free_ char *user = app_user();
+
+        if (!current || plan->version == current || plan->version->number == current->number)
+                return 0;
+        if (str_equals(user ?: "", current->by) &&
+            (!checkout || !*current->folder || str_equals(checkout->origin.folder, current->folder)))
+                return 0;
+        if (list_undone(app, plan, &undone) != 0)
+                return CLI_FAILED;
+        list_some(&undone, &what);
+        if (checkout && checkout_lacks(checkout, current->commit))
+                (void)buffer_printf(&what, "%sthis checkout lacks its commit %.12s", undone.length > 0 ? "; " : "",
+                                    current->commit);
+        human_duration((Usec)max_of(clock_wall() - current->time * (WallUsec)USEC_PER_SEC, (WallUsec)0), &age);
+        if (buffer_length(&what) > 0)
+                ui_complain(app->ui,
+                            "warning: this undoes the newer version %u, which %s has deployed%s%s (age: %s): %s",
+                            current->number, current->by, *current->folder ? " from " : "", current->folder,
+                            text_of(&age), text_of(&what));
+        return 0;
+}
+
+int app_print_remarks(App *app, const AppPlan *plan) {
+        describe_gaps(app, plan->version);
+        describe_folder(app, plan);
+        describe_deleted(plan);
+        app_describe_new_instances(app, plan);
+        return warn_of_undoing(app, plan);
+}
