@@ -47,6 +47,9 @@ static int add_units(Forecast *forecast, const Service *service, bool is_timer) 
                 return UI_FAILED;
         if (text_hash(text, hash, NULL) < 0)
                 return app_out_of_memory(app);
+        for (size_t i = json_array_size(options); app->lacks_key && i-- > 0;) /* no machine would take it yet */
+                if (str_equals(json_text(json_array_get(options, i), "name"), "Files"))
+                        (void)json_array_remove(options, i);
         for (unsigned number = 1; number <= app_replicas(app, service); number++) {
                 const AppName unit = app_unit_name(app->name, service->name, number, is_timer ? "timer" : "service");
                 const Instance *instance = app_unit(app, unit.text);

@@ -13,6 +13,8 @@
 #include "fleetclient/names.h"
 #include "os/file.h"
 
+#define RULES_VARIABLE "DOCKER_BUILDKIT"
+
 enum { TAG_DIGITS = 16 };
 
 typedef struct Resolver {
@@ -148,7 +150,6 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
                                  : NULL;
         const json_t *health = json_object_get(config, "Healthcheck");
         json_t *value;
-        int code;
 
         json_object_foreach (json_object_get(config, "Volumes"), path, value)
                 if (string_list_add(&paths, path) < 0)
@@ -164,10 +165,10 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
                                                                    : "NONE"));
         if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
                 return app_out_of_memory(resolver->app);
-        code = tag(engine, id, own) ?: digest ? 0 : copy_to_second(resolver, holder, image);
-        if (code == 0)
-                *ret = take_ptr(image);
-        return code;
+        if (resolver->build && (tag(engine, id, own) != 0 || (!digest && copy_to_second(resolver, holder, image) != 0)))
+                return UI_FAILED;
+        *ret = take_ptr(image);
+        return 0;
 }
 
 /* *ret stays NULL if no machine has the image. An image that was loaded on a worker does not count, as no other can fetch it. */
@@ -261,7 +262,45 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
         return code;
 }
 
-static int build(Resolver *resolver, const char *service, const json_t *wanted, json_t **ret) {
+/* The builder reads its rules from the environment, as "docker build" does. The user's own choice counts. */
+static int build_by_rules(Resolver *resolver, const json_t *wanted, const char *name, bool as_buildkit,
+                          JsonAnswer *ret) {
+        const bool is_chosen = *(getenv(RULES_VARIABLE) ?: "");
+        int code;
+
+        if (!is_chosen && setenv(RULES_VARIABLE, as_buildkit ? "1" : "0", true) < 0)
+                return app_out_of_memory(resolver->app);
+        resolver->app->ui->flush();
+        code = run_build(resolver, wanted, name);
+        if (!is_chosen)
+                (void)unsetenv(RULES_VARIABLE);
+        return code != 0 ? code : inspect(resolver->engine, name, ret);
+}
+
+static bool is_image_of(const Service *service, const json_t *found) {
+        const char *digits = strrchr(json_text(found, "Id"), ':'), *own = strrchr(service->image.tag, '.');
+
+        return digits && own && strncmp(digits + 1, own + 1, TAG_DIGITS) == 0;
+}
+
+/* 0.3.0 has built by the classic rules. A service keeps them for as long as they give the image that it has. */
+static int build_image(Resolver *resolver, Service *service, const json_t *wanted, const char *name, JsonAnswer *ret) {
+        const Service *old = version_service(resolver->app->state.current, service->name);
+
+        if (old && old->image.is_built && !old->has_buildkit_rules && !*(getenv(RULES_VARIABLE) ?: "")) {
+                if (build_by_rules(resolver, wanted, name, false, ret) == 0 && is_image_of(old, ret->json))
+                        return 0;
+                json_answer_deinit(ret);
+                ui_say(resolver->app->ui, "%s has changed, and is built by BuildKit's rules from now on\n",
+                       service->name);
+        }
+        service->has_buildkit_rules = true;
+        if (*(getenv(RULES_VARIABLE) ?: ""))
+                (void)str_parse_bool(slice_from(getenv(RULES_VARIABLE) ?: ""), &service->has_buildkit_rules);
+        return build_by_rules(resolver, wanted, name, true, ret);
+}
+
+static int build(Resolver *resolver, Service *service, const json_t *wanted, json_t **ret) {
         App *app = resolver->app;
         _cleanup_free_ char *name = str_printf(APP_REPOSITORY ":%s.building", app->name);
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
@@ -269,17 +308,13 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
 
         if (code != 0)
                 return code;
-        ui_say(app->ui, "Building %s on %s\n", service, fleet_machine_label(resolver->first).text);
-        app->ui->flush();
-        if (run_build(resolver, wanted, name) != 0)
-                return ui_fail(app->ui, "the build of %s has failed, and nothing was changed", service);
+        ui_say(app->ui, "Building %s on %s\n", service->name, fleet_machine_label(resolver->first).text);
+        if (build_image(resolver, service, wanted, name, &found) != 0)
+                return ui_fail(app->ui, "the build of %s has failed, and nothing was changed", service->name);
         free(app->state.head.builder);
         app->state.head.builder = strdup(resolver->first);
         if (!app->state.head.builder)
                 return app_out_of_memory(app);
-        code = inspect(resolver->engine, name, &found);
-        if (code != 0)
-                return code;
         code = fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
         return code ?: docker_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
 }
@@ -303,6 +338,37 @@ static json_t *find_fixed(const App *app, const char *name, const json_t *wanted
         return NULL;
 }
 
+/* A dry run goes by the image that is at hand, and says what that leaves open. */
+static int guess(Resolver *resolver, const char *service, const json_t *wanted, bool upgrades, json_t **ret) {
+        const Service *old = version_service(resolver->app->state.current, service);
+        const bool is_built = json_object_get(wanted, "arguments");
+        const char *name = json_text(wanted, "name"), *work = is_built ? "built" : "pulled";
+
+        if (is_built)
+                *ret = old && old->image.is_built ? service_write_image(old) : NULL;
+        else
+                *ret = find_fixed(resolver->app, service, wanted);
+        if (!*ret && !is_built && (connect_first(resolver) != 0 || fix_present(resolver, wanted, false, ret) != 0))
+                return UI_FAILED;
+        if (*ret && (is_built || upgrades))
+                ui_say(resolver->app->ui, "The image of %s would be %s. If it differs, the service is replaced.\n",
+                       service, work);
+        if (*ret)
+                return 0;
+        ui_say(resolver->app->ui, "The image of %s would be %s. The plan lacks its own volumes and health check.\n",
+               service, work);
+        *ret = json_pack("{s:s, s:s, s:b}", "name", is_built ? "built here" : name, "platform",
+                         json_text(wanted, "platform"), "built", is_built);
+        return *ret ? 0 : app_out_of_memory(resolver->app);
+}
+
+static int obtain(Resolver *resolver, Service *service, const json_t *wanted, bool upgrades, json_t **ret) {
+        if (!resolver->build)
+                return guess(resolver, service->name, wanted, upgrades, ret);
+        return json_object_get(wanted, "arguments") ? build(resolver, service, wanted, ret)
+                                                    : fix_named(resolver, wanted, upgrades, ret);
+}
+
 static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const json_t *wanted) {
         const bool upgrades = resolver->pull || str_equals(json_text(wanted, "pull"), "always");
         _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
@@ -318,8 +384,7 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
         if (!image && !is_built && !upgrades)
                 image = find_fixed(resolver->app, service->name, wanted);
         if (!image) {
-                code = is_built ? build(resolver, service->name, wanted, &image)
-                                : fix_named(resolver, wanted, upgrades, &image);
+                code = obtain(resolver, service, wanted, upgrades, &image);
                 if (code != 0 || json_object_set(resolver->known, key, image) < 0)
                         return code ?: app_out_of_memory(resolver->app);
         }

@@ -11,7 +11,8 @@
 /* Runs "docker WORDS…", a build, with that engine. The command line has it, since Compose's settings become its options. */
 typedef int AppBuilder(const Ui *ui, DockerClient *engine, const StringList *words);
 
-/* Sets the image of each service. A name keeps the meaning that it has in the current version, unless `pull` is set. */
+/* Sets the image of each service. A name keeps the meaning that it has in the current version, unless `pull` is set.
+ * Without a `builder`, nothing is built, pulled or tagged, and an image that no machine has is left without a "use". */
 int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder);
 
 /* Makes sure that the engine has an image of a version. */

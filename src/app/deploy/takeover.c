@@ -502,7 +502,7 @@ static void describe_copy(const Ui *ui, const char *name, const char *machine, c
                fleet_machine_label(machine).text);
 }
 
-static int print_offer(const Takeover *takeover) {
+int takeover_print_offer(const Takeover *takeover) {
         _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_json_answer_ JsonAnswer usage = {0};
         json_auto_t *measured = NULL;
@@ -532,7 +532,7 @@ int takeover_confirm(Takeover *takeover, bool changes, bool yes) {
                 return ui_fail(takeover->app->ui, "no machine is chosen for the data of docker compose, since no "
                                                   "service would run. Nothing was changed");
         if (takeover->site) {
-                if (print_offer(takeover) != 0)
+                if (takeover_print_offer(takeover) != 0)
                         return UI_FAILED;
                 if (takeover->app->ui->ask("Copy the data and deploy?", yes, &error) == 0)
                         return 0;

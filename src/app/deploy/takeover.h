@@ -25,6 +25,9 @@ int takeover_rename(Takeover *takeover);
 /* Once the images are known, and before files are read: chooses what to copy, and refuses while old containers run. */
 int takeover_plan(Takeover *takeover);
 
+/* Only with a `site`, and with a machine in the plan. */
+int takeover_print_offer(const Takeover *takeover);
+
 /* After the plan: adds the offer to it, and asks whether to deploy. With neither `changes` nor an offer it asks nothing. */
 int takeover_confirm(Takeover *takeover, bool changes, bool yes);
 

@@ -15,6 +15,7 @@
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
+#include "cli/fleet/dry-run.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 
@@ -25,8 +26,9 @@ typedef struct Deploy {
         json_t *names;                 /* what the last two say, checked */
         char *copy_options[COPY_KEYS]; /* as they were given, or NULL */
         CopySettings copies;           /* the same, checked */
-        bool print, pull, no_copy;
+        bool print, pull, no_copy, dry;
         Project project;
+        Checkout checkout;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
         Takeover takeover;
@@ -40,6 +42,7 @@ typedef struct Deploy {
 static void deploy_deinit(Deploy *deploy) {
         takeover_deinit(&deploy->takeover);
         app_deinit(&deploy->app);
+        checkout_deinit(&deploy->checkout);
         project_deinit(&deploy->project);
         json_decref(deploy->bundles);
         string_list_deinit(&deploy->request.files);
@@ -114,7 +117,7 @@ static int count_trusted(App *app, const StringList *ids, size_t *ret) {
 }
 
 /* The first bundle makes the cluster's key. Only then do the voters take units with files, and the plan needs to know those. */
-static int begin_sealing(App *app) {
+static int begin_sealing(App *app, bool dry) {
         const Usec end = clock_monotonic() + VOTERS_SEC * USEC_PER_SEC;
         json_auto_t *body = json_pack("{s:i, s:[]}", "format", 1, "files");
         _cleanup_json_answer_ JsonAnswer made = {0}, answer = {0};
@@ -122,7 +125,8 @@ static int begin_sealing(App *app) {
         size_t count;
         int code = count_trusted(app, NULL, &count);
 
-        if (code != 0 || count > 0)
+        app->lacks_key = dry && count == 0;
+        if (code != 0 || count > 0 || dry)
                 return code;
         code = app_request(app, "POST", body, &made, "/faering/v1/files/%s.", app->name)
                        ?: app_request(app, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
@@ -216,7 +220,7 @@ static int keep_other_profiles(Deploy *deploy) {
 }
 
 /* NULL without memory. */
-static Version *choose_version(App *app, Version *drafted) {
+static Version *choose_version(App *app, Version *drafted, const Checkout *checkout) {
         _cleanup_free_ char *user = app_user();
 
         if (version_has_same_services(drafted, app->state.current))
@@ -226,7 +230,11 @@ static Version *choose_version(App *app, Version *drafted) {
         drafted->number = app->state.head.last + 1;
         drafted->previous = app->state.head.current;
         drafted->time = clock_wall() / (WallUsec)USEC_PER_SEC;
-        return user && keep_text(&drafted->room, user, &drafted->by) == 0 ? drafted : NULL;
+        if (!user || keep_text(&drafted->room, user, &drafted->by) < 0 ||
+            keep_text(&drafted->room, checkout->origin.folder, &drafted->folder) < 0 ||
+            keep_text(&drafted->room, checkout->commit ?: "", &drafted->commit) < 0)
+                return NULL;
+        return drafted;
 }
 
 static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
@@ -235,9 +243,13 @@ static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
 
 static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
-        int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app);
+        int code;
 
-        code = code ?: project_remember_published(app->ui, &deploy->project, deploy->names, &app->state.head.options);
+        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || (!deploy->dry && app_lock(app) != 0) ||
+            app_read(app, false) != 0 || checkout_claim(app, &deploy->project, &deploy->checkout) != 0 ||
+            begin_sealing(app, deploy->dry) != 0)
+                return CLI_FAILED;
+        code = project_remember_published(app->ui, &deploy->project, deploy->names, &app->state.head.options);
         code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
         project_print_warnings(app->ui, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
@@ -245,7 +257,7 @@ static int prepare(Deploy *deploy) {
         if (code != 0)
                 return code;
         code = app_check_published(app, deploy->project.draft.version)
-                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull, build);
+                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull, deploy->dry ? NULL : build);
         if (code != 0)
                 return code;
         code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, &app->state.head.options);
@@ -270,12 +282,25 @@ static int carry_out(Deploy *deploy) {
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
-        request->version = choose_version(app, drafted);
+        request->version = choose_version(app, drafted, &deploy->checkout);
         request->unselected = &deploy->plan.left_out;
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
         deploy->change.work = deploy->project.draft.work;
         return request->version ? app_switch(app, &deploy->change) : app_out_of_memory(app);
+}
+
+static int end_dry_run(Deploy *deploy) {
+        App *app = &deploy->app;
+
+        if (app->lacks_key)
+                printf("The first deploy makes the cluster's key, and uses only the machines that may have secrets.\n");
+        if (deploy->takeover.site && app->planned.keys.length > 0 && takeover_print_offer(&deploy->takeover) != 0)
+                return CLI_FAILED;
+        if (!deploy->no_copy && app_preview_copy(app, deploy->plan.version) != 0)
+                return CLI_FAILED;
+        printf("This was a dry run, and nothing was changed.\n");
+        return CLI_OK;
 }
 
 static int run(Deploy *deploy) {
@@ -286,6 +311,7 @@ static int run(Deploy *deploy) {
                 return code;
         deploy->plan.version = deploy->project.draft.version;
         deploy->plan.bundles = deploy->bundles;
+        deploy->plan.checkout = &deploy->checkout;
         if (app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
         app_warn_of_unfit_machines(app, &deploy->project.draft);
@@ -293,7 +319,7 @@ static int run(Deploy *deploy) {
                 app_suggest_published(&deploy->project.draft);
         else if (!deploy->pull)
                 printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
-        return carry_out(deploy);
+        return deploy->dry ? end_dry_run(deploy) : carry_out(deploy);
 }
 
 static int read_copy_options(FleetGroup *group, Deploy *deploy) {
@@ -358,6 +384,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  NULL},
                 {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.change.yes, NULL},
+                DRY_RUN_OPTION(true, deploy.dry),
                 {0},
         };
         int code;
