@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "app/deploy/app.h"
 #include "base/json.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
@@ -124,6 +125,40 @@ static int add_resource(FleetClient *fleet, const char *target, json_t *facts, E
         return json_object_setn(facts, target, strcspn(target, "?"), answer.json) < 0 ? -ENOMEM : 0;
 }
 
+/* The head is read again after the lock, so that a command which has ended in between is not taken for a dead one. */
+static json_t *list_interrupted(FleetClient *fleet) {
+        _cleanup_heads_ Heads first = {0}, second = {0};
+        _cleanup_json_answer_ JsonAnswer locks = {0};
+        json_auto_t *rows = json_array();
+        Error error = ERROR_NONE;
+        bool has_any = false;
+
+        if (app_load_heads(fleet, &first, &error) < 0)
+                return NULL;
+        for (size_t i = 0; i < first.names.length; i++)
+                has_any |= head_unfinished(&first.items[i]) != CHANGE_NONE;
+        if (!has_any || fleet_client_call(fleet, "GET", NULL, &locks, &error, "/faering/v1/application-locks") < 0 ||
+            app_load_heads(fleet, &second, &error) < 0)
+                return NULL;
+        for (size_t i = 0, k = 0; i < second.names.length; i++) {
+                const char *name = second.names.items[i];
+                const Head *head = &second.items[i];
+
+                while (k + 1 < first.names.length && strcmp(first.names.items[k], name) < 0)
+                        k++;
+                if (!str_equals(first.names.items[k], name) || head_unfinished(&first.items[k]) == CHANGE_NONE ||
+                    head_unfinished(head) == CHANGE_NONE ||
+                    json_find(json_object_get(locks.json, "records"), "name", name))
+                        continue;
+                (void)json_array_append_new(
+                        rows, json_pack("{s:s, s:s, s:b, s:b}", "application", name, "verb",
+                                        change_verb_name(head_unfinished(head)), "failed", head->change.has_failed,
+                                        "canGoBack",
+                                        head->current > 0 && head->pending > 0 && head->pending != head->current));
+        }
+        return take_ptr(rows);
+}
+
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -150,8 +185,10 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
                 add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
         fleet.request_timeout = OVERVIEW_TIMEOUT;
-        if (report_has_majority(facts) && json_flag(answer.json, "current"))
+        if (report_has_majority(facts) && json_flag(answer.json, "current")) {
                 (void)json_object_set_new(facts, "entrance", entrance_read(&fleet));
+                (void)json_object_set_new(facts, "changes", list_interrupted(&fleet));
+        }
         if (!(probes & FACTS_USAGE))
                 return 0;
         return json_object_set_new(facts, "usage",

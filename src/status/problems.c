@@ -72,6 +72,23 @@ static void judge_margin(Judge *judge) {
                         strdup("Do not restart another voter until the missing ones are back or replaced."));
 }
 
+static void judge_change(Judge *judge, const json_t *change) {
+        const char *name = json_text(change, "application");
+        const bool has_failed = json_flag(change, "failed");
+        _cleanup_buffer_ Buffer next = BUFFER_INIT;
+
+        (void)buffer_printf(&next, "\"faering app resume %s\" %s", name, has_failed ? "tries it again" : "finishes it");
+        if (json_flag(change, "canGoBack"))
+                (void)buffer_printf(&next, ", and \"faering app rollback %s\" goes back", name);
+        (void)buffer_append_byte(&next, '.');
+        judge_add_problem(
+                judge, "unfinished", name,
+                str_printf("The %s of %s %s.",
+                           str_equals(json_text(change, "verb"), "remove") ? "removal" : json_text(change, "verb"),
+                           name, has_failed ? "has failed, and was left as it is" : "was interrupted"),
+                buffer_steal_string(&next, NULL));
+}
+
 /* The notes of "faering cluster status" name their next step themselves. */
 static void judge_unfinished(Judge *judge) {
         const json_t *item;
@@ -80,6 +97,8 @@ static void judge_unfinished(Judge *judge) {
         if (judge->has_majority)
                 json_array_foreach (json_object_get(judge->cluster, "notes"), i, item)
                         judge_add_problem(judge, "unfinished", "", strdup(json_string_value(item)), strdup(""));
+        json_array_foreach (json_object_get(judge->facts, "changes"), i, item)
+                judge_change(judge, item);
         json_array_foreach (json_object_get(judge->fleet, "updating"), i, item)
                 judge_add_problem(
                         judge, "unfinished", json_as_text(item),

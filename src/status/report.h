@@ -10,6 +10,7 @@
  *     volumes     the answer of /faering/v1/volumes
  *     events      the answer of /faering/v1/events, with the last few
  *     entrance    the answer of /faering/v1/entrance
+ *     changes     application, verb, failed and canGoBack, for each change that is unfinished and has no command
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
