@@ -232,6 +232,10 @@ static void strike(World *world, FaultKind kind) {
         }
 }
 
+void faults_strike_any(World *world) {
+        strike(world, (FaultKind)random_below(&world->chance, FAULT_STORE_GONE));
+}
+
 static void on_fault(World *world, Timer *timer) {
         FaultKind kind = (FaultKind)random_below(&world->chance, FAULT_KINDS);
 

@@ -7,6 +7,7 @@
 #include "applications.h"
 #include "events.h"
 #include "network.h"
+#include "programs.h"
 #include "transfers.h"
 #include "volumes.h"
 
@@ -66,6 +67,7 @@ static const RegistryTimer retry_timer = {retry_start, retry_stop};
 static void on_changed(void *userdata, RegistryChange change, const char *subject) {
         Machine *machine = userdata;
 
+        machine->changes++;
         (void)cluster_update(&machine->cluster, change, subject);
         agent_registry_changed(machine->agent, change, subject);
         if (machine->copying)
@@ -256,6 +258,7 @@ static void watched_load(Supervisor *supervisor, const char *name, Slice text, c
         }
         world_tell(machine->world, machine, "loads %s (%.6s)", name, tag);
         applications_watch_load(machine, name, text);
+        programs_watch_load(machine, name, text, tag);
         plain_ops->load(supervisor, name, text, tag, done, userdata);
 }
 
@@ -303,6 +306,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         applications_watch_unit(machine, name, state);
         network_watch_unit(machine, name, state);
         transfers_watch_unit(machine, name, state);
+        programs_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
 }
@@ -358,6 +362,7 @@ void machine_start_daemon(Machine *machine) {
                 return;
         world_tell(world, machine, "the daemon starts");
         machine->alive = true;
+        machine->life++;
         machine->partitioned = false;
         if (registry_new(&machine->link.base, REGISTRY_PREFIX_DEFAULT, &retry_timer, machine, &registry_events, machine, &machine->registry) < 0)
                 abort();
@@ -375,6 +380,7 @@ void machine_start_daemon(Machine *machine) {
                 machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
         network_daemon_starts(machine, timing.grace, &networking_events);
         events_daemon_starts(machine);
+        programs_daemon_starts(machine);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);
@@ -393,6 +399,7 @@ void machine_crash(Machine *machine) {
         machine->leaving = false;
         machine->blind = USEC_INFINITY;
         machine->troubled = machine->at_fault = machine->world->now;
+        programs_daemon_ends(machine);
         fake_supervisor_orphan(machine->fake);
         copying_close(machine->copying);
         machine->registry = registry_free(machine->registry);
@@ -414,6 +421,7 @@ void machine_power_off(Machine *machine) {
         machine->up = false;
         transfers_watch_power_off(machine);
         network_watch_power_off(machine);
+        programs_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");
         world_cancel(machine->world, &machine->run);
         world_cancel(machine->world, &machine->units);

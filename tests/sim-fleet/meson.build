@@ -12,6 +12,7 @@ sim_fleet_sources = files(
   'network.c',
   'old-release.c',
   'people.c',
+  'programs.c',
   'transfers-watch.c',
   'transfers.c',
   'units.c',

@@ -60,6 +60,10 @@ static const json_t *find_in(const Site *site, const char *list, const char *key
         return NULL;
 }
 
+const char *network_unit_at(const Machine *machine, const char *address) {
+        return json_text(find_in(site_of(machine), "members", "address", address), "unit");
+}
+
 static bool lets_pass(const Site *site, const Container *a, const Container *b) {
         const json_t *from = find_in(site, "members", "address", a->address.text);
         const json_t *to = find_in(site, "members", "address", b->address.text);
@@ -198,7 +202,7 @@ static int write_ipam(NetworkHost *host, Slice text, Error *error) {
 /* The engine may take a document of which the daemon never hears. */
 static void on_arrival(World *world, Timer *timer) {
         Site *site = container_of(timer, Site, arrival);
-        const bool fails = !world->healed && random_chance(&world->tenants->chance, 1, 30);
+        const bool fails = !world->healed && !world->programs && random_chance(&world->tenants->chance, 1, 30);
         const NetworkApplied applied = site->applied;
         json_auto_t *document = take_ptr(site->coming);
         char key[64];
@@ -288,7 +292,7 @@ static void on_order(World *world, Timer *timer) {
         world_schedule(world, timer, world->now + world_draw_time(&tenants->chance, USEC_PER_SEC));
 }
 
-void network_begin(World *world) {
+void network_make_sites(World *world) {
         Tenants *tenants = world->tenants = calloc(1, sizeof(*tenants));
 
         if (!tenants)
@@ -298,8 +302,12 @@ void network_begin(World *world) {
                 tenants->sites[i] = (Site){.base = {read_ipam, write_ipam, apply},
                                            .machine = &world->machines[i],
                                            .arrival = TIMER_INIT(on_arrival)};
-        tenants->order = TIMER_INIT(on_order);
-        world_schedule(world, &tenants->order, world->now);
+}
+
+void network_begin(World *world) {
+        network_make_sites(world);
+        world->tenants->order = TIMER_INIT(on_order);
+        world_schedule(world, &world->tenants->order, world->now);
 }
 
 void network_end(World *world) {

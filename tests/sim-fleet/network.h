@@ -7,6 +7,12 @@
 void network_begin(World *world);
 void network_end(World *world);
 
+/* network_begin() without the tenants' units. */
+void network_make_sites(World *world);
+
+/* The unit that has the address in the machine's document, or "". */
+const char *network_unit_at(const Machine *machine, const char *address);
+
 /* The machine's daemon is put together, or taken apart after its agent. */
 void network_daemon_starts(Machine *machine, Usec grace, const NetworkingEvents *events);
 void network_daemon_ends(Machine *machine);

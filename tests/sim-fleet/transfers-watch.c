@@ -94,8 +94,10 @@ static bool is_on_some_disk(World *world, const char *volume, uint64_t stamp) {
 
 void transfers_watch_disks(World *world) {
         Truth *truth = world->truth;
-        const bool has_copy = is_on_some_disk(world, group_volumes[0], 0);
+        const bool has_copy = truth && is_on_some_disk(world, group_volumes[0], 0);
 
+        if (!truth)
+                return;
         if (truth->had_copy && !has_copy)
                 world_violate(world, "the last copy is gone");
         truth->had_copy = has_copy;
@@ -107,9 +109,9 @@ void transfers_watch_disks(World *world) {
 }
 
 void transfers_watch_drop(Machine *machine, uint64_t generation) {
-        const Life *life = find_life(machine->world->truth, generation);
+        const Life *life = machine->world->truth ? find_life(machine->world->truth, generation) : NULL;
 
-        if (!life || !life->written)
+        if (machine->world->truth && (!life || !life->written))
                 world_violate(machine->world, "%.4s deletes its data, and no unit has run on the new home",
                               machine->id);
 }

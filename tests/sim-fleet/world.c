@@ -51,6 +51,8 @@ const char *count_name(Count count) {
                 [COUNT_STEPS_HIT] = "faults in a step of a transfer",
                 [COUNT_ADDRESSES] = "starts in the cluster network",
                 [COUNT_STATES_CLEARED] = "machines whose states were cleared",
+                [COUNT_ROLLOUT_STEPS] = "steps of rollouts",
+                [COUNT_COMMANDS_KILLED] = "commands that died",
         };
 
         return names[count];

@@ -45,6 +45,7 @@ typedef struct Machine Machine;
 typedef struct Shelf Shelf;
 typedef struct Truth Truth;
 typedef struct Tenants Tenants;
+typedef struct Programs Programs;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -85,6 +86,8 @@ typedef enum Count {
         COUNT_STEPS_HIT,
         COUNT_ADDRESSES,
         COUNT_STATES_CLEARED,
+        COUNT_ROLLOUT_STEPS,
+        COUNT_COMMANDS_KILLED,
         COUNT_KINDS,
 } Count;
 
@@ -163,6 +166,7 @@ struct Machine {
         void (*retry_expired)(void *registry);
         void *retry_data;
         uint64_t turns, all_turns;
+        uint64_t life, changes; /* how often its daemon has started, and its mirror has changed */
         Usec troubled;    /* when something was last wrong with it, now if it is */
         Usec blind;       /* a daemon has ended; what it knew is known again since then. USEC_INFINITY: not yet */
         const Spec *loaded[UNITS_MAX]; /* the text that the supervisor got last */
@@ -302,6 +306,7 @@ struct World {
         Applications applications;
         Tenants *tenants; /* NULL unless the seed is for network.c */
         Truth *truth; /* NULL unless the seed is for transfers.c */
+        Programs *programs; /* NULL unless the seed is for deploys.c */
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
         char leader[33];
@@ -382,6 +387,7 @@ void people_end(World *world);
 /* ---- faults.c ---- */
 void faults_init(World *world);
 void faults_heal(World *world); /* all of them, for good */
+void faults_strike_any(World *world); /* one of those that hit a machine or the store */
 void faults_set_store(World *world, StoreState state);
 uint32_t faults_draw_kinds(Random *random);
 uint32_t faults_draw_one_sort(Random *random);
