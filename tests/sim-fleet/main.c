@@ -7,6 +7,7 @@
 
 #include "../sim/seed-limit.h"
 #include "base/options.h"
+#include "command.h"
 #include "world.h"
 
 enum { JOBS_MAX = 64, SEED_SECONDS_MAX = 120 };
@@ -24,13 +25,16 @@ typedef struct Report {
 typedef struct Arguments {
         char *seeds;
         uint64_t from, to, jobs;
-        bool verbose, help;
+        bool verbose, help, deploys;
 } Arguments;
+
+/* What runs a seed: world_run(), or deploys_run() with --deploys. */
+static void (*run_world)(World *world, uint64_t seed, bool verbose) = world_run;
 
 static void run_seed(uint64_t seed, bool verbose, Report *report) {
         static World world;
 
-        world_run(&world, seed, verbose);
+        run_world(&world, seed, verbose);
         *report = (Report){.seed = seed, .failed = world.failed, .digest = world.digest, .time = world.now - WORLD_BEGIN};
         memcpy(report->counts, world.counts, sizeof(report->counts));
         memcpy(report->violation, world.violation, sizeof(report->violation));
@@ -44,11 +48,12 @@ static void print_failure(const Report *report) {
         if (fflush(stdout) != 0)
                 return;
         seed_limit_set(SEED_SECONDS_MAX);
-        world_run(&world, report->seed, false);
+        run_world(&world, report->seed, false);
         seed_limit_set(0);
         for (size_t i = world.told > STORY_LINES ? world.told - STORY_LINES : 0; i < world.told; i++)
                 printf("    %s\n", world.story[i % STORY_LINES]);
-        printf("    all of it: sim-fleet --seeds %" PRIu64 "-%" PRIu64 " --verbose\n", report->seed, report->seed);
+        printf("    all of it: sim-fleet --seeds %" PRIu64 "-%" PRIu64 " --verbose%s\n", report->seed, report->seed,
+               run_world == deploys_run ? " --deploys" : "");
 }
 
 /* A seed that does not replay exactly is of no use to anyone: the first one of a range is run twice. */
@@ -195,6 +200,7 @@ int main(int argc, char **argv) {
         const Option options[] = {
                 {.name = "seeds", .type = OPTION_STRING, .argument = "FROM-TO", .help = "runs each of these seeds", .target = &arguments.seeds},
                 {.name = "verbose", .type = OPTION_SWITCH, .help = "tells all that happens, by virtual time", .target = &arguments.verbose},
+                {.name = "deploys", .type = OPTION_SWITCH, .help = "runs the commands for an application instead", .target = &arguments.deploys},
                 {.name = "jobs", .type = OPTION_U64, .argument = "N", .help = "processes (default: one for each core)", .target = &arguments.jobs},
                 {.name = "help", .type = OPTION_SWITCH, .help = "prints this", .target = &arguments.help},
                 {.name = NULL},
@@ -211,6 +217,7 @@ int main(int argc, char **argv) {
                         r = arguments_check(&arguments, &left, &error);
                 if (r < 0)
                         fprintf(stderr, "sim-fleet: %s\n", error.text);
+                run_world = arguments.deploys ? deploys_run : world_run;
                 r = r < 0 ? 2 : run_range(&arguments);
         }
         free(arguments.seeds);

@@ -1,6 +1,8 @@
 sim_fleet_sources = files(
   'applications.c',
+  'command.c',
   'copier.c',
+  'deploys.c',
   'end.c',
   'events.c',
   'failover.c',
@@ -22,7 +24,8 @@ sim_fleet_sources = files(
   'world.c',
 )
 sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: source_root,
-                       dependencies: [fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
+                       dependencies: [app_dep, fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
 
 # A sample for every build. ./check runs many more seeds.
 test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)
+test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-3'], suite: 'unit', timeout: 120)
