@@ -4,7 +4,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "app/names.h"
+#include "app/model/names.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/text.h"

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
-#include "app/names.h"
+#include "app/model/names.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/text.h"

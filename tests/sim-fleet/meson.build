@@ -24,7 +24,7 @@ sim_fleet_sources = files(
   'world.c',
 )
 sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: source_root,
-                       dependencies: [app_dep, fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
+                       dependencies: [app_dep, app_rollout_dep, fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
 
 # A sample for every build. ./check runs many more seeds.
 test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "app/names.h"
+#include "app/model/names.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "fleet/unit/verdict.h"

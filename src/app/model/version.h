@@ -5,8 +5,8 @@
  *
  * No text is ever NULL. One that a version or a service lacks is "".
  */
+#include "app/model/names.h"
 #include "app/model/pairs.h"
-#include "app/names.h"
 #include "base/map.h"
 #include "fleet/unit/fleet-options.h"
 

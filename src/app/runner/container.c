@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "app/names.h"
+#include "app/model/names.h"
 #include "app/runner/seed.h"
 #include "base/app-labels.h"
 #include "base/json.h"

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "app/names.h"
+#include "app/model/names.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "os/file.h"

@@ -1,5 +1,5 @@
 /* Forms the names of units, containers and volumes. */
-#include "app/names.h"
+#include "app/model/names.h"
 
 #include <errno.h>
 #include <openssl/evp.h>

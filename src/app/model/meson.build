@@ -1,0 +1,14 @@
+app_model_sources = files(
+  'application.c',
+  'head.c',
+  'instance.c',
+  'names.c',
+  'origin.c',
+  'pairs.c',
+  'units.c',
+  'version-json.c',
+  'version.c',
+)
+app_model_dependencies = [fleet_unit_dep]
+libapp_model = static_library('app-model', app_model_sources, include_directories: source_root, dependencies: app_model_dependencies)
+app_model_dep = declare_dependency(link_with: libapp_model, dependencies: app_model_dependencies)
