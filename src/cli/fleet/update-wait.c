@@ -113,7 +113,7 @@ static int look(Update *update, const UpdateTarget *target, const char *hash, Us
         }
         *well_since = min_of(*well_since, now);
         describe(state, why);
-        return now - *well_since >= steady_time(update, &verdict);
+        return now - *well_since >= steady_time(update, &verdict) && !(verdict.is_young && verdict.reason == REASON_RUNS);
 }
 
 /* On a terminal: how far it is, in a line that the next one takes the place of. */

@@ -131,9 +131,8 @@ static void test_a_stop_from_outside_passes_nothing(void **state) {
                                         {9, RUNNING ",'health':'pending'"}, {20, RUNNING ",'health':'failing'"}),
                                 WATCH_FAILED, "it is unhealthy"),
                          20);
-        assert_int_equal(follow(checked, MOMENTS({0, RUNNING}), WATCH_TOO_SLOW,
-                                "its health check has not passed yet, after 120 s"),
-                         120);
+        assert_int_equal(
+                follow(checked, MOMENTS({0, RUNNING}), WATCH_TOO_SLOW, "it has not become healthy, after 120 s"), 120);
 }
 
 static void test_an_exit_counts_unless_the_program_must_last(void **state) {
@@ -164,10 +163,10 @@ static void test_patience_outlasts_a_failing_check(void **state) {
                                 WATCH_PASSED, ""),
                          170);
         assert_int_equal(follow(terms, MOMENTS({0, RUNNING ",'health':'failing'"}), WATCH_TOO_SLOW,
-                                "it is unhealthy, after 180 s"),
+                                "it has not become healthy, after 180 s"),
                          180);
         assert_int_equal(follow(terms, MOMENTS({0, RUNNING ",'health':'pending'"}), WATCH_TOO_SLOW,
-                                "its health check has not passed yet, after 600 s"),
+                                "it has not become healthy, after 600 s"),
                          600);
         assert_int_equal(follow(terms, MOMENTS({0, RUNNING ",'health':'failing'"}, {7, RESTARTING}), WATCH_FAILED,
                                 "it ended: status 1"),

@@ -172,7 +172,10 @@ static WatchOutcome check_time(Watch *watch, const WatchTerms *terms, const Unit
         }
         if (!is_due(watch, begun + limit, now))
                 return WATCH_OPEN;
-        verdict_describe(verdict, why);
+        if (verdict->reason == REASON_UNHEALTHY || verdict->reason == REASON_UNCHECKED)
+                (void)buffer_printf(why, "it has not become healthy%s%s", *verdict->why ? ": " : "", verdict->why);
+        else
+                verdict_describe(verdict, why);
         (void)buffer_printf(why, ", after %g s", (double)limit / USEC_PER_SEC);
         return WATCH_TOO_SLOW;
 }
