@@ -67,6 +67,7 @@ void unit_fail(Rollout *run, Unit *unit, const char *why, const char *machine) {
 /* If this command has slept, another one may have got the lock. Then the service is not at fault, and nothing is undone. */
 static void fail_as_changed(Rollout *run, Unit *unit) {
         (void)rollout_act(run, ROLLOUT_CHECK_LOCK, NULL, NULL);
+        run->has_acted = true; /* so the step ends before it goes back */
         unit_fail(run, unit, "somebody else has changed its unit meanwhile", "");
 }
 

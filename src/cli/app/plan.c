@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/table.h"
+#include "fleet/unit/volume-name.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
@@ -305,35 +306,58 @@ static int read_neighbours(App *app) {
 
 /* ---- the machines for new data ---- */
 
-/* fleet asks the machines for a path or an external volume only when a unit wants it. */
-static bool may_find_data(const App *app, const AppPlan *plan, const Service *service) {
+/* fleet asks the machines for a volume only when a unit wants it. An engine can tell sooner, but not for a path. */
+static bool may_find_data(const App *app, const AppPlan *plan, const Service *service, const StringList *existing) {
         for (size_t i = 0; i < service->volumes.length; i++) {
-                const char *name = service->volumes.items[i];
+                _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                if (!str_starts_with(name, app->name) && !pairs_has(&app->homes, name) &&
-                    !*json_text(fleet_find_volume(plan->volumes, name), "machine"))
+                app_put_instance(service->volumes.items[i], 1, &name);
+                if ((volume_is_path(text_of(&name)) || string_list_contains(existing, text_of(&name))) &&
+                    !pairs_has(&app->homes, text_of(&name)) &&
+                    !*json_text(fleet_find_volume(plan->volumes, text_of(&name)), "machine"))
                         return true;
         }
         return false;
 }
 
-static int find_searching(App *app, AppPlan *plan) {
-        _cleanup_string_list_ StringList machines = {0};
+static int list_existing(const App *app, const StringList *machines, StringList *names) {
+        for (size_t i = 0; i < machines->length; i++) {
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines->items[i]);
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                const json_t *volume;
+                size_t k;
 
+                if (engine)
+                        (void)docker_request(engine, "GET", "/volumes", NULL, &answer);
+                json_array_foreach (json_object_get(answer.json, "Volumes"), k, volume)
+                        if (string_list_add(names, json_text(volume, "Name")) < 0)
+                                return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+static int find_searching(App *app, AppPlan *plan) {
+        _cleanup_string_list_ StringList machines = {0}, existing = {0};
+        bool is_placed = true;
+
+        version_foreach (plan->version, service)
+                is_placed &= service->volumes.length == 0 || *app_machine_of(app, service->name, 1);
+        if (!is_placed && app_list_machines(app, &machines) != 0)
+                return CLI_FAILED;
+        if (machines.length < 2)
+                return 0;
+        if (list_existing(app, &machines, &existing) != 0)
+                return CLI_FAILED;
         version_foreach (plan->version, service) {
                 _cleanup_string_list_ StringList group = {0};
 
-                if (*app_machine_of(app, service->name, 1) || !may_find_data(app, plan, service) ||
+                if (*app_machine_of(app, service->name, 1) || !may_find_data(app, plan, service, &existing) ||
                     string_list_contains(&plan->searching, service->name))
                         continue;
                 if (version_group_of(plan->version, service->name, &group) < 0 ||
                     string_list_add_all(&plan->searching, &group) < 0)
                         return app_out_of_memory(app);
         }
-        if (plan->searching.length > 0 && app_list_machines(app, &machines) != 0)
-                return CLI_FAILED;
-        if (machines.length == 1)
-                string_list_deinit(&plan->searching);
         return 0;
 }
 
