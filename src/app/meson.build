@@ -16,4 +16,5 @@ libapp = static_library('app', app_sources, dependencies: [compose_dep, app_mode
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
 unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['draft']}]
-fuzzers += [{'name': 'app', 'dependencies': [app_dep]}]
+unit_tests += [{'folder': 'app/model', 'dependencies': [app_dep], 'names': ['records']}]
+fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]

@@ -430,6 +430,29 @@ static void test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_ne
         assert_true(str_ends_with(asked, "\nOptional=project-pool@.service\nSince=5\n"));
 }
 
+static void test_a_slip_in_our_extension_is_reported(void **state) {
+        static const char *const cases[][3] = {
+                {"x-Faering: {once: true}", "", "2:19: x-Faering has no effect; did you mean x-faering?"},
+                {"x-fearing: {copy_evry: 1h}", "", "x-fearing has no effect"},
+                {"deploy: {x-faering: {once: true}}", "", "x-faering has no effect here"},
+                {"labels: {x-faering.once: 'true'}", "", "x-faering.once has no effect here"},
+                {"volumes: [{type: volume, target: /a, x-faering: {copy_every: 1h}}]", "", "has no effect here"},
+                {"volumes: [aa:/a]", "volumes: {aa: {x-faering: {copy_every: 1h}}}",
+                 "3:16: x-faering has no effect here"},
+                {"init: true", "x-faring: {machines: m1}", "x-faring has no effect"},
+                {"init: true", "  x-faering: {machines: m1}", "x-faering"},
+                {"init: true", "include: [a.yaml]\n== a.yaml\nx-faering: {machines: m1}\nservices: {a: {image: x}}",
+                 "of an included file"},
+                {"ports: ['8080:80'], x-faering: {publish: 8080=a.test}", "", "Did you mean web:80?"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], cases[i][2], NULL);
+        expect("x-caching: {size: 1}", "x-template: {x-faering: {once: true}}", "[Unit]", "no effect");
+        expect("ports: ['8080:80', '81:8080'], x-faering: {publish: 8080=a.test}", "", "[Unit]", "Did you mean");
+}
+
 static void test_names_of_two_applications_differ(void **state) {
         (void)state;
         assert_string_equal(app_unit_name("a-b", "c", 1, "service").text, "a-b-c@1.service");
@@ -470,6 +493,7 @@ int main(void) {
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
                 cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes_or_meets_new_data),
                 cmocka_unit_test(test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change),
+                cmocka_unit_test(test_a_slip_in_our_extension_is_reported),
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),
         };

@@ -189,6 +189,19 @@ static void test_a_fleet_on_a_foreign_store_is_judged_by_its_registration(void *
         expect_only(facts, "daemon(fleet)");
 }
 
+static void test_an_unfinished_change_names_the_command_that_ends_it(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        (void)state;
+        set(facts, "changes",
+            json_pack("[{s:s, s:s, s:b}, {s:s, s:s, s:b}]", "application", "shop", "verb", "deploy", "canGoBack", true,
+                      "application", "blog", "verb", "remove", "failed", false));
+        report = expect(facts, "unfinished(shop) unfinished(blog)");
+        assert_string_equal(json_text(item(report, "problems", 0), "next"),
+                            "\"faering app resume shop\" finishes it, and \"faering app rollback shop\" goes back.");
+        assert_string_equal(json_text(item(report, "problems", 1), "text"), "The removal of blog was interrupted.");
+}
+
 static void test_units_disks_updates_and_versions(void **state) {
         json_auto_t *facts = healthy(3), *report = NULL;
 
@@ -321,6 +334,7 @@ int main(void) {
                 cmocka_unit_test(test_a_worker_behind_nat_is_up_while_it_is_registered),
                 cmocka_unit_test(test_members_without_recorded_ids_are_found_by_address),
                 cmocka_unit_test(test_a_fleet_on_a_foreign_store_is_judged_by_its_registration),
+                cmocka_unit_test(test_an_unfinished_change_names_the_command_that_ends_it),
                 cmocka_unit_test(test_units_disks_updates_and_versions),
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),

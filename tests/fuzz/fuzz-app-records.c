@@ -1,0 +1,43 @@
+/* An application's records: any JSON reads as a head, a version and instances, and what was read is written as it reads again. */
+#include <assert.h>
+
+#include "app/model/application.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
+
+static void check_head(const json_t *record) {
+        _cleanup_head_ Head head = {0}, again = {0};
+        json_auto_t *first = NULL, *second = NULL;
+
+        assert(head_read(record, &head) == 0);
+        first = head_write(&head);
+        assert(first && head_read(first, &again) == 0);
+        second = head_write(&again);
+        assert(again.current == head.current && head_unfinished(&again) == head_unfinished(&head) && second);
+}
+
+static void check_version(const json_t *record) {
+        _cleanup_version_ Version *version = NULL, *again = NULL;
+        json_auto_t *written = NULL;
+
+        assert(version_read(record, &version) == 0);
+        written = version_write(version);
+        assert(written && version_read(written, &again) == 0 && version_has_same_services(version, again));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
+        const Slice text = {length ? (const char *)bytes : "", length};
+        json_auto_t *record = json_loadb(text.data, text.length, 0, NULL);
+        _cleanup_(instances_deinit) Instances instances = {0};
+        _cleanup_(origin_deinit) Origin origin = {0};
+
+        assert(origin_add_remote(&origin, text) == 0);
+        if (json_is_object(record)) {
+                check_head(record);
+                check_version(record);
+        }
+        assert(instances_read(&instances, "shop", record) == 0);
+        instances_foreach (&instances, instance)
+                assert(instance_verdict(instance, SERVICE_LASTING).why);
+        return 0;
+}
