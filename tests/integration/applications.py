@@ -1,8 +1,12 @@
 """Local machines with a small image, and Compose projects on them, for the tests of `faering deploy`."""
 import json
+import os
+import pty
+import select
 import shlex
 import subprocess
 import textwrap
+from collections.abc import Callable
 
 from fleets import wait_for
 from machines import Machines
@@ -11,6 +15,7 @@ BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /roo
 chroot /root/bb /bin/busybox --install -s /bin
 tar -C /root/bb -c . | docker import - bb"""
 IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
+CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "100ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
 
 
@@ -86,3 +91,36 @@ class Application:
         script = f"docker ps -aq -f label=faering.application={self.name} | xargs -r docker inspect -f '{{{{.Name}}}} {{{{.State.StartedAt}}}}'"
         lines = "".join(self.machines.sh(machine, script) for machine in set(self.places()))
         return dict(line.removeprefix(f"/{self.name}.").split() for line in lines.splitlines())
+
+
+def kill_at(machines: Machines, command: list[str], line: str, signal: str = "KILL", logged: tuple[Application, str] | None = None) -> subprocess.Popen:
+    """Sends the signal once the command on m1 has printed `line`, and the application has `logged` that.
+    STOP also goes to the process that renews the lock."""
+    process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any(line in " ".join(one.split()) for one in process.stdout)
+    wait_for("the service has begun", lambda: not logged or logged[1] in logged[0].app("logs"))
+    found = machines.sh("m1", "pgrep -f '^faering (deploy|app)'").split()
+    machines.sh("m1", f"kill -{signal} {' '.join(found if signal == 'STOP' else found[:1])}")
+    return process
+
+
+def at_terminal(app: Application, answers: dict[str, Callable[[str], str]], *options: str) -> tuple[int, str]:
+    """Deploys without --yes. When a question comes, its function gets the output so far, and returns the answer."""
+    app.command()
+    command = app.machines.command("exec", "-t", "m1", "--", "env", "-C", app.folder, "faering", "deploy", *options)
+    ours, theirs = pty.openpty()
+    said, answered = "", 0
+    with open(ours, "r+b", buffering=0) as keys, subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs) as process:
+        os.close(theirs)
+        try:
+            while select.select([keys], [], [], 120)[0]:
+                said += keys.read(4096).decode()
+                for question, answer in answers.items():
+                    if question in said[answered:]:
+                        answered = len(said)
+                        keys.write(f"{answer(said)}\n".encode())
+            raise AssertionError(f"the deploy stands still:\n{said}")
+        except OSError:  # the terminal has no process any more
+            return process.wait(), said
+        finally:
+            process.kill()

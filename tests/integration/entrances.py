@@ -60,8 +60,9 @@ class Entrance:
 
     def curl(self, url: str, *options: str, through: str = "m1", sender: str = "m1") -> tuple[int, str]:
         """It verifies the certificate only if the options have --cacert. The status is 0 without an answer.
-        The limits end only a request that stands still, because a large one takes its time on a busy machine."""
-        limits = ["--connect-timeout", "20", "--speed-limit", "1", "--speed-time", "20"]
+        An upload of a file ends only if it stands still, because a large one takes its time on a busy machine."""
+        is_upload = any(option.startswith("@") for option in options)
+        limits = ["--connect-timeout", "20", "--speed-limit", "1", "--speed-time", "20"] if is_upload else ["-m", "20"]
         words = ["curl", "-s", *limits, "--path-as-is", "-w", "\n%{http_code}", "--connect-to", f"::{address_of(through)}:",
                  *([] if "--cacert" in options else ["-k"]), *options, url]
         body, _, status = self.machines.sh(sender, f"{shlex.join(words)} || true").rpartition("\n")

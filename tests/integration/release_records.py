@@ -95,6 +95,7 @@ def parse(text: str) -> tuple[list[object], str]:
 
 
 def is_kept(old: Result, new: Result) -> bool:
+    new = new._replace(stdout=re.sub(r"^[\w, -]+ will have a gap: .*\n", "", new.stdout, flags=re.M))  # 0.3.0 lacks this line of a plan
     if old == new or (old.stderr, old.code) != (new.stderr, new.code) or old.stdout[-1:] != new.stdout[-1:]:
         return old == new
     try:

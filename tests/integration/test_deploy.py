@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import CHECK, Application, kill_at, prepare, service
 from fleets import wait_for
 from machines import Machines
 from stock import program
@@ -21,7 +21,6 @@ pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need 
 
 SECRET = "correct-horse-battery-staple"
 AWKWARD = "100% %n %i $HOME ${X} \"it's\" \\n\nExecStart=/bin/false"
-CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "100ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
 
 
 @pytest.fixture(scope="module", name="three")
@@ -85,7 +84,7 @@ def test_a_version_that_fails_is_taken_back_with_all_that_came_before_it(three: 
         app.services["db"]["environment"] = {"NEW": "yes"}
         app.services["web"]["environment"]["MOOD"] = "ill"
         second = app.starts()["web.2"]
-        done = app.try_deploy()
+        done = app.try_deploy("--wait", "3s")
         assert done.returncode == 1 and "web 1 of ill has failed" in done.stderr and "mood ill" in done.stderr, done.stderr
         assert "runs version 1 again" in done.stderr
         assert (app.sh("web", "echo $MOOD"), app.sh("db", "echo $NEW"), app.starts()["web.2"]) == ("good", "", second)
@@ -121,21 +120,15 @@ def test_ps_and_exec_know_of_a_container_as_soon_as_it_runs(three: Machines) -> 
             wait_for("fleet to know of the start", lambda: " running " in three.sh("m1", "faering app list | grep prompt"))
 
 
-def kill_deploy_at(app: Application, line: str, signal: str = "KILL", logged: str = "") -> subprocess.Popen:
-    """Once it has printed `line`, and `web` has `logged` that. The process that renews the lock gets the signal, too."""
-    process = subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    assert any(line in " ".join(one.split()) for one in process.stdout)
-    wait_for("the service has begun", lambda: not logged or logged in app.app("logs", "web"))
-    found = app.machines.sh("m1", "pgrep -f '^faering deploy'").split()
-    app.machines.sh("m1", f"kill -{signal} {' '.join(found if signal == 'STOP' else found[:1])}")
-    return process
+def kill_deploy_at(app: Application, line: str, signal: str = "KILL", logged: str = "", *options: str) -> subprocess.Popen:
+    return kill_at(app.machines, app.command(*options), line, signal, (app, logged) if logged else None)
 
 
 def test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues(three: Machines) -> None:
     with shop(three, "lid") as app:
         app.deploy()
         app.services["web"]["environment"]["MOOD"] = "ill"
-        kill_deploy_at(app, "web 1 replacing").communicate()
+        kill_deploy_at(app, "web 1 replacing", "KILL", "", "--wait", "5s").communicate()
         wait_for("the failed version has run", lambda: "mood ill" in app.app("logs", "web"))
         wait_for("fleet has put the old one back", lambda: app.sh("web", "echo $MOOD") == "good")
         assert "interrupted" in three.run("m1", "faering", "app", "restart", "lid").stderr

@@ -1,0 +1,210 @@
+"""The plan of `faering deploy` is true: about machines, files, data, gaps, other people's versions and other projects."""
+import json
+import os
+import re
+from collections.abc import Iterator
+
+import pytest
+from applications import CHECK, Application, at_terminal, prepare, service
+from fleets import wait_for
+from machines import Machines
+
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+
+GIT = "git -c user.name=tester -c user.email=tester@example.org -c init.defaultBranch=main"
+
+
+@pytest.fixture(scope="module", name="pair")
+def pair_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("plan"), 2) as machines:
+        yield prepare(machines)
+
+
+def everything(machines: Machines) -> str:
+    return machines.sh("m1", """faering fleet list-unit-files; faering store ls --recursive --sort /_faering/applications 2>&1 || true; faering volume list; faering files list
+        curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/machines | grep -c '"secrets":true' || true
+        docker images --format '{{.Repository}}:{{.Tag}}'""")
+
+
+def test_a_dry_run_shows_the_plan_and_changes_nothing(pair: Machines) -> None:
+    """It comes first, because the first deploy makes the cluster's key."""
+    services = {"db": service(volumes=["rows:/rows"]), "built": {"build": "."}, "far": {"image": "127.0.0.1:1/absent"}}
+    with Application(pair, "dry", services, volumes={"rows": {}}) as app:
+        app.write("Dockerfile", "FROM bb\n")
+        before = everything(pair)
+        said = app.deploy("--dry-run")
+        assert "dry: 3 services, new" in said and re.search(r"data: rows \(stays on m[12]\)", said), said
+        assert "The image of built would be built" in said and "The image of far would be pulled" in said
+        assert everything(pair) == before
+
+        del services["built"], services["far"]
+        app.deploy()
+        services["db"]["environment"] = {"NEW": "yes"}
+        before, starts = everything(pair), app.starts()
+        assert "changed: variable NEW (new)" in app.deploy("--dry-run")
+        assert (everything(pair), app.starts()) == (before, starts)
+
+
+def test_the_plan_names_each_gap(pair: Machines) -> None:
+    def published(name: str, **keys: object) -> dict:
+        return service("touch /tmp/well; httpd -h /bin", **{"x-faering": {"publish": f"80={name}.test"}}, **keys)
+
+    services = {"db": service(volumes=["rows:/rows"], deploy={"update_config": {"order": "start-first"}}), "worker": service(),
+                "pair": service(scale=2), "plain": published("plain"), "smooth": published("smooth", healthcheck=CHECK),
+                "chosen": published("chosen", healthcheck=CHECK, deploy={"update_config": {"order": "stop-first"}})}
+    with Application(pair, "gaps", services, volumes={"rows": {}}) as app:
+        assert "gap" not in app.deploy().replace("gaps", "")
+        for one in services.values():
+            one["environment"] = {"NEW": "yes"}
+        gaps = dict(re.findall(r"^(.*) will have a gap: (.*)$", app.deploy("--dry-run"), re.M))
+        assert sorted(gaps) == ["chosen", "db", "plain", "worker"]
+        assert "same data" in gaps["db"] and "start-first" in gaps["worker"] and "no health check" in gaps["plain"] and "stop-first" in gaps["chosen"]
+
+
+def test_a_deleted_file_stays_until_the_option_removes_it(pair: Machines) -> None:
+    with Application(pair, "pages", {"web": service("echo own >/www/own", volumes=["./pages:/www"])}) as app:
+        for name in ("index", "prices", "notes"):
+            app.write(f"pages/{name}", "first")
+        (machine, folder), = re.findall(r"It lies in the volume pages.folder on (\w+), below (\S+)\.$", app.deploy(), re.M)
+        assert pair.sh(machine, f"cat {folder}/project/pages/own") == "own\n"
+
+        app.sh("web", "echo changed >/www/notes")
+        pair.sh("m1", f"rm {app.folder}/pages/prices {app.folder}/pages/notes")
+        said = app.deploy()
+        assert "/www/prices (deleted here, but it stays)" in said and "--delete-files" in said and "(removed)" not in said, said
+        assert app.sh("web", "ls /www").split() == ["index", "notes", "own", "prices"]
+
+        assert "pages/notes has changed both here and on" in app.deploy("--delete-files")
+        assert app.sh("web", "ls /www").split() == ["index", "notes", "own"]
+        assert "1 service, unchanged" in app.deploy()
+
+        pair.sh("m1", f"rm {app.folder}/pages/index")
+        assert "/www/index (removed)" in app.deploy("--delete-files")
+        assert app.sh("web", "ls /www").split() == ["notes", "own"]
+
+
+def test_a_new_instance_is_said_to_begin_empty(pair: Machines) -> None:
+    with Application(pair, "grow", {"db": service(volumes=["/rows"])}) as app:
+        assert "empty data" not in app.deploy()
+        sentence = "db 2 will begin with empty data in /rows"
+        assert sentence in app.deploy("--dry-run", "--scale", "db=2") and sentence in app.app("scale", "db=2", "--dry-run")
+        assert sentence in app.app("scale", "db=2")
+        app.app("scale", "db=1")
+        assert "empty data" not in app.app("scale", "db=2")
+
+
+def test_data_goes_to_the_machine_of_the_plan_or_nothing_starts(pair: Machines) -> None:
+    with Application(pair, "held", {"db": service(volumes=["rows:/rows"]), "side": service(volumes=["rows:/rows"]), "web": service()},
+                     volumes={"rows": {}}) as app:
+        closed = []
+
+        def close_the_machine(said: str) -> str:
+            closed.append(re.findall(r"stays on (\w+)", said)[0])
+            pair.sh("m1", f"faering machine cordon {closed[0]}")
+            return "y"
+
+        try:
+            code, said = at_terminal(app, {"Deploy?": close_the_machine}, "--wait", "5s")
+            assert code == 1 and f"the plan has named the machine {closed[0]}" in said, said
+            assert "running" not in app.states().values()
+            named = re.findall(r"stays on (\w+)", app.deploy())[0]
+        finally:
+            pair.sh("m1", "faering machine uncordon m1; faering machine uncordon m2")
+        assert named != closed[0] and app.home("db") == app.home("side") == named
+        assert "MachineID" not in pair.sh("m1", "faering fleet cat held-db@1")
+
+
+def test_data_that_a_machine_has_already_is_found(pair: Machines) -> None:
+    with Application(pair, "found", {"db": service(volumes=["/srv/found-rows:/rows"])}) as app:
+        pair.write("m2", "/srv/found-rows/note", "old")
+        said = app.deploy()
+        assert "the plan names no machine" in said and "stays on m" not in said, said
+        assert (app.home(), app.sh("db", "cat /rows/note")) == ("m2", "old")
+    for machine in pair.names:
+        with Application(pair, f"seeded{machine}", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
+            pair.sh(machine, f"docker run --rm -v {app.name}_rows:/rows bb sh -c 'echo old >/rows/note'")
+            assert "the plan names no machine" in app.deploy("--takeover", "none")
+            assert (app.home(), app.sh("db", "cat /rows/note")) == (machine, "old")
+
+
+def test_a_job_runs_again_for_a_new_volume_but_not_for_a_rewind(pair: Machines) -> None:
+    services = {"db": service("touch /tmp/well", healthcheck=CHECK, volumes=["first:/rows"]),
+                "migrate": {"image": "bb", "command": "echo migrated", "depends_on": {"db": {"condition": "service_healthy"}}, "x-faering": {"once": True}}}
+    with Application(pair, "again", services, volumes={"first": {}, "second": {}}) as app:
+        app.deploy()
+        pair.sh("m1", "faering volume copy again_first")
+        copy = json.loads(pair.sh("m1", "faering volume copies again_first --json"))[0]["id"]
+        pair.sh("m1", f"faering volume rewind again_first --to {copy} --yes")
+        assert "2 services, unchanged" in app.deploy()
+        services["db"]["volumes"] = ["second:/rows"]
+        assert "new data, so it runs again" in app.deploy()
+        wait_for("the job has run twice", lambda: app.app("logs", "migrate").count("migrated") == 2)
+
+        app.app("remove", "--yes")
+        app.deploy()
+        app.app("stop")
+        assert "2 services, unchanged" in app.deploy()
+
+
+def deploy_in(machines: Machines, folder: str, *options: str, machine: str = "m1") -> tuple[int, str]:
+    done = machines.run(machine, "env", "-C", folder, "faering", "deploy", "--yes", *options)
+    return done.returncode, done.stdout + done.stderr
+
+
+def make_project(machines: Machines, name: str, services: dict) -> None:
+    """A repository /srv/NAME.git, and a checkout /srv/NAME whose Compose file lies in docker/."""
+    machines.write("m1", f"/srv/{name}/docker/compose.yaml", json.dumps({"services": services, "volumes": {"rows": {}}}))
+    machines.sh("m1", f"cd /srv/{name}; {GIT} init -q; {GIT} add .; {GIT} commit -qm first; {GIT} clone -q --bare . ../{name}.git\n"
+                      f"{GIT} remote add origin /srv/{name}.git")
+
+
+def test_another_project_of_the_same_folder_name_is_refused(pair: Machines) -> None:
+    make_project(pair, "till", {"db": service(volumes=["rows:/rows"])})
+    make_project(pair, "blog", {"db": service("echo blog", volumes=["rows:/rows"])})
+    pair.sh("m1", f"{GIT} clone -q --depth 1 file:///srv/till.git /srv/shallow; mkdir /srv/plain; cp -r /srv/till/docker /srv/plain")
+    pair.write("m1", "/srv/other/docker/compose.yaml", json.dumps({"services": {"writer": service()}}))
+    with Application(pair, "docker", {}) as app:
+        assert deploy_in(pair, "/srv/till/docker")[0] == 0
+        starts = app.starts()
+        for same in ("shallow", "plain", "till"):
+            code, said = deploy_in(pair, f"/srv/{same}/docker")
+            assert code == 0 and "unchanged" in said, said
+        code, said = deploy_in(pair, "/srv/blog/docker")
+        assert code == 1 and "/srv/till" in said and "take the volumes docker_rows" in said and "--name" in said, said
+        code, said = deploy_in(pair, "/srv/other/docker")
+        assert code == 1 and "m1:/srv/till/docker" in said and "remove the services db" in said, said
+        assert app.starts() == starts
+
+        app.app("remove", "--yes")
+        assert deploy_in(pair, "/srv/blog/docker")[0] == 1
+        assert deploy_in(pair, "/srv/blog/docker", "--name", "docker")[0] == 0
+        assert deploy_in(pair, "/srv/blog/docker")[0] == 0
+
+
+def test_the_plan_says_whose_version_it_undoes(pair: Machines) -> None:
+    make_project(pair, "team", {"web": service(environment={"COLOUR": "red", "SIZE": "small"})})
+    with Application(pair, "team", {}):
+        assert deploy_in(pair, "/srv/team/docker", "--name", "team")[0] == 0
+        pair.sh("m1", f"{GIT} clone -q /srv/team.git /srv/colleague; cd /srv/colleague; sed -i s/red/blue/ docker/compose.yaml; {GIT} commit -qam blue")
+        assert "undoes" not in deploy_in(pair, "/srv/colleague/docker", "--name", "team")[1]
+
+        pair.sh("m1", "sed -i s/small/large/ /srv/team/docker/compose.yaml")
+        said = deploy_in(pair, "/srv/team/docker", "--name", "team", "--dry-run")[1]
+        assert re.search(r"undoes the newer version 2, .* from m1:/srv/colleague/docker .*: variable COLOUR of web; this checkout lacks its commit", said), said
+        pair.sh("m1", f"cd /srv/team; {GIT} checkout -q .; {GIT} pull -q /srv/colleague; sed -i s/small/large/ docker/compose.yaml")
+        said = deploy_in(pair, "/srv/team/docker", "--name", "team", "--dry-run")[1]
+        assert "variable SIZE" in said and "undoes the newer" not in said, said
+
+
+def test_a_build_follows_the_rules_of_buildkit_from_its_next_change(pair: Machines) -> None:
+    with Application(pair, "rules", {"web": {"build": ".", "init": True, "command": "sleep 1d"}}) as app:
+        app.write("Dockerfile", "FROM bb\nUSER 1000\nWORKDIR /app\n")
+        app.command()
+        pair.sh("m1", f"cd {app.folder}; DOCKER_BUILDKIT=0 faering deploy --yes")
+        assert "1 service, unchanged" in app.deploy()
+        assert app.sh("web", "stat -c %u /app") == "0"
+        app.write("Dockerfile", "FROM bb\nUSER 1000\nWORKDIR /app\nRUN mkdir cache\n")
+        app.deploy()
+        assert app.sh("web", "stat -c %u /app") == "1000"
+        said = app.deploy()
+        assert "1 service, unchanged" in said and "from now on" not in said

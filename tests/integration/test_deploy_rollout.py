@@ -1,0 +1,148 @@
+"""A deploy tells the truth about its services, visitors do not notice it, and an interruption is never silent.
+
+tests/sim-fleet/deploys.c tries the rollout's decisions under faults. These tests show that the real programs carry them out.
+"""
+import json
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+from applications import CHECK, Application, at_terminal, kill_at, prepare, service
+from fleets import wait_for
+from machines import Machines
+
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+
+VISIT = "curl -sk -m 10 --resolve site.test:443:127.0.0.1 https://site.test/"
+SITE = "mkdir -p /www; echo $EDITION >/www/index.html; sleep 2; [ $EDITION != broken ] || { echo no setting; exit 1; }; httpd -h /www; touch /tmp/well"
+MIGRATION = "echo migrating to $EDITION; until [ -e /rows/$EDITION ]; do sleep 0.1; done; touch /tmp/well"
+
+
+@pytest.fixture(scope="module", name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("rollout")) as machines:
+        yield prepare(machines)
+
+
+def problems(machines: Machines) -> list[dict]:
+    return json.loads(machines.sh("m1", "faering status --json || true"))["problems"]
+
+
+@pytest.mark.parametrize("keys", [{"healthcheck": {**CHECK, "retries": 100}}, {"deploy": {"update_config": {"order": "start-first"}}}],
+                         ids=["by-default", "by-the-file"])
+def test_one_instance_serves_through_a_deploy_a_failure_and_a_rollback(three: Machines, keys: dict) -> None:
+    with Application(three, "site", {"web": service(SITE, environment={"EDITION": "first"}, **keys)}) as app:
+        app.deploy("--publish", "web:80=site.test")
+        wait_for("it answers", lambda: three.run("m1", "sh", "-c", VISIT).stdout == "first\n")
+        three.sh("m1", "rm -f /tmp/enough")
+        loop = f"for _ in $(seq 5000); do [ -e /tmp/enough ] && break; {VISIT} || echo lost; sleep 0.05; done | uniq"
+        with subprocess.Popen(three.command("exec", "m1", "--", "sh", "-c", loop), stdout=subprocess.PIPE, text=True) as visitor:
+            try:
+                app.services["web"]["environment"]["EDITION"] = "second"
+                assert "gap" not in app.deploy()
+                starts = app.starts()
+                app.services["web"]["environment"]["EDITION"] = "broken"
+                done = app.try_deploy()
+                assert done.returncode == 1 and "no setting" in done.stderr and "and site runs version" in done.stderr, done.stderr
+                assert app.starts() == starts
+                app.app("rollback", "--yes")
+            finally:
+                three.sh("m1", "touch /tmp/enough")
+            assert set(visitor.communicate()[0].split()) == {"first", "second"}
+        assert app.states() == {"web.1": "running"}
+
+
+def test_a_new_service_that_crashes_late_or_never_listens_fails(three: Machines) -> None:
+    with Application(three, "late", {"web": service("touch /tmp/well; sleep 2; echo no setting; exit 1", healthcheck=CHECK)}) as app:
+        done = app.try_deploy()
+        assert done.returncode == 1 and done.stderr.count("no setting") == 1, done.stderr
+        assert [one["text"] for one in problems(three) if one["kind"] == "unfinished"] == ["The deploy of late has failed, and was left as it is."]
+        app.services["web"] = service("httpd -h /bin", ports=["8080:80"])
+        done = app.try_deploy("--publish", "web:8080=late.test", "--wait", "2s")
+        assert done.returncode == 1 and "Did you mean web:80?" in done.stderr and "published port 8080" in done.stderr, done.stderr
+        app.deploy("--publish", "web:80=late.test")
+
+
+def database(three: Machines, name: str) -> Application:
+    """It migrates until its volume has a file that is named after its edition."""
+    db = service(f"touch /rows/first; {MIGRATION}", environment={"EDITION": "first"}, healthcheck=CHECK, volumes=["rows:/rows"])
+    return Application(three, name, {"db": db}, volumes={"rows": {}})
+
+
+def test_a_slow_service_with_data_gets_time_and_the_failure_says_what_became_of_the_data(three: Machines) -> None:
+    with database(three, "slow") as app:
+        app.deploy()
+        app.services["db"]["environment"]["EDITION"] = "second"
+        with subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            assert any("it is unhealthy" in line for line in deploy.stdout)
+            app.sh("db", "touch /rows/second")
+            assert "slow is running" in deploy.communicate()[0] and deploy.returncode == 0
+
+        app.services["db"]["environment"]["EDITION"] = "third"
+        said = app.try_deploy("--wait", "2s").stderr
+        for words in ("db has run on the data", "there is no copy", "--wait 30m", "--no-rollback", "runs version 2 again", "migrating to third"):
+            assert words in said, said
+
+        said = app.try_deploy("--wait", "2s", "--no-rollback").stderr
+        assert "is left as it is" in said and app.sh("db", "echo $EDITION; touch /rows/third") == "third", said
+        app.app("resume")
+        assert [row["state"] for row in json.loads(app.app("versions", "--json"))][-1] == "current"
+
+        app.deploy("--copy-every", "1h")
+        app.services["db"]["environment"]["EDITION"] = "fourth"
+        rewind = re.findall(r"to return to the data from before: (.*)", app.try_deploy("--wait", "2s").stderr)
+        three.sh("m1", f"{rewind[0]} --yes")
+
+
+def test_at_a_terminal_the_deploy_asks_before_it_ends_a_migration(three: Machines) -> None:
+    with database(three, "asks") as app:
+        app.deploy()
+        app.services["db"]["environment"]["EDITION"] = "second"
+        code, said = at_terminal(app, {"Deploy?": lambda _: "y", "Wait for it": lambda _: app.sh("db", "touch /rows/second; echo y")}, "--wait", "3s")
+        assert code == 0, said
+        app.services["db"]["environment"]["EDITION"] = "third"
+        code, said = at_terminal(app, {"Deploy?": lambda _: "y", "Wait for it": lambda _: "n"}, "--wait", "3s")
+        assert code == 1 and "runs version 2 again" in said and app.sh("db", "echo $EDITION") == "second", said
+
+
+def test_an_interrupted_change_is_a_problem_until_one_command_finishes_it(three: Machines) -> None:
+    slow_stop = "trap 'echo stopping; sleep 2; exit' TERM; sleep 1d & wait"
+    with Application(three, "cut", {"web": service(slow_stop, environment={"EDITION": "first"}, scale=2)}) as app:
+        app.deploy()
+        app.services["web"]["environment"]["EDITION"] = "second"
+        said = kill_at(app.machines, app.command(), "web 1 replacing", "INT").communicate()[0]
+        assert "Not finished: web." in said and '"faering app resume cut" finishes it' in said, said
+        wait_for("status has it", lambda: any(one["text"] == "The deploy of cut was interrupted." for one in problems(three)))
+        three.sh("m1", f"rm -r {app.folder}")
+        app.app("resume", machine="m2")
+        assert [app.sh("web", "echo $EDITION", number) for number in (1, 2)] == ["second", "second"]
+        assert problems(three) == [] and "no unfinished change" in app.app("resume")
+
+        before = app.starts()
+        kill_at(three, three.command("exec", "m1", "--", "faering", "app", "restart", "cut"), "web 1 restarting", "KILL", logged=(app, "stopping")).communicate()
+        wait_for("it runs again by itself", lambda: app.starts()["web.1"] != before["web.1"] and app.states()["web.1"] == "running")
+        assert [one["text"] for one in problems(three)] == ["The restart of cut was interrupted."]
+        app.app("resume")
+        assert app.starts()["web.2"] != before["web.2"] and problems(three) == []
+
+
+def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
+    here = {"x-faering": {"machines": ["m1", "m2"]}}
+    services = {"cache": service(volumes=["/rows"], **{"x-faering": {"machines": ["m3"]}}), "strict": service(depends_on=["cache"], **here),
+                "web": service(environment={"COLOUR": "red"}, depends_on={"cache": {"condition": "service_started", "required": False}}, **here)}
+    with Application(three, "lost", services) as app:
+        app.deploy()
+        three.pull_plug("m3")
+        try:
+            wait_for("the loss is noticed", lambda: "away" in three.sh("m1", "faering volume list"), seconds=90)
+            services["web"]["environment"]["COLOUR"] = "blue"
+            done = app.try_deploy()
+            assert done.returncode == 1 and "cache of lost has not changed, and does not work" in done.stderr and "what has changed works" in done.stderr
+            assert app.sh("web", "echo $COLOUR") == "blue"
+            app.app("scale", "web=2")
+            services["strict"]["environment"] = {"NEW": "yes"}
+            assert "nothing was changed, since strict could not start" in app.try_deploy().stderr
+        finally:
+            three.up("m3")
