@@ -92,18 +92,19 @@ static void write_head(Driver *driver) {
 
 static void write_compose(const Wish *wish, Buffer *to) {
         const char *common = wish->restarts ? "image: i, restart: always" : "image: i";
+        static const char first[] = "deploy: {update_config: {order: start-first}}";
         static const char check[] = "healthcheck: {test: [CMD, x], interval: 3s, timeout: 1s, retries: 4}";
 
         (void)buffer_printf(to, "name: shop\nvolumes: {files: {name: files}, rows: {name: rows}}\nservices:\n");
-        (void)buffer_printf(to, "  db: {%s, %s, volumes: [\"files:/files\", \"rows:/rows\"]%s}\n", common, check,
-                            wish->port_is_dbs ? ", ports: [\"81:81\"]" : "");
+        (void)buffer_printf(to, "  db: {%s, %s, volumes: [\"files:/files\", \"rows:/rows\"], %s%s}\n", common, check,
+                            first, wish->port_is_dbs ? ", ports: [\"81:81\"]" : "");
         if (wish->services[SHOP_MIGRATE].is_there)
                 (void)buffer_printf(to, "  migrate: {image: i, depends_on: {db: {condition: service_healthy}}}\n");
-        (void)buffer_printf(
-                to, "  web: {%s, x-faering: {publish: 80=shop.example}, scale: %u, %s, depends_on: {%s}}\n", common,
-                wish->replicas, wish->is_checked ? check : "deploy: {update_config: {order: start-first}}",
-                wish->services[SHOP_MIGRATE].is_there ? "migrate: {condition: service_completed_successfully}"
-                                                      : "db: {condition: service_healthy, required: false}");
+        (void)buffer_printf(to, "  web: {%s, x-faering: {publish: 80=shop.example}, scale: %u, %s, depends_on: {%s}}\n",
+                            common, wish->replicas, wish->is_checked ? check : first,
+                            wish->services[SHOP_MIGRATE].is_there
+                                    ? "migrate: {condition: service_completed_successfully}"
+                                    : "db: {condition: service_healthy, required: false}");
         if (wish->services[SHOP_WORKER].is_there)
                 (void)buffer_printf(to, "  worker: {%s%s}\n", common, wish->port_is_dbs ? "" : ", ports: [\"81:81\"]");
         if (wish->services[SHOP_REPORT].is_there)

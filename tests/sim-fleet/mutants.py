@@ -14,13 +14,14 @@ import mutants  # noqa: E402
 
 mutants.PATCHES = Path(__file__).resolve().parent / "mutants"
 mutants.PROGRAM = "tests/sim-fleet/sim-fleet"
-simulate_once = mutants.simulate
+simulate_once, try_once = mutants.simulate, mutants.try_mutant
 
 
 def simulate() -> tuple[str, str, float]:
     took = 0.0
-    for first in range(1, 2000, 200):
-        mutants.SEEDS = f"{first}-{first + 199}"
+    batch = 40 if mutants.OPTIONS else 200
+    for first in range(1, 2000, batch):
+        mutants.SEEDS = f"{first}-{first + batch - 1}"
         seed, violation, seconds = simulate_once()
         took += seconds
         if seed:
@@ -28,7 +29,12 @@ def simulate() -> tuple[str, str, float]:
     return seed, violation, took
 
 
-mutants.simulate = simulate
+def try_mutant(patch: Path) -> bool:
+    mutants.OPTIONS[:] = ["--deploys"] if patch.name.startswith("deploys-") else []
+    return try_once(patch)
+
+
+mutants.simulate, mutants.try_mutant = simulate, try_mutant
 
 if __name__ == "__main__":
     mutants.main()

@@ -22,6 +22,7 @@ BUILD = PLACE / "build"
 PROGRAM = "tests/sim/sim-store"
 COPIED = ["meson.build", "meson_options.txt", "src", "tests", "tools", "docs", "data", "debian"]
 SEEDS = "1-200"
+OPTIONS: list[str] = []
 # Above the copy git must not see the repository around it: it would take the patch for one of that.
 ENVIRONMENT = {**os.environ, "GIT_CEILING_DIRECTORIES": str(PLACE)}
 
@@ -73,7 +74,7 @@ def touch(patch: Path) -> None:
 def simulate() -> tuple[str, str, float]:
     """Seed, violation and seconds; no seed: it survived."""
     begun = time.monotonic()
-    done = subprocess.run([str(BUILD / PROGRAM), "--seeds", SEEDS], capture_output=True, text=True)
+    done = subprocess.run([str(BUILD / PROGRAM), "--seeds", SEEDS, *OPTIONS], capture_output=True, text=True)
     took = time.monotonic() - begun
     found = re.search(r"^seed (\d+): (.*)$", done.stdout, re.M)
     if done.returncode == 0 or not found:
