@@ -11,6 +11,11 @@
 #include "app/test-project.h"
 #include "base/json.h"
 
+static void join(const json_t *array, const char *separator, Buffer *to) {
+        for (size_t i = 0; i < json_array_size(array); i++)
+                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_item(array, i));
+}
+
 /* `keys` are those of the service "web" in flow style. All that it gives is searched: its units, its work and warnings. */
 static void expect(const char *keys, const char *rest, const char *wanted, const char *unwanted) {
         _cleanup_free_ char *text = str_printf("services:\n  web: {image: x, %s}\n%s", keys, rest), *work = NULL;
@@ -315,7 +320,7 @@ static void test_labels_for_traefik_give_suggestions(void **state) {
 
         (void)state;
         assert_int_equal(app_publish_suggest("web", service, arguments), 0);
-        app_list_join(arguments, " ", &text);
+        join(arguments, " ", &text);
         assert_string_equal(buffer_string(&text), "web:81=a.example web:81=b.example web:81=c.example/api");
 }
 
@@ -473,7 +478,7 @@ static void test_a_diff_names_files_and_shows_no_content(void **state) {
 
         (void)state;
         assert_int_equal(app_diff((AppSide){web, old}, (AppSide){web, new}, phrases), 0);
-        app_list_join(phrases, ", ", &text);
+        join(phrases, ", ", &text);
         assert_string_equal(buffer_string(&text), "file /etc/a/b, file /gone (removed)");
 }
 

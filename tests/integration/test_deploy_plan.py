@@ -83,6 +83,18 @@ def test_a_deleted_file_stays_until_the_option_removes_it(pair: Machines) -> Non
         assert app.sh("web", "ls /www").split() == ["notes", "own"]
 
 
+def test_the_option_also_cleans_a_folder_that_is_too_large_for_the_store(pair: Machines) -> None:
+    with Application(pair, "large", {"web": service(volumes=["./films:/films"])}) as app:
+        app.write("films/short", "a film")
+        pair.sh("m1", f"head -c 4M /dev/zero >{app.folder}/films/long")
+        app.deploy()
+        pair.sh("m1", f"rm {app.folder}/films/short")
+        assert "stays in the services' copy: any such file in project/films" in app.deploy()
+        assert app.sh("web", "ls /films").split() == ["long", "short"]
+        app.deploy("--delete-files")
+        assert app.sh("web", "ls /films") == "long" and "1 service, unchanged" in app.deploy()
+
+
 def test_a_new_instance_is_said_to_begin_empty(pair: Machines) -> None:
     with Application(pair, "grow", {"db": service(volumes=["/rows"])}) as app:
         assert "empty data" not in app.deploy()
@@ -140,9 +152,9 @@ def test_a_job_runs_again_for_a_new_volume_but_not_for_a_rewind(pair: Machines) 
         assert "new data, so it runs again" in app.deploy()
         wait_for("the job has run twice", lambda: app.app("logs", "migrate").count("migrated") == 2)
 
-        app.app("remove", "--yes")
-        app.deploy()
-        app.app("stop")
+        pair.sh("m1", "faering fleet destroy again-db@1")
+        wait_for("its volume can go", lambda: pair.run("m1", "faering", "volume", "remove", "again_second", "--yes").returncode == 0)
+        assert "new data, so it runs again" in app.deploy()
         assert "2 services, unchanged" in app.deploy()
 
 

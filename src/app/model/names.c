@@ -96,8 +96,3 @@ int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]) {
 int app_list_add(json_t *array, const char *text) {
         return json_has_text(array, text) || json_array_append_new(array, json_string(text)) == 0 ? 0 : -ENOMEM;
 }
-
-void app_list_join(const json_t *array, const char *separator, Buffer *to) {
-        for (size_t i = 0; i < json_array_size(array); i++)
-                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_item(array, i));
-}

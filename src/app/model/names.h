@@ -67,6 +67,3 @@ int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]);
 
 /* Appends the text unless the array has it. -ENOMEM. */
 int app_list_add(json_t *array, const char *text);
-
-/* Appends the items with the separator between them. */
-void app_list_join(const json_t *array, const char *separator, Buffer *to);

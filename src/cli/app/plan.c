@@ -178,6 +178,12 @@ static int note_change(AppPlan *plan, const Service *service, const json_t *phra
         for (size_t i = 0; i < json_array_size(phrases); i++) {
                 const char *phrase = json_item(phrases, i);
 
+                /* Only the machine knows which files a large folder has had. */
+                if (str_starts_with(phrase, "files in ") && !str_ends_with(phrase, ")") && service->writes_data &&
+                    !*service->cleaned &&
+                    string_list_take(&plan->staying, str_printf("any such file in %s", phrase + strlen("files in "))) <
+                            0)
+                        return -ENOMEM;
                 if (str_ends_with(phrase, APP_DIFF_STAYS) &&
                     string_list_add_slice(&plan->staying, (Slice){phrase + strlen("file "),
                                                                   strlen(phrase) - strlen("file " APP_DIFF_STAYS)}) < 0)
