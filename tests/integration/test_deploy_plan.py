@@ -21,7 +21,8 @@ def pair_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]
 
 
 def everything(machines: Machines) -> str:
-    return machines.sh("m1", """faering fleet list-unit-files; faering store ls --recursive --sort /_faering/applications 2>&1 || true; faering volume list; faering files list
+    return machines.sh("m1", """faering fleet list-unit-files; faering store ls --recursive --sort /_faering/applications 2>&1 || true
+        faering volume list; faering files list
         curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/machines | grep -c '"secrets":true' || true
         docker images --format '{{.Repository}}:{{.Tag}}'""")
 
@@ -152,8 +153,9 @@ def test_a_job_runs_again_for_a_new_volume_but_not_for_a_rewind(pair: Machines) 
         assert "new data, so it runs again" in app.deploy()
         wait_for("the job has run twice", lambda: app.app("logs", "migrate").count("migrated") == 2)
 
-        pair.sh("m1", "faering fleet destroy again-db@1")
-        wait_for("its volume can go", lambda: pair.run("m1", "faering", "volume", "remove", "again_second", "--yes").returncode == 0)
+        home = app.home("db")
+        pair.sh("m1", "faering fleet stop again-db@1; faering fleet destroy again-db@1")
+        pair.sh(home, "docker rm -f again.db.1; faering volume remove again_second --yes")
         assert "new data, so it runs again" in app.deploy()
         assert "2 services, unchanged" in app.deploy()
 

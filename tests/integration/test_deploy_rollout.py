@@ -121,7 +121,8 @@ def test_an_interrupted_change_is_a_problem_until_one_command_finishes_it(three:
         assert problems(three) == [] and "no unfinished change" in app.app("resume")
 
         before = app.starts()
-        kill_at(three, three.command("exec", "m1", "--", "faering", "app", "restart", "cut"), "web 1 restarting", "KILL", logged=(app, "stopping")).communicate()
+        restart = three.command("exec", "m1", "--", "faering", "app", "restart", "cut")
+        kill_at(three, restart, "web 1 restarting", "KILL", logged=(app, "stopping")).communicate()
         wait_for("it runs again by itself", lambda: app.starts()["web.1"] != before["web.1"] and app.states()["web.1"] == "running")
         assert [one["text"] for one in problems(three)] == ["The restart of cut was interrupted."]
         app.app("resume")

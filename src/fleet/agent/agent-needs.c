@@ -139,7 +139,8 @@ static bool must_wait(AgentUnit *unit, const UnitText *text) {
         for (size_t i = 0; i < requirements->n_needs; i++) {
                 const RegistryUnit *other;
 
-                name = find_unmet(agent, &requirements->needs[i], string_list_contains(&text->optional, requirements->needs[i].unit));
+                name = find_unmet(agent, &requirements->needs[i],
+                                  string_list_contains(&text->optional, requirements->needs[i].unit));
                 if (!name)
                         continue;
                 other = registry_unit(agent->registry, name);
@@ -252,8 +253,7 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
         unit->state_dirty = true; /* it is written only if it differs */
         unit->hold.remains = text.remains;
         if (!same) { /* the earlier text runs on for as long as the new one could not start */
-                if (launches && unit->start_asked && str_equals(unit->state.sub, "running") &&
-                    must_wait(unit, &text))
+                if (launches && unit->start_asked && str_equals(unit->state.sub, "running") && must_wait(unit, &text))
                         desired->hash = unit->hash;
                 return;
         }

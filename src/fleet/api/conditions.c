@@ -73,7 +73,7 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
                 *why = NULL;
         else if (verdict.reason == REASON_PORT_CLOSED)
                 *why = "nothing accepts connections at a port that it publishes";
-        else if (verdict.kind == VERDICT_STARTING && condition == CONDITION_FAILED)
+        else if (state && verdict.kind == VERDICT_STARTING && condition == CONDITION_FAILED)
                 *why = *state->record.text ? state->record.text : verdict.crash;
         else
                 *why = verdict.why;
