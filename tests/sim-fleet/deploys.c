@@ -73,23 +73,32 @@ static void move_data(World *world, const Machine *to) {
         (void)registry_put_transfer(world->seen, &transfer, NULL, NULL);
 }
 
+/* The machine of the database is hit most often. */
+static Machine *draw_victim(World *world) {
+        const RegistryUnit *db = registry_unit(world->seen, "shop-db@1.service");
+
+        if (db && db->machine && draw(world, 2))
+                return &world->machines[world_machine(world, db->machine)];
+        return &world->machines[draw(world, world->plan.machines)];
+}
+
 static void strike(Story *story) {
         World *world = story->world;
-        Machine *machine = &world->machines[draw(world, world->plan.machines)];
-        const uint64_t kind = draw(world, 8);
+        Machine *machine = draw_victim(world);
+        const uint64_t kind = draw(world, 9);
 
         story->is_calm = false;
         programs_forbid_gaps(world, false);
         if (kind == 0) {
                 world_count(world, COUNT_POWER_LOSSES);
                 machine_power_off(machine);
-        } else if (kind == 1) {
+        } else if (kind == 1 || kind == 5) {
                 reboot(story, machine);
         } else if (kind == 2) {
                 world_tell(world, machine, "is drained");
                 (void)registry_set_cordon(world->seen, machine->id, CORDON_DRAINING, NULL, NULL);
         } else if (kind == 3) {
-                move_data(world, machine);
+                move_data(world, &world->machines[draw(world, world->plan.machines)]);
         } else if (kind == 4) {
                 programs_crash_one(machine);
         } else {
@@ -98,9 +107,22 @@ static void strike(Story *story) {
         store_run(world);
 }
 
+/* fleet's verdict is all that there is once the command has died. */
+static void check_trials(World *world) {
+        map_foreach (registry_all_runs(world->seen), entry) {
+                const RegistryRuns *runs = entry->value;
+                const char *text = registry_text(world->seen, runs->trial.to);
+
+                if (runs->trial_index > 0 && runs->trial.state == TRIAL_PASSED && text &&
+                    mood_of_text(text) == MOOD_ILL)
+                        world_violate(world, "%s was never healthy, and has passed its trial", runs->unit);
+        }
+}
+
 static bool meddle(void *userdata) {
         Story *story = userdata;
 
+        check_trials(story->world);
         if (story->faults > 0 && draw(story->world, story->faults) == 0)
                 strike(story);
         return story->deaths == 0 || draw(story->world, story->deaths) > 0;
