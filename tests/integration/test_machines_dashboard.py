@@ -92,7 +92,7 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
     shop = Application(machines, "shop", {
         "db": service("date >/rows/a", volumes=["rows:/rows"], ports=["8080:80"], healthcheck={"test": "true", "interval": "1s"})
         | {"x-faering": {"machines": "m2"}},
-        "web": service("echo web has started", depends_on={"db": {"condition": "service_healthy"}}),
+        "web": service("echo web has started; httpd -h /bin", depends_on={"db": {"condition": "service_healthy"}}),
         "report": {"image": "bb", "command": "true", "x-faering": {"schedule": "2099-01-01"}},
     }, volumes={"rows": {}})
     for environment in ({"PASSWORD": PASSWORDS[0]}, {"PASSWORD": PASSWORDS[1]}, {"PASSWORD": PASSWORDS[1], "THEME": "dark"}):
