@@ -7,6 +7,7 @@ import os
 import re
 import subprocess
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 from applications import CHECK, Application, at_terminal, kill_at, prepare, service
@@ -30,28 +31,51 @@ def problems(machines: Machines) -> list[dict]:
     return json.loads(machines.sh("m1", "faering status --json || true"))["problems"]
 
 
+@contextmanager
+def visits(machines: Machines) -> Iterator[set[str]]:
+    """Asks the site again and again. The set gets its answers when the block ends."""
+    answers: set[str] = set()
+    wait_for("it answers", lambda: machines.run("m1", "sh", "-c", VISIT).stdout == "first\n")
+    machines.sh("m1", "rm -f /tmp/enough")
+    loop = f"for _ in $(seq 5000); do [ -e /tmp/enough ] && break; {VISIT} || echo lost; sleep 0.05; done | uniq"
+    with subprocess.Popen(machines.command("exec", "m1", "--", "sh", "-c", loop), stdout=subprocess.PIPE, text=True) as visitor:
+        try:
+            yield answers
+        finally:
+            machines.sh("m1", "touch /tmp/enough")
+        answers.update(visitor.communicate()[0].split())
+
+
 @pytest.mark.parametrize("keys", [{"healthcheck": {**CHECK, "retries": 100}}, {"deploy": {"update_config": {"order": "start-first"}}}],
                          ids=["by-default", "by-the-file"])
 def test_one_instance_serves_through_a_deploy_a_failure_and_a_rollback(three: Machines, keys: dict) -> None:
     with Application(three, "site", {"web": service(SITE, environment={"EDITION": "first"}, **keys)}) as app:
         app.deploy("--publish", "web:80=site.test")
-        wait_for("it answers", lambda: three.run("m1", "sh", "-c", VISIT).stdout == "first\n")
-        three.sh("m1", "rm -f /tmp/enough")
-        loop = f"for _ in $(seq 5000); do [ -e /tmp/enough ] && break; {VISIT} || echo lost; sleep 0.05; done | uniq"
-        with subprocess.Popen(three.command("exec", "m1", "--", "sh", "-c", loop), stdout=subprocess.PIPE, text=True) as visitor:
-            try:
-                app.services["web"]["environment"]["EDITION"] = "second"
-                assert "gap" not in app.deploy()
-                starts = app.starts()
-                app.services["web"]["environment"]["EDITION"] = "broken"
-                done = app.try_deploy()
-                assert done.returncode == 1 and "no setting" in done.stderr and "and site runs version" in done.stderr, done.stderr
-                assert app.starts() == starts
-                app.app("rollback", "--yes")
-            finally:
-                three.sh("m1", "touch /tmp/enough")
-            assert set(visitor.communicate()[0].split()) == {"first", "second"}
+        with visits(three) as answers:
+            app.services["web"]["environment"]["EDITION"] = "second"
+            assert "gap" not in app.deploy()
+            starts = app.starts()
+            app.services["web"]["environment"]["EDITION"] = "broken"
+            done = app.try_deploy()
+            assert done.returncode == 1 and "no setting" in done.stderr and "and site runs version" in done.stderr, done.stderr
+            assert app.starts() == starts
+            app.app("rollback", "--yes")
+        assert answers == {"first", "second"}
         assert app.states() == {"web.1": "running"}
+
+
+def test_the_way_back_to_two_instances_starts_the_second_before_it_replaces_the_first(three: Machines) -> None:
+    check = {**CHECK, "retries": 1000}
+    with Application(three, "pair", {"web": service(SITE, environment={"EDITION": "first"}, healthcheck=check, scale=2)}) as app:
+        app.deploy("--publish", "web:80=site.test")
+        app.services["web"].update(environment={"EDITION": "second"}, scale=1)
+        app.services["late"] = service("until [ -e /tmp/end ]; do sleep 0.1; done; exit 1", healthcheck=check, restart="no")
+        with visits(three) as answers, subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            wait_for("the second instance has gone", lambda: "pair-web@2" not in three.sh("m1", "faering fleet list-unit-files"))
+            app.sh("late", "touch /tmp/end")
+            assert "runs version 1 again" in deploy.communicate()[0]
+        assert answers == {"first", "second"}
+        assert app.states() == {"web.1": "running", "web.2": "running"}
 
 
 def test_a_new_service_that_crashes_late_or_never_listens_fails(three: Machines) -> None:

@@ -108,19 +108,28 @@ static bool is_disturbed(const Rollout *run, const Unit *unit) {
         return unit_needs_change(run, unit) && unit_verdict_now(run, unit).kind != VERDICT_STOPPED;
 }
 
-/* The new instances of a published service take the visitors while the others are replaced. */
-static bool awaits_new_instances(Rollout *run, const Part *part) {
+/*
+ * The instances of a published service that need not be stopped take the visitors while the others are replaced. So they
+ * begin first. Returns whether one of them has still to settle.
+ */
+static bool begin_undisturbed(Rollout *run, Part *part, bool is_ready) {
+        bool is_busy = false;
+
         if (part->service->publish.keys.length == 0 || part->service->writes_data)
                 return false;
-        for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++)
-                if (!is_settled(run, unit) && !unit->is_alone && unit_counts(unit) && !is_disturbed(run, unit))
-                        return true;
-        return false;
+        for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
+                if (is_disturbed(run, unit))
+                        continue;
+                if (unit->phase == PHASE_PENDING && is_ready)
+                        unit_begin(run, unit);
+                is_busy |= !is_settled(run, unit);
+        }
+        return is_busy || run->has_failed;
 }
 
 static void begin_units(Rollout *run, Part *part, bool is_ready) {
-        bool is_busy = part->stand_in == STAND_IN_STARTS || part->stand_in == STAND_IN_LEAVES ||
-                       awaits_new_instances(run, part);
+        bool is_busy = begin_undisturbed(run, part, is_ready) || part->stand_in == STAND_IN_STARTS ||
+                       part->stand_in == STAND_IN_LEAVES;
 
         if (is_ready && !part->obstacle && !is_busy && part->stand_in == STAND_IN_NONE && needs_stand_in(run, part)) {
                 part->stand_in = STAND_IN_STARTS;
