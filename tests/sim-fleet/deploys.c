@@ -368,9 +368,11 @@ static void finish(Story *story, const Command *last) {
 
         story->deaths = story->faults = 0;
         heal(story);
-        while (programs_are_slow(world) && !world->failed)
+        do { /* a move that is still under way may start a slow program again */
+                while (programs_are_slow(world) && !world->failed)
+                        pass(world, 10 * USEC_PER_SEC);
                 pass(world, 10 * USEC_PER_SEC);
-        pass(world, 10 * USEC_PER_SEC);
+        } while (programs_are_slow(world) && !world->failed);
         ending = run_command(story, &command, &can_work);
         shop_read(&story->shop, &app);
         if (app.head.change.homes.keys.length > 0 &&
