@@ -306,12 +306,19 @@ static void check_after(Story *story, const Command *command, Ending ending, Use
 
 /* ---- a round ---- */
 
-/* The order is that of the new file, and web's second instance would serve, too. */
+/*
+ * The order is that of the latest file, and web's second instance would serve, too. So after a rollback, the version that
+ * a failed deploy returns to may have neither an order nor a health check.
+ */
 static bool promises_no_gap(const Story *story, const Command *command, const Application *app) {
+        const Service *web = version_service(app->current, "web");
+
         if (!story->is_calm || !programs_serve(story->world) || command->verb > CHANGE_SCALE ||
             command->verb == CHANGE_NONE)
                 return false;
-        return command->verb == CHANGE_DEPLOY || pairs_has(&app->head.options.orders, "web");
+        if (pairs_has(&app->head.options.orders, "web"))
+                return true;
+        return command->verb == CHANGE_DEPLOY && (can_work(command, app) || !web || web->health_msec > 0);
 }
 
 static Ending run_command(Story *story, const Command *command, bool *ret_can_work) {
