@@ -2,14 +2,17 @@
 import json
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 
 import pytest
-from applications import CHECK, Application, at_terminal, prepare, service
+from applications import CHECK, IMAGE_SERVERS, Application, at_terminal, prepare, service
 from fleets import wait_for
 from machines import Machines
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+
+STORE = "etcdctl --endpoints unix:///run/faering/store/client.sock"
 
 GIT = "git -c user.name=tester -c user.email=tester@example.org -c init.defaultBranch=main"
 
@@ -21,8 +24,8 @@ def pair_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]
 
 
 def everything(machines: Machines) -> str:
-    return machines.sh("m1", """faering fleet list-unit-files; faering store ls --recursive --sort /_faering/applications 2>&1 || true
-        faering volume list; faering files list
+    heads = machines.sh("m1", "curl -sSf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/applications")
+    return heads + machines.sh("m1", """faering fleet list-unit-files; faering volume list; faering files list
         curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/machines | grep -c '"secrets":true' || true
         docker images --format '{{.Repository}}:{{.Tag}}'""")
 
@@ -222,3 +225,18 @@ def test_a_build_follows_the_rules_of_buildkit_from_its_next_change(pair: Machin
         assert app.sh("web", "stat -c %u /app") == "1000"
         said = app.deploy()
         assert "1 service, unchanged" in said and "from now on" not in said
+
+
+def test_a_deploy_waits_until_the_machine_with_the_image_has_announced_it(pair: Machines) -> None:
+    """That is how an engine looks that has started before its store."""
+    key = "/_faering/containers/images/" + json.loads(pair.sh("m1", IMAGE_SERVERS))["self"]
+    with Application(pair, "early", {"web": service()}) as app:
+        command = app.command()
+        address = pair.sh("m1", f"{STORE} get {key}").strip()
+        pair.sh("m1", f"{STORE} rm {key}")
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            if any("to offer its images" in line for line in deploy.stdout):  # the engine's own renewal may have come first
+                pair.sh("m1", f"{STORE} set {key} {address}")
+            said = deploy.communicate()[0]
+        assert deploy.returncode == 0, said
+        assert "faering.invalid/app" in pair.sh("m2", "docker images --filter 'reference=faering.invalid/app:early.*'")

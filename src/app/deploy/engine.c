@@ -1,6 +1,14 @@
 /* Lists the machines whose engines can be used, and connects to them. */
 #include "app/deploy/engine.h"
 
+#include <poll.h>
+
+#include "fleetclient/names.h"
+
+#define ANNOUNCING (25 * USEC_PER_SEC) /* an engine renews its announcement every 20 s */
+
+enum { PAUSE_MSEC = 100 };
+
 int app_engine_open(const App *app, const char *machine, DockerClient **ret) {
         Error error;
 
@@ -27,15 +35,17 @@ int app_list_machines(const App *app, StringList *ids) {
         return code;
 }
 
+static int get_image_servers(const App *app, JsonAnswer *ret) {
+        return app_send(app, &(FleetRequest){.method = "GET", .target = "/faering/v1/image-servers", .key = "records"},
+                        ret);
+}
+
 int app_list_image_servers(const App *app, StringList *ids) {
         _cleanup_string_list_ StringList present = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *record;
         size_t i;
-        int code =
-                app_send(app, &(FleetRequest){.method = "GET", .target = "/faering/v1/image-servers", .key = "records"},
-                         &answer)
-                        ?: app_list_machines(app, &present);
+        int code = get_image_servers(app, &answer) ?: app_list_machines(app, &present);
 
         if (code != 0 || string_list_add(ids, json_text(answer.json, "self")) < 0)
                 return UI_FAILED;
@@ -46,6 +56,36 @@ int app_list_image_servers(const App *app, StringList *ids) {
                     string_list_add(ids, id) < 0)
                         return UI_FAILED;
         }
+        return 0;
+}
+
+static bool is_announced(const json_t *servers, const char *machine) {
+        const json_t *record;
+        size_t i;
+
+        json_array_foreach (json_object_get(servers, "records"), i, record)
+                if (str_equals(json_text(record, "name"), machine))
+                        return true;
+        return false;
+}
+
+int app_await_image_server(const App *app, const char *machine) {
+        const Usec end = clock_monotonic() + ANNOUNCING;
+
+        for (bool is_first = true; clock_monotonic() < end; is_first = false) {
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                const int code = get_image_servers(app, &answer);
+
+                if (code != 0 || is_announced(answer.json, machine))
+                        return code;
+                if (is_first) {
+                        ui_say(app->ui, "Waiting for %s to offer its images\n", fleet_machine_label(machine).text);
+                        app->ui->flush();
+                }
+                (void)poll(NULL, 0, PAUSE_MSEC);
+        }
+        ui_complain(app->ui, "warning: %s does not offer its images to the other machines",
+                    fleet_machine_label(machine).text);
         return 0;
 }
 

@@ -16,5 +16,11 @@ int app_list_machines(const App *app, StringList *ids);
 /* Appends the IDs of the machines that are on and serve images, which are the voters. The daemon's own is always first. */
 int app_list_image_servers(const App *app, StringList *ids);
 
+/*
+ * An engine that has started before its store announces its images a moment after fleet is ready. Until then, no other
+ * machine can fetch from it. This waits for the announcement, and only warns if none comes.
+ */
+int app_await_image_server(const App *app, const char *machine);
+
 /* fleet_client_get_volumes(). */
 int app_get_volumes(const App *app, json_t **ret);

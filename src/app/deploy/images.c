@@ -25,6 +25,7 @@ typedef struct Resolver {
         StringList servers; /* the machines that serve images to others, the preferred first */
         const char *first;
         DockerClient *engine; /* of the first */
+        const char *awaited;  /* the one of the servers whose announcement was last waited for */
 } Resolver;
 
 static void resolver_deinit(Resolver *resolver) {
@@ -112,18 +113,28 @@ static const char *find_digest(const json_t *found, const char *name) {
         return NULL;
 }
 
+static int copy_to(Resolver *resolver, const char *holder, const char *machine, const json_t *image) {
+        _cleanup_docker_ DockerClient *engine = NULL;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const char *use = json_text(image, "use");
+
+        if (app_engine_open(resolver->app, machine, &engine) != 0 || inspect(engine, use, &answer) != 0)
+                return UI_FAILED;
+        if (answer.status == 200)
+                return 0;
+        if (!str_equals(resolver->awaited ?: "", holder) && app_await_image_server(resolver->app, holder) != 0)
+                return UI_FAILED;
+        resolver->awaited = holder;
+        return pull_image(engine, use, json_text(image, "platform"), true);
+}
+
 /* `holder` is the machine that has the image. Another one that is on must get it, if there is one. */
 static int copy_to_second(Resolver *resolver, const char *holder, const json_t *image) {
         const StringList *servers = &resolver->servers;
 
-        for (size_t i = 0; i < servers->length; i++) {
-                _cleanup_docker_ DockerClient *engine = NULL;
-
-                if (!str_equals(servers->items[i], holder) &&
-                    app_engine_open(resolver->app, servers->items[i], &engine) == 0 &&
-                    app_provide_image(engine, json_text(image, "use"), json_text(image, "platform")) == 0)
+        for (size_t i = 0; i < servers->length; i++)
+                if (!str_equals(servers->items[i], holder) && copy_to(resolver, holder, servers->items[i], image) == 0)
                         return 0;
-        }
         if (servers->length < 2) {
                 ui_complain(resolver->app->ui,
                             "warning: the image %s exists only on %s, since no other machine serves images",
