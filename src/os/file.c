@@ -5,6 +5,7 @@
 #include <fts.h>
 #include <limits.h>
 #include <linux/openat2.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -44,6 +45,20 @@ int file_read(const char *path, size_t max, Buffer *to, Error *error) {
                                       : error_set_errno(error, r, "cannot read %s", path);
         }
         return 0;
+}
+
+ssize_t file_read_byte_unless(int fd, const volatile sig_atomic_t *interrupted, char *ret) {
+        struct pollfd input = {.fd = fd, .events = POLLIN};
+        sigset_t all, before;
+        int failure = 0;
+
+        (void)sigfillset(&all);
+        (void)pthread_sigmask(SIG_BLOCK, &all, &before);
+        if (!*interrupted && ppoll(&input, 1, NULL, &before) < 0)
+                failure = errno;
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        errno = *interrupted ? EINTR : failure;
+        return errno != 0 ? -1 : read(fd, ret, 1);
 }
 
 int file_write_all(int fd, Slice text) {

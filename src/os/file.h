@@ -1,5 +1,7 @@
 #pragma once
 /* Whole small files: those of /proc and cgroups, unit files, environment files. Blocks; not for what grows. */
+#include <signal.h>
+
 #include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
@@ -11,6 +13,12 @@ int file_read(const char *path, size_t max, Buffer *to, Error *error);
 
 /* All of it, in as many writes as it takes. */
 int file_write_all(int fd, Slice text);
+
+/*
+ * Reads one byte as read() does, but fails with EINTR once a signal's handler has set the flag. read() alone would miss a
+ * signal that comes just before it, and wait on.
+ */
+ssize_t file_read_byte_unless(int fd, const volatile sig_atomic_t *interrupted, char *ret);
 
 /* Writes `text` in one write to a file that is there (of /proc, of a cgroup). */
 int file_write(const char *path, const char *text);

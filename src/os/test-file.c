@@ -97,12 +97,32 @@ static void test_a_path_with_dots_opens_while_something_else_is_renamed(void **s
         assert_int_equal(failures, 0);
 }
 
+static void test_a_signal_from_before_the_read_ends_the_wait(void **state) {
+        sig_atomic_t interrupted = 0;
+        char byte = '\0';
+        int ends[2];
+
+        (void)state;
+        assert_int_equal(pipe(ends), 0);
+        assert_int_equal(file_write_all(ends[1], slice_from("a")), 0);
+        assert_int_equal(file_read_byte_unless(ends[0], &interrupted, &byte), 1);
+        assert_int_equal(byte, 'a');
+        interrupted = 1;
+        assert_int_equal(file_read_byte_unless(ends[0], &interrupted, &byte), -1);
+        assert_int_equal(errno, EINTR);
+        interrupted = 0;
+        assert_int_equal(close(ends[1]), 0);
+        assert_int_equal(file_read_byte_unless(ends[0], &interrupted, &byte), 0);
+        assert_int_equal(close(ends[0]), 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_what_is_overwritten_is_the_same_file_with_nothing_of_the_old_text),
                 cmocka_unit_test(test_what_is_too_long_for_one_piece_takes_its_place_as_a_whole),
                 cmocka_unit_test(test_a_link_is_not_followed),
                 cmocka_unit_test(test_a_path_with_dots_opens_while_something_else_is_renamed),
+                cmocka_unit_test(test_a_signal_from_before_the_read_ends_the_wait),
         };
 
         return cmocka_run_group_tests(tests, make, drop);

@@ -61,7 +61,7 @@ static int read_line(int terminal, Buffer *ret) {
         ssize_t got = 0;
 
         buffer_clear(ret);
-        while (!interrupted && (got = read(terminal, &byte, 1)) != 0) {
+        while (!interrupted && (got = file_read_byte_unless(terminal, &interrupted, &byte)) != 0) {
                 if (got < 0 && errno != EINTR)
                         return -errno;
                 if (got > 0 && byte == '\n')

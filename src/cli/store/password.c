@@ -4,6 +4,7 @@
 #include <termios.h>
 
 #include "cli/store/store.h"
+#include "os/file.h"
 
 enum { PASSWORD_MAX = 4096 };
 
@@ -20,7 +21,7 @@ static char *read_line(void) {
         size_t length = 0;
         ssize_t got;
 
-        while ((got = read(STDIN_FILENO, &byte, 1)) != 0) {
+        while ((got = file_read_byte_unless(STDIN_FILENO, &interrupted, &byte)) != 0) {
                 if (got < 0 && errno == EINTR && !interrupted)
                         continue;
                 if (got < 0 || byte == '\n' || length + 1 == sizeof(line))
