@@ -80,7 +80,8 @@ def test_demo_shows_all_it_promises(host: int):
     assert done.stdout.count("All were answered") == 2 and re.search(r"^ +https://guestbook.localhost .* local CA", done.stdout, re.M), done.stdout
     assert re.search(rf"^ +db +1 +{home} .* waiting .*pgdata is on {home}, which is away", done.stdout, re.M), done.stdout
     assert "only-for-the-demo" not in done.stdout  # the password
-    assert len(done.stdout.splitlines()) <= 120
+    # A deploy says what it waits for only when a step is slow, so the number of those lines depends on the machine's load.
+    assert len([line for line in done.stdout.splitlines() if " waiting: " not in line]) <= 120, done.stdout
     shown = next(all_blocks("README")).lines[1:]
     assert {anywhere(line) for line in shown} <= {anywhere(line) for line in done.stdout.splitlines()}, done.stdout
     assert "Fetched" not in done.stderr
