@@ -8,8 +8,17 @@
  * that was meant for one never leads to another, on whichever machine. */
 #define APPLICATION_RANGE_LABEL "faering.range"
 
+/* In the text of a unit, this is followed by the name of the application that the unit belongs to. */
+#define APPLICATION_UNIT_MARK "\n[X-Faering]\nApplication="
+
 /* The directory of the store that has the heads, versions and locks of all applications. */
 #define APPLICATION_RECORDS "/_faering/applications"
 
 /* Images of this registry exist only on the cluster's machines. */
 #define APPLICATION_REGISTRY "faering.invalid"
+
+/* How the tags begin by which applications hold their images. The rest is "APP.DIGITS". */
+#define APPLICATION_TAG_PREFIX APPLICATION_REGISTRY "/app:"
+
+/* The directory of the store in which each engine that serves images says which of the applications' it has. */
+#define APPLICATION_IMAGE_HOLDERS "/_faering/containers/holders"

@@ -1,4 +1,3 @@
-subdir('unit')
 subdir('volume')
 subdir('copy')
 subdir('event')

@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "base/app-labels.h"
 #include "base/json.h"
 
 int app_name_check(const char *name, Error *error) {
@@ -43,6 +44,21 @@ AppName app_container_name(const char *app, const char *service, unsigned instan
         return name;
 }
 
+bool app_unit_of_container(const char *app, const char *container, AppName *ret) {
+        const char *dot = strrchr(container, '.');
+        const size_t skip = strlen(app) + 1;
+        char service[APP_SERVICE_MAX + 1];
+        uint64_t number;
+
+        if (!dot || (size_t)(dot - container) <= skip || str_parse_u64(slice_from(dot + 1), UINT32_MAX, &number) < 0)
+                return false;
+        (void)snprintf(service, sizeof(service), "%.*s", (int)((size_t)(dot - container) - skip), container + skip);
+        if (!str_equals(app_container_name(app, service, (unsigned)number).text, container))
+                return false;
+        *ret = app_unit_name(app, service, (unsigned)number, "service");
+        return true;
+}
+
 AppName app_folder_volume(const char *app) {
         return app_container_name(app, "folder", 0);
 }
@@ -67,7 +83,7 @@ bool app_describe_place(const char *app, const char *source, Buffer *to) {
 bool app_owns_unit(const char *app, const char *text) {
         char mark[APP_NAME_MAX + 32];
 
-        (void)snprintf(mark, sizeof(mark), "\n[X-Faering]\nApplication=%s\n", app);
+        (void)snprintf(mark, sizeof(mark), APPLICATION_UNIT_MARK "%s\n", app);
         return strstr(text, mark);
 }
 

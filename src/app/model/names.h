@@ -49,6 +49,9 @@ AppName app_unit_pattern(const char *app, const char *service);
 /* "shop.web.2". Instance 0 gives "shop.web", which is also the name of the service's bundle. */
 AppName app_container_name(const char *app, const char *service, unsigned instance);
 
+/* The unit of the container with that name. False: the name is not that of an instance of the application. */
+bool app_unit_of_container(const char *app, const char *container, AppName *ret);
+
 /* "shop.folder": the volume with the data beside the Compose file. */
 AppName app_folder_volume(const char *app);
 

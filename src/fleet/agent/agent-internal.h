@@ -7,6 +7,7 @@
 
 typedef struct Attempt Attempt; /* attempt.h */
 typedef struct UnitFiles UnitFiles; /* agent-files.c */
+typedef struct Stay Stay; /* agent-stays.c */
 
 /* Why a unit that is to be launched is not started: see agent-needs.c. */
 typedef struct AgentHold {
@@ -84,6 +85,19 @@ typedef struct AgentDisks {
         bool writing;
 } AgentDisks;
 
+/* See agent-stays.c. */
+typedef struct AgentStays {
+        Map all; /* unit name → Stay */
+        bool is_enabled;
+        bool is_complete; /* the engine has listed its containers once */
+        bool is_dormant;  /* see ServiceListing */
+        bool is_asking;
+        bool has_changed;
+        Stay *ending;  /* whose container is being stopped or removed */
+        char *problem; /* of the last question that has failed, while there is a doubt; may be NULL */
+        Usec next;     /* when to ask again after a failure; 0: there was none */
+} AgentStays;
+
 struct Agent {
         const char *machine;
         Registry *registry;
@@ -110,6 +124,7 @@ struct Agent {
         Networking *networking; /* NULL: the keys of the network have no effect */
         Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;
+        AgentStays stays;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
         Usec attempts_next; /* when one of them has something to do */

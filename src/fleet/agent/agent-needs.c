@@ -9,6 +9,7 @@
  */
 
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/verdict.h"
 
@@ -163,6 +164,9 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
                 unit->network.ticket = 0;
                 return true;
         }
+        if (agent_stay_holds(unit))
+                return wait_for(unit, unit->name,
+                                strdup(PROGRESS_WAITING "the container engine to remove its earlier container"));
         return agent_network_holds(unit, &progress) && wait_for(unit, unit->name, progress);
 }
 

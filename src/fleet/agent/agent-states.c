@@ -1,6 +1,7 @@
 /* What the agent tells the store of its units, and what the store has of them. */
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/runs.h"
 
 enum { STATE_RETRY_SEC = 1 };
@@ -60,6 +61,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         agent_attempt_describe(unit, &record);
         agent_hold_describe(unit, &record);
         agent_files_describe(unit, &record);
+        agent_stay_describe(unit, &record);
         agent_network_describe(unit, &record);
         agent_ports_describe(unit, &record);
         return record;

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/volumes.h"
 
 enum { REPORTS_AT_ONCE = 16 };
@@ -66,7 +67,7 @@ bool agent_uses_volume(const Agent *agent, const char *name) {
                 if (unit->loaded && string_list_contains(&unit->volumes, name))
                         return true;
         }
-        return false;
+        return agent_stays_may_write(agent, name);
 }
 
 /* ---- the disks ---- */

@@ -3,6 +3,7 @@
 
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/text-guard.h"
 
 /* ---- units ---- */
@@ -168,6 +169,7 @@ static void add_desired(Agent *agent, const RegistryUnit *unit, Comparison *comp
 static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *here, Comparison *comparison) {
         size_t at = comparison->n_desired;
         ReconcileDesired *desired;
+        bool delays_unload, delays_stop;
 
         if (wanted)
                 add_desired(agent, wanted, comparison);
@@ -176,11 +178,13 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         desired = at < comparison->n_desired ? &comparison->desired[at] : NULL;
         agent_network_follow(here);
         agent_files_steer(here, desired);
+        delays_unload = agent_stay_delays_unload(here, wanted, desired);
         agent_hold_steer(here, wanted, desired);
         agent_attempt_steer(here, desired);
-        if (!agent_network_delays_stop(here, wanted, desired))
+        delays_stop = agent_network_delays_stop(here, wanted, desired);
+        if (!delays_stop && !delays_unload)
                 return;
-        comparison->desired[at] = (ReconcileDesired){here->name, here->hash, UNIT_LAUNCHED};
+        comparison->desired[at] = (ReconcileDesired){here->name, here->hash, delays_stop ? UNIT_LAUNCHED : UNIT_LOADED};
         comparison->n_desired = at + 1;
 }
 
@@ -314,6 +318,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_network(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
+        agent_tend_stays(agent);
         if (agent->networking && agent->met && registry_is_loaded(agent->registry))
                 networking_run(agent->networking, now);
         if (agent->health)
@@ -337,6 +342,8 @@ Usec agent_next(const Agent *agent) {
         if (agent->host && !agent->leaving) {
                 again = min_of(again, agent->disks.next);
                 again = min_of(again, agent->attempts_next);
+                if (agent->stays.next && !agent->stays.is_asking)
+                        again = min_of(again, agent->stays.next);
         }
         again = min_of(again, agent->ports ? health_next(agent->ports) : USEC_INFINITY);
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
@@ -383,7 +390,8 @@ static void agent_recall_start(AgentUnit *unit) {
         active = active_state(unit->state.active);
         unit->start_known = true;
         if (state)
-                unit->start_asked = state->record.launched && (!*state->record.awaits || active != ACTIVE_INACTIVE);
+                unit->start_asked = state->record.launched && !str_equals(state->record.sub, SUB_CONTAINER) &&
+                                    (!*state->record.awaits || active != ACTIVE_INACTIVE);
         else
                 unit->start_asked = wanted && wanted->desired == UNIT_LAUNCHED && active != ACTIVE_INACTIVE &&
                                     active != ACTIVE_FAILED;
@@ -405,6 +413,7 @@ static void agent_meet(Agent *agent) {
                 }
         if (!agent->met)
                 agent_adopt_files(agent);
+        agent_stays_meet(agent);
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry) {
@@ -458,6 +467,8 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
         case REGISTRY_STATE:
                 touched_add(&agent->touched, subject);
                 agent_hold_changed(agent, subject);
+                if (subject && change != REGISTRY_STATE)
+                        agent_stays_follow(agent, subject);
                 break;
         case REGISTRY_LEASE:
         case REGISTRY_COPY:
@@ -491,6 +502,10 @@ int agent_new(const char *machine, Registry *registry, const AgentEvents *events
 
 void agent_enable_healing(Agent *agent, AgentMachine *host) {
         agent->host = host;
+}
+
+void agent_enable_stays(Agent *agent) {
+        agent->stays.is_enabled = true;
 }
 
 Agent *agent_free(Agent *agent) {

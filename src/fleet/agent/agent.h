@@ -67,7 +67,11 @@ void agent_enable_network(Agent *agent, Networking *networking);
  * engine was not there. Borrows `host`. */
 void agent_enable_healing(Agent *agent, AgentMachine *host);
 
-/* Cancels what is under way for that. Call it before the supervisor is closed. */
+/* After that, and before agent_start(): also ends the containers of applications with their units. Only one daemon of a
+ * machine may do this. */
+void agent_enable_stays(Agent *agent);
+
+/* Cancels what is under way for both. Call it before the supervisor is closed. */
 void agent_disable_healing(Agent *agent);
 
 /* The machine's file systems as they are now. There are none without agent_enable_healing(). */

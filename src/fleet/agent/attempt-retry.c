@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/time-text.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/agent/attempt.h"
 #include "fleet/registry/runs.h"
 
@@ -91,6 +92,7 @@ void agent_drop_attempt(AgentUnit *unit) {
 void agent_disable_healing(Agent *agent) {
         while (!list_is_empty(&agent->attempts))
                 agent_drop_attempt(container_of(agent->attempts.next, Attempt, link)->unit);
+        agent_stays_close(agent);
         agent->host = NULL;
 }
 

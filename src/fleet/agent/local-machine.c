@@ -118,6 +118,9 @@ void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, Http
                 .base.engine_is_up = local_engine_is_up,
                 .base.look = local_containers_look,
                 .base.cancel = local_containers_cancel,
+                .base.list_services = local_services_list,
+                .base.end_service = local_services_end,
+                .base.cancel_services = local_services_cancel,
                 .volumes = volumes,
                 .http = http,
         };

@@ -27,6 +27,23 @@ typedef struct ContainerLook ContainerLook;
 /* `containers` is borrowed. A container that was found in two ways is listed twice. The look is over. */
 typedef void (*ContainersFound)(void *userdata, const UnitContainer *containers, size_t count);
 
+/* The container of an instance of an application's service. */
+typedef struct ServiceContainer {
+        const char *unit, *id;
+        bool runs;
+} ServiceContainer;
+
+/* All is borrowed. */
+typedef struct ServiceListing {
+        const ServiceContainer *containers;
+        size_t count;
+        const char *problem; /* why nothing is known; NULL: the engine has answered */
+        bool is_dormant;     /* with a problem: no engine has run since the boot, so no container does */
+} ServiceListing;
+
+typedef void (*ServicesListed)(void *userdata, const ServiceListing *listing);
+typedef void (*ServiceEnded)(void *userdata, const char *problem); /* NULL: it is done */
+
 struct AgentMachine {
         /* Lists each file system that the store, the container engine or fleet writes to. Leaves `nearly_full` unset. */
         void (*disks)(AgentMachine *machine, Disks *ret);
@@ -49,4 +66,11 @@ struct AgentMachine {
         ContainerLook *(*look)(AgentMachine *machine, pid_t main_pid, const StringList *names, ContainersFound found,
                                void *userdata);
         void (*cancel)(ContainerLook *look);
+
+        /* Lists the containers of all applications, also the stopped ones. Stops one, or removes one that is stopped.
+         * One of these questions is under way at a time. Its callback comes once, never from within, unless it is
+         * cancelled. -ENOMEM. */
+        int (*list_services)(AgentMachine *machine, ServicesListed listed, void *userdata);
+        int (*end_service)(AgentMachine *machine, const char *id, bool removes, ServiceEnded ended, void *userdata);
+        void (*cancel_services)(AgentMachine *machine);
 };

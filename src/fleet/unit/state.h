@@ -15,6 +15,9 @@
 /* The sub-state of a unit that is "activating" while its agent holds its start back. */
 #define SUB_WAITING "waiting"
 
+/* The sub-state of a unit that is "deactivating" only because its container is not known to have ended. */
+#define SUB_CONTAINER "stop-container"
+
 /* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
 #define LOAD_WAITING "waiting"
 
