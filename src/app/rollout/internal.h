@@ -98,13 +98,15 @@ struct Rollout {
         size_t touched;
         Unit *asked; /* about which the driver asks */
         RolloutOutcome outcome;
+        Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
 
         /* Of this step: */
         Usec now, until;
         WallUsec wall;
         RolloutAction *actions;
         size_t n_actions, capacity;
-        RolloutAction spare; /* stands for an action that there was no memory for */
+        const Instance *unconfirmed; /* one that is waited for, and whose engine does not say that it has stopped */
+        RolloutAction spare;         /* stands for an action that there was no memory for */
         bool has_acted, lacks_memory;
 };
 
@@ -132,6 +134,12 @@ static inline UnitState unit_desired(const Unit *unit) {
 /* Whether the rollout fails with it. */
 static inline bool unit_counts(const Unit *unit) {
         return unit->is_new || unit->is_touched;
+}
+
+/* The step waits for the instance. */
+static inline void rollout_await(Rollout *run, const Instance *instance) {
+        if (str_equals(instance->state.sub, SUB_CONTAINER) && *instance->state.progress)
+                run->unconfirmed = instance;
 }
 
 static inline bool list_has(const StringList *list, const char *name) {

@@ -64,6 +64,7 @@ static bool is_at_rest(const Instance *instance) {
 }
 
 bool rollout_stop_unit(Rollout *run, const Instance *instance, bool destroys) {
+        rollout_await(run, instance);
         if (instance->desired == UNIT_LAUNCHED)
                 rollout_put(run, instance->unit, NULL, UNIT_LOADED);
         else if (instance->desired == UNIT_LOADED && !instance->state.launched && !instance_has_stopped(instance))

@@ -380,6 +380,29 @@ static int advance(Rollout *run, Error *error) {
         return 0;
 }
 
+/* No version could take the place of a container that may still run, so there is no way back either. */
+static int wait_for_engine(Rollout *run, Error *error) {
+        const Instance *instance = run->unconfirmed;
+        const Usec limit = max_of(run->request.wait, ROLLOUT_PATIENCE);
+
+        if (!instance || run->outcome != ROLLOUT_UNDER_WAY) {
+                run->engine_missed = 0;
+                return 0;
+        }
+        if (run->engine_missed == 0) {
+                run->engine_missed = run->now;
+                rollout_tell(run, ROLLOUT_SAY, "Waiting for %s to end the container of %s: %s", instance->machine,
+                             instance->service.text, instance->state.text);
+        }
+        rollout_look_again(run, run->engine_missed + limit);
+        if (run->now < run->engine_missed + limit || run->has_acted)
+                return 0;
+        return error_set(error, -ETIMEDOUT,
+                         "the container of %s may still run on %s: %s. It is stopped when faering-containers.service "
+                         "works there again",
+                         instance->service.text, instance->machine, instance->state.text);
+}
+
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error) {
         int r;
 
@@ -387,7 +410,11 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
         rollout_forget_actions(rollout);
         rollout->now = now;
         rollout->wall = wall;
+        rollout->unconfirmed = NULL;
         r = advance(rollout, error);
+        if (r < 0)
+                return r;
+        r = wait_for_engine(rollout, error);
         if (r < 0 || rollout->lacks_memory)
                 return r < 0 ? r : -ENOMEM;
         *ret = (RolloutStep){.actions = rollout->actions,

@@ -83,7 +83,8 @@ Rollout *rollout_free(Rollout *rollout);
 CLEANUP_DEFINE(Rollout, rollout_free)
 #define _cleanup_rollout_ _cleanup_(rollout_freep)
 
-/* `now` is monotonic, and never 0. -ENOMEM, or -EINVAL with `error` for a unit that cannot be read. */
+/* `now` is monotonic, and never 0. -ENOMEM. With `error`: -EINVAL for a unit that cannot be read, and -ETIMEDOUT if a
+ * container engine has not answered for too long. The change stays unfinished then. */
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error);
 
 void rollout_answer(Rollout *rollout, bool yes);

@@ -409,6 +409,7 @@ void unit_follow(Rollout *run, Unit *unit) {
 
         if (unit->phase == PHASE_BAD || unit->began == 0 || (unit->phase == PHASE_TRIAL && !follow_trial(run, unit)))
                 return;
+        rollout_await(run, instance);
         if (unit->phase == PHASE_STOPPING) {
                 if (instance_has_stopped(instance)) {
                         unit->phase = PHASE_WATCHED;

@@ -182,8 +182,11 @@ static int drive(Driver *driver) {
                 Error error = {.text = "out of memory"};
                 RolloutStep step;
 
-                if (rollout_step(driver->rollout, clock_monotonic(), clock_wall(), &step, &error) < 0)
-                        return ui_fail(app->ui, "%s", error.text);
+                if (rollout_step(driver->rollout, clock_monotonic(), clock_wall(), &step, &error) < 0) {
+                        _cleanup_free_ char *named = machine_names_apply(fleet_names(), error.text);
+
+                        return ui_fail(app->ui, "%s", named ?: error.text);
+                }
                 if (step.outcome == ROLLOUT_UNDER_WAY) {
                         buffer_clear(&driver->rest);
                         rollout_describe_rest(driver->rollout, &driver->rest);
