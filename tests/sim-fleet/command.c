@@ -437,10 +437,14 @@ static Ending drive(Driver *driver, bool (*meddle)(void *userdata), void *userda
         for (const Usec end = world->now + LONGEST; world->now < end;) {
                 const uint64_t changes = driver->api->changes;
                 RolloutStep step;
+                int r;
 
                 if (!look(driver))
                         return ENDED_BY_DEATH;
-                must(rollout_step(driver->rollout, world->now, (WallUsec)world->now, &step, NULL) == 0);
+                r = rollout_step(driver->rollout, world->now, (WallUsec)world->now, &step, NULL);
+                if (r == -ETIMEDOUT) /* it leaves what a death leaves */
+                        return ENDED_BY_DEATH;
+                must(r == 0);
                 world_count(world, COUNT_ROLLOUT_STEPS);
                 for (size_t i = 0; i < step.n_actions; i++)
                         if ((step.actions[i].kind < ROLLOUT_CHECK_LOCK && !meddle(userdata)) || !is_connected(driver) ||

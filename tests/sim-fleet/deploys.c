@@ -1,7 +1,7 @@
 /*
  * One application goes through deploys, rollbacks, scales, restarts, stops and removals. Between any two steps of a
- * command it may die, and then another one may come at once. Machines are lost, rebooted and drained, the data moves, and
- * programs crash. README.md lists what must hold.
+ * command it may die, and then another one may come at once. Machines are lost, rebooted and drained, the data moves,
+ * container engines go away, and programs crash. README.md lists what must hold.
  */
 #include "app/model/units.h"
 #include "command.h"
@@ -9,7 +9,7 @@
 #include "network.h"
 #include "transfers.h"
 
-enum { ROUNDS = 10 };
+enum { ROUNDS = 10, LEFTOVER_SEC = 120 };
 
 typedef struct Story {
         World *world;
@@ -85,7 +85,7 @@ static Machine *draw_victim(World *world) {
 static void strike(Story *story) {
         World *world = story->world;
         Machine *machine = draw_victim(world);
-        const uint64_t kind = draw(world, 9);
+        const uint64_t kind = draw(world, 11);
 
         story->is_calm = false;
         programs_forbid_gaps(world, false);
@@ -101,6 +101,11 @@ static void strike(Story *story) {
                 move_data(world, &world->machines[draw(world, world->plan.machines)]);
         } else if (kind == 4) {
                 programs_crash_one(machine);
+        } else if (kind == 6) {
+                programs_set_engine(machine, true);
+        } else if (kind == 7) {
+                programs_set_engine(machine, true);
+                move_data(world, &world->machines[draw(world, world->plan.machines)]);
         } else {
                 faults_strike_any(world);
         }
@@ -139,9 +144,17 @@ static void heal(Story *story) {
                         pass(world, USEC_PER_SEC);
         world_tell(world, NULL, "the faults are over");
         faults_heal(world);
-        for (size_t i = 0; i < world->plan.machines; i++)
+        for (size_t i = 0; i < world->plan.machines; i++) {
                 (void)registry_set_cordon(world->seen, world->machines[i].id, CORDON_NONE, NULL, NULL);
+                programs_set_engine(&world->machines[i], false);
+        }
         pass(world, 2 * world->plan.ttl + 15 * USEC_PER_SEC);
+        /* One that has just been left behind takes its time to stop, after those before it. */
+        for (unsigned seconds = 0; programs_find_leftover(world) && !world->failed; seconds++) {
+                if (seconds == LEFTOVER_SEC)
+                        world_violate(world, "a container of %s is left over", programs_find_leftover(world));
+                pass(world, USEC_PER_SEC);
+        }
 }
 
 /* ---- commands ---- */

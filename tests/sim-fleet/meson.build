@@ -4,6 +4,7 @@ sim_fleet_sources = files(
   'copier.c',
   'deploys.c',
   'end.c',
+  'engines.c',
   'events.c',
   'failover.c',
   'faults.c',

@@ -6,6 +6,7 @@
 #include "app/model/names.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "engines.h"
 #include "fleet/unit/verdict.h"
 #include "network.h"
 #include "transfers.h"
@@ -25,6 +26,7 @@ typedef struct Program {
         bool is_job;
         pid_t pid; /* 0: it does not run */
         bool is_stopping;
+        bool waits;        /* for the engine */
         Usec began, ready; /* when it passes its check and listens */
         Timer end;
 } Program;
@@ -33,6 +35,7 @@ typedef struct Host {
         AgentMachine base; /* first */
         Machine *machine;
         Program programs[PROGRAMS_MAX];
+        ContainerEngine engine;
 } Host;
 
 struct Programs {
@@ -138,10 +141,18 @@ int programs_first_home(const World *world) {
 
 /* ---- a program's life ---- */
 
+static void end_container(const Program *program) {
+        Container *container = container_engine_find(&host_of(program->machine)->engine, program->unit);
+
+        if (container)
+                container->runs = false;
+}
+
 static void on_end(World *world, Timer *timer) {
         Program *program = container_of(timer, Program, end);
         const bool succeeds = program->mood == MOOD_QUITS || program->mood == MOOD_GOOD;
 
+        end_container(program);
         world_tell(world, program->machine, "the program of %s exits with %d", program->unit, !succeeds);
         if (program->is_job && succeeds)
                 note_work(program);
@@ -158,6 +169,13 @@ static void write_data(Program *program) {
                 if (other != program && other->pid > 0 && is_of(other, "db"))
                         world_violate(world, "%s and %s run on the same data", program->unit, other->unit);
         }
+        for (size_t i = 0; i < world->plan.machines; i++) {
+                const Container *other = container_engine_find(&world->programs->hosts[i].engine, program->unit);
+
+                if (&world->machines[i] != program->machine && other && other->runs)
+                        world_violate(world, "%s starts while its container still runs on %.4s", program->unit,
+                                      world->machines[i].id);
+        }
         for (size_t i = 0; i < GROUP_VOLUMES; i++) {
                 FakeDirectory *directory = fake_volume_directory(&program->machine->disk, group_volumes[i]);
 
@@ -166,6 +184,23 @@ static void write_data(Program *program) {
         }
         if (world->programs->first_home == NOBODY)
                 world->programs->first_home = program->machine->index;
+}
+
+/* A daemon that was not there to see the move cannot tell it from a reboot. */
+static void outdate_containers(const Program *program) {
+        World *world = program->machine->world;
+
+        for (size_t i = 0; i < world->plan.machines; i++) {
+                Host *host = &world->programs->hosts[i];
+                Container *container = container_engine_find(&host->engine, program->unit);
+                const Program *there = find_program(host, program->unit);
+                const Machine *machine = host->machine;
+                const RegistryUnit *seen = machine->alive ? registry_unit(machine->registry, program->unit) : NULL;
+
+                if (container && machine != program->machine && !(there && there->pid > 0) && seen && !seen->source &&
+                    seen->machine && str_equals(seen->machine, program->machine->id) && !machine->leaving)
+                        container->is_stale = true;
+        }
 }
 
 /* A service with neither a check nor a port can only be judged by whether it keeps running. */
@@ -177,6 +212,13 @@ static void begin_program(Program *program, pid_t pid) {
         program->pid = pid;
         program->is_stopping = false;
         program->began = program->ready = world->now;
+        program->waits = host_of(program->machine)->engine.is_away;
+        if (program->waits) {
+                program->ready = USEC_INFINITY;
+                return;
+        }
+        container_engine_start(&host_of(program->machine)->engine, program->unit);
+        outdate_containers(program);
         if (program->mood == MOOD_ILL || (program->mood >= MOOD_CRASHES && random_chance(chance, 1, 2)))
                 program->ready = USEC_INFINITY;
         else if (program->mood == MOOD_SLOW)
@@ -200,6 +242,8 @@ static void stop_program(Program *program, bool has_ended) {
                 note_work(program);
         program->is_stopping = true;
         program->pid = has_ended ? 0 : program->pid;
+        if (has_ended && !program->waits && !host_of(program->machine)->engine.is_away)
+                end_container(program);
         world_cancel(world, &program->end);
         if (world->programs->forbids_gaps && !programs_serve(world))
                 world_violate(world, "%s ends, and no other instance serves", program->unit);
@@ -244,6 +288,37 @@ void programs_watch_power_off(Machine *machine) {
         for (size_t i = 0; host && i < PROGRAMS_MAX; i++)
                 if (host->programs[i].pid > 0)
                         stop_program(&host->programs[i], true);
+        for (size_t i = 0; host && i < CONTAINERS_MAX; i++)
+                host->engine.containers[i].runs = false;
+}
+
+void programs_set_engine(Machine *machine, bool is_away) {
+        Host *host = host_of(machine);
+
+        if (host->engine.is_away == is_away)
+                return;
+        world_tell(machine->world, machine, "its container engine %s", is_away ? "goes away" : "is back");
+        machine->world->counts[COUNT_ENGINES_AWAY] += is_away;
+        host->engine.is_away = is_away;
+        for (size_t i = 0; i < PROGRAMS_MAX && !is_away; i++)
+                if (host->programs[i].waits && host->programs[i].pid > 0 && !host->programs[i].is_stopping)
+                        begin_program(&host->programs[i], host->programs[i].pid);
+}
+
+const char *programs_find_leftover(World *world) {
+        for (size_t i = 0; i < world->plan.machines * CONTAINERS_MAX; i++) {
+                Host *host = &world->programs->hosts[i / CONTAINERS_MAX];
+                const Container *container = &host->engine.containers[i % CONTAINERS_MAX];
+                const RegistryUnit *unit = registry_unit(world->seen, container->unit);
+                const Program *program = find_program(host, container->unit);
+
+                if (!*container->unit || (program && program->pid > 0))
+                        continue;
+                if (container->runs || !unit || !unit->hash ||
+                    (unit->machine && !unit->source && !str_equals(unit->machine, host->machine->id)))
+                        return container->unit;
+        }
+        return NULL;
 }
 
 void programs_crash_one(Machine *machine) {
@@ -253,6 +328,8 @@ void programs_crash_one(Machine *machine) {
                 return;
         world_tell(machine->world, machine, "the program of %s crashes", program->unit);
         world_count(machine->world, COUNT_UNIT_ENDS);
+        if (!program->waits)
+                end_container(program);
         fake_supervisor_unit_exits(machine->fake, program->unit, 1);
         machine_turn(machine);
 }
@@ -290,12 +367,13 @@ static HealthFinding examine(const Question *question) {
 static void on_answer(World *world, Timer *timer) {
         _cleanup_free_ Question *question = container_of(timer, Question, timer);
         const bool runs = question->program && question->program->pid > 0;
+        const ContainerPhase phase = question->host->engine.is_away ? CONTAINER_NO_ENGINE : CONTAINER_RUNS;
 
         (void)world;
         if (question->probed)
                 question->probed(question->userdata, examine(question), "no answer");
         else
-                question->found(question->userdata, &(UnitContainer){.phase = CONTAINER_RUNS}, runs);
+                question->found(question->userdata, &(UnitContainer){.phase = phase}, runs);
         question->host->machine->awake = true;
         machine_turn(question->host->machine);
 }
@@ -384,8 +462,19 @@ static int remember(AgentMachine *base, const char *unit, Error *error) {
 }
 
 static bool engine_is_up(AgentMachine *base) {
-        (void)base;
-        return true;
+        return !((Host *)base)->engine.is_away;
+}
+
+static int list_services(AgentMachine *base, ServicesListed listed, void *userdata) {
+        return container_engine_list(&((Host *)base)->engine, listed, userdata);
+}
+
+static int end_service(AgentMachine *base, const char *id, bool removes, ServiceEnded ended, void *userdata) {
+        return container_engine_end(&((Host *)base)->engine, id, removes, ended, userdata);
+}
+
+static void cancel_services(AgentMachine *base) {
+        container_engine_cancel(&((Host *)base)->engine);
 }
 
 void programs_daemon_starts(Machine *machine) {
@@ -397,11 +486,14 @@ void programs_daemon_starts(Machine *machine) {
         if (agent_enable_health(machine->agent, &probes, host) < 0)
                 abort();
         agent_enable_healing(machine->agent, &host->base);
+        agent_enable_stays(machine->agent);
 }
 
 void programs_daemon_ends(Machine *machine) {
         if (!host_of(machine))
                 return;
+        for (size_t i = 0; i < CONTAINERS_MAX; i++)
+                host_of(machine)->engine.containers[i].is_stale = false;
         agent_disable_healing(machine->agent);
         agent_disable_health(machine->agent);
 }
@@ -414,10 +506,12 @@ void programs_begin(World *world) {
         random_seed(&programs->chance, world->seed ^ (uint64_t)4 << 40);
         programs->worked = json_object();
         programs->first_home = NOBODY;
-        for (size_t i = 0; i < world->plan.machines; i++)
-                programs->hosts[i] =
-                        (Host){.base = {list_disks, read_clock, read_wall, remember, engine_is_up, look, cancel_look},
-                               .machine = &world->machines[i]};
+        for (size_t i = 0; i < world->plan.machines; i++) {
+                programs->hosts[i] = (Host){.base = {list_disks, read_clock, read_wall, remember, engine_is_up, look,
+                                                     cancel_look, list_services, end_service, cancel_services},
+                                            .machine = &world->machines[i]};
+                container_engine_init(&programs->hosts[i].engine, &world->machines[i]);
+        }
 }
 
 void programs_end(World *world) {

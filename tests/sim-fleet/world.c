@@ -53,6 +53,8 @@ const char *count_name(Count count) {
                 [COUNT_STATES_CLEARED] = "machines whose states were cleared",
                 [COUNT_ROLLOUT_STEPS] = "steps of rollouts",
                 [COUNT_COMMANDS_KILLED] = "commands that died",
+                [COUNT_ENGINES_AWAY] = "container engines that went away",
+                [COUNT_CONTAINERS_OUTLASTING] = "containers that outlasted their units",
         };
 
         return names[count];

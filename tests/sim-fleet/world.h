@@ -88,6 +88,8 @@ typedef enum Count {
         COUNT_STATES_CLEARED,
         COUNT_ROLLOUT_STEPS,
         COUNT_COMMANDS_KILLED,
+        COUNT_ENGINES_AWAY,
+        COUNT_CONTAINERS_OUTLASTING,
         COUNT_KINDS,
 } Count;
 
