@@ -2,6 +2,8 @@
 /* What the files of a rollout share. rollout.c has its stages, prepare.c the early ones, and run.c and unit.c the main one. */
 #include "app/rollout/rollout.h"
 
+#define TELL (3 * USEC_PER_SEC) /* a shorter wait is not worth a line */
+
 typedef enum Phase {
         PHASE_PENDING,
         PHASE_STOPPING, /* for a restart in two steps */
@@ -99,6 +101,7 @@ struct Rollout {
         Unit *asked; /* about which the driver asks */
         RolloutOutcome outcome;
         Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
+        bool has_named_engine;
 
         /* Of this step: */
         Usec now, until;
@@ -138,7 +141,7 @@ static inline bool unit_counts(const Unit *unit) {
 
 /* The step waits for the instance. */
 static inline void rollout_await(Rollout *run, const Instance *instance) {
-        if (str_equals(instance->state.sub, SUB_CONTAINER) && *instance->state.progress)
+        if (str_equals(instance->state.progress, PROGRESS_CONTAINER))
                 run->unconfirmed = instance;
 }
 

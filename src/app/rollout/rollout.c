@@ -387,20 +387,23 @@ static int wait_for_engine(Rollout *run, Error *error) {
 
         if (!instance || run->outcome != ROLLOUT_UNDER_WAY) {
                 run->engine_missed = 0;
+                run->has_named_engine = false;
                 return 0;
         }
-        if (run->engine_missed == 0) {
+        if (run->engine_missed == 0)
                 run->engine_missed = run->now;
-                rollout_tell(run, ROLLOUT_SAY, "Waiting for %s to end the container of %s: %s", instance->machine,
-                             instance->service.text, instance->state.text);
+        if (!run->has_named_engine && run->now >= run->engine_missed + TELL) {
+                run->has_named_engine = true;
+                rollout_tell(run, ROLLOUT_SAY, "Waiting for the container engine of %s to end a container of %s",
+                             instance->machine, instance->service.text);
         }
-        rollout_look_again(run, run->engine_missed + limit);
+        rollout_look_again(run, run->engine_missed + (run->has_named_engine ? limit : TELL));
         if (run->now < run->engine_missed + limit || run->has_acted)
                 return 0;
         return error_set(error, -ETIMEDOUT,
-                         "the container of %s may still run on %s: %s. It is stopped when faering-containers.service "
-                         "works there again",
-                         instance->service.text, instance->machine, instance->state.text);
+                         "a container of %s may still run on %s, whose container engine does not end it. See "
+                         "\"systemctl status faering-containers\" there",
+                         instance->service.text, instance->machine);
 }
 
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error) {

@@ -12,7 +12,6 @@
 #define FAILOVER (45 * USEC_PER_SEC) /* until a unit without data has another machine */
 #define TO_ASK (30 * USEC_PER_SEC)   /* fleet's trial lasts so much longer than the command waits before it asks */
 #define FOR_EVER ((Usec)INT32_MAX * USEC_PER_MSEC)
-#define TELL (3 * USEC_PER_SEC) /* a shorter wait is not worth a line */
 #define CLOCKS_APART (7 * USEC_PER_SEC)
 
 static bool is_stand_in(const Unit *unit) {

@@ -165,8 +165,7 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
                 return true;
         }
         if (agent_stay_holds(unit))
-                return wait_for(unit, unit->name,
-                                strdup(PROGRESS_WAITING "the container engine to remove its earlier container"));
+                return wait_for(unit, unit->name, strdup(PROGRESS_CONTAINER));
         return agent_network_holds(unit, &progress) && wait_for(unit, unit->name, progress);
 }
 

@@ -301,7 +301,7 @@ void agent_stay_describe(const AgentUnit *unit, StateRecord *record) {
         record->sub = SUB_CONTAINER;
         record->launched = true;
         record->interrupted = false;
-        record->progress = stays->problem ? PROGRESS_WAITING "the container engine to end its container" : NULL;
+        record->progress = stays->problem ? PROGRESS_CONTAINER : NULL;
         record->text = stays->problem ? stays->problem : "";
 }
 

@@ -7,6 +7,7 @@
 /* How every progress begins that is not the unit's own doing. */
 #define PROGRESS_WAITING "waiting for "
 #define PROGRESS_NETWORK PROGRESS_WAITING "the cluster network" /* a part of each start, and no trouble */
+#define PROGRESS_CONTAINER PROGRESS_WAITING "the container engine to end its last container"
 #define PROGRESS_PULLING "pulling image "
 
 /* The progress of a unit that has failed, while its agent looks for the reason. */
