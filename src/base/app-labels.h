@@ -17,8 +17,10 @@
 /* Images of this registry exist only on the cluster's machines. */
 #define APPLICATION_REGISTRY "faering.invalid"
 
-/* How the tags begin by which applications hold their images. The rest is "APP.DIGITS". */
+/* How the tags begin by which applications hold their images. The rest is "APP.DIGITS". For an image that a deploy
+ * is building it is "APP.building", and for one that it has pulled to build on "APP.base-DIGITS". */
 #define APPLICATION_TAG_PREFIX APPLICATION_REGISTRY "/app:"
+#define APPLICATION_BASE_TAG "base-"
 
 /* The directory of the store in which each engine that serves images says which of the applications' it has. */
 #define APPLICATION_IMAGE_HOLDERS "/_faering/containers/holders"

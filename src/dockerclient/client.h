@@ -23,6 +23,7 @@ typedef struct DockerClient {
         TlsFiles tls;
         bool uses_tls;   /* for an address at tcp:// */
         bool asks_again; /* an engine that cannot be reached is not reported */
+        bool lends;      /* what it pulls goes with the last application that uses it */
         bool waited;     /* the Ui was told that this client waits for the engine */
 } DockerClient;
 

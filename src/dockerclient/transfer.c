@@ -36,6 +36,7 @@ int docker_pull(DockerClient *client, const char *name, const char *platform, bo
         (void)url_encode(&target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
         docker_add_query(&target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
         docker_add_query(&target, "platform", platform);
+        docker_add_query(&target, "lend", client->lends ? "1" : NULL);
         code = buffer_string(&target) ? docker_run_job(client, buffer_string(&target), name, quiet, out) : UI_FAILED;
         if (code != 0 && docker_in_unit()) /* fleet reads the unit's log, and tries again */
                 ui_complain(client->ui, UNIT_CLIENT_PULL_FAILED);

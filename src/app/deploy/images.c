@@ -49,6 +49,7 @@ static int tag(DockerClient *engine, const char *name, const char *as) {
 }
 
 static int pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
+        engine->lends = true;
         return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
 }
 

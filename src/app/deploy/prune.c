@@ -140,9 +140,9 @@ static void collect_containers(const App *app, DockerClient *engine, const char 
                         remove_quietly(engine, "volumes", json_text(item, "Name"), "");
 }
 
-/* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
+/* The engine removes an image with its last such tag, unless a user has given it a name. */
 static void collect_images(const App *app, DockerClient *engine, const json_t *needed) {
-        _cleanup_free_ char *prefix = str_printf(APP_REPOSITORY ":%s.", app->name);
+        _cleanup_free_ char *prefix = str_printf(APPLICATION_TAG_PREFIX "%s.", app->name);
         _cleanup_json_answer_ JsonAnswer images = {0};
         const json_t *image;
         size_t i;
@@ -151,16 +151,15 @@ static void collect_images(const App *app, DockerClient *engine, const json_t *n
                 return;
         json_array_foreach (images.json, i, image) {
                 const json_t *tags = json_object_get(image, "RepoTags");
-                size_t removed = 0;
 
-                for (size_t k = 0; k < json_array_size(tags); k++)
-                        if (str_starts_with(json_item(tags, k), prefix) &&
-                            !json_object_get(needed, json_item(tags, k))) {
-                                remove_quietly(engine, "images", json_item(tags, k), "");
-                                removed++;
-                        }
-                if (removed > 0 && removed == json_array_size(tags)) /* its digest may still hold it */
-                        remove_quietly(engine, "images", json_text(image, "Id"), "");
+                for (size_t k = 0; k < json_array_size(tags); k++) {
+                        const char *tag = json_item(tags, k);
+
+                        if (str_starts_with(tag, prefix) && !json_object_get(needed, tag) &&
+                            (app->state.head.is_removed ||
+                             !str_starts_with(tag + strlen(prefix), APPLICATION_BASE_TAG)))
+                                remove_quietly(engine, "images", tag, "");
+                }
         }
 }
 

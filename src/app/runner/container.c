@@ -46,6 +46,7 @@ static int provide_image(Making *making) {
                 return code;
         if (answer.status == 404) {
                 ui_remark(making->engine->ui, "Unable to find image '%s' locally\n", use);
+                making->engine->lends = true;
                 code = docker_pull(making->engine, use, platform, false, false, stderr);
         }
         return code != 0 || str_equals(use, tag)

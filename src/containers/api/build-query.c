@@ -2,12 +2,14 @@
 
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/api/images-internal.h"
 #include "containers/image/reference.h"
 
 void build_query_deinit(BuildQuery *query) {
+        free(query->application);
         free(query->remote);
         free(query->dockerfile);
         free(query->target);
@@ -24,6 +26,7 @@ void build_query_deinit(BuildQuery *query) {
 BuildOptions build_query_options(const BuildQuery *query) {
         return (BuildOptions){.rules = query->rules,
                               .context = -1,
+                              .application = query->application,
                               .remote = query->remote,
                               .dockerfile = query->dockerfile,
                               .target = query->target,
@@ -163,6 +166,16 @@ static int check_names(const StringList *names, Error *error) {
         return r;
 }
 
+static int find_application(BuildQuery *query) {
+        const char *name = query->names.length > 0 ? query->names.items[0] : "";
+
+        if (!str_starts_with(name, APPLICATION_TAG_PREFIX))
+                return 0;
+        name += strlen(APPLICATION_TAG_PREFIX);
+        query->application = slice_dup((Slice){name, strcspn(name, ".")});
+        return query->application ? 0 : -ENOMEM;
+}
+
 int build_query_read(HttpRequest *request, BuildQuery *ret, Error *error) {
         const Slice secrets = http_request_header(request, "X-Faering-Secrets");
         _cleanup_free_ char *version = api_query(request, "version");
@@ -186,6 +199,8 @@ int build_query_read(HttpRequest *request, BuildQuery *ret, Error *error) {
                 r = api_query_list(request, "t", &ret->names);
         if (r >= 0)
                 r = check_names(&ret->names, error);
+        if (r >= 0)
+                r = find_application(ret);
         if (r >= 0)
                 r = read_pairs(request, "buildargs", &ret->arguments, error);
         if (r >= 0)

@@ -7,6 +7,7 @@
 
 typedef struct BuildQuery {
         BuildRules rules;
+        char *application; /* for which a deploy builds, as its first name shows; may be NULL */
         char *remote, *dockerfile, *target, *platform;
         StringList names, arguments, labels;
         json_t *host_config, *credentials;

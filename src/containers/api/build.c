@@ -95,9 +95,13 @@ static int find_secret(void *userdata, const char *id, Buffer *contents) {
 
 static int tag(BuildRequest *one, Image *image, const char *name, Error *error) {
         char brief[REFERENCE_TEXT_MAX];
+        ImageStore *images = one->api->engine->images;
+        const bool lends = one->query.application && image_store_may_lend(images, name);
         Reference reference;
-        int r = image_store_tag(one->api->engine->images, image, name, error);
+        int r = image_store_tag(images, image, name, error);
 
+        if (r >= 0 && lends)
+                r = image_store_lend(images, name, error);
         if (r >= 0)
                 r = reference_parse(name, &reference, error);
         if (r < 0)

@@ -146,8 +146,10 @@ static const ImageJobEvents job_events = {on_progress, on_done};
 static void pull_begin(ImageRequest *one, const StringList *peers) {
         json_t *credentials = images_read_header(one->request, "X-Registry-Auth");
         _cleanup_free_ char *platform = images_query(one->request, "platform");
+        _cleanup_free_ char *lends = images_query(one->request, "lend");
         const PullOptions options = {
                 .platform = platform,
+                .lends = lends,
                 .all_tags = true,
                 .name = one->name,
                 .peers = peers,

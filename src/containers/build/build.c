@@ -13,9 +13,9 @@
 #include "os/file.h"
 
 static void build_free(Build *build) {
-        char *texts[] = {build->remote,   build->dockerfile_name, build->text,        build->target,
-                         build->platform, build->host_name,       build->folder,      build->context,
-                         build->pulled,   build->pull_platform,   build->taken_folder};
+        char *texts[] = {build->remote,   build->dockerfile_name, build->text,         build->target,
+                         build->platform, build->host_name,       build->folder,       build->context,
+                         build->pulled,   build->pull_platform,   build->taken_folder, build->application};
         StringList *lists[] = {&build->cache_from, &build->given,        &build->labels,  &build->contexts,
                                &build->peers,      &build->fresh_stages, &build->warnings};
 
@@ -109,7 +109,9 @@ static int copy_options(Build *build, const BuildOptions *options) {
         build->credentials = json_deep_copy(options->credentials);
         if ((options->text && !build->text) || copy_text(options->dockerfile, &build->dockerfile_name) < 0 ||
             copy_text(options->remote, &build->remote) < 0 || copy_text(options->target, &build->target) < 0 ||
-            copy_text(options->platform, &build->platform) < 0 || copy_text(options->host_name, &build->host_name) < 0)
+            copy_text(options->platform, &build->platform) < 0 ||
+            copy_text(options->host_name, &build->host_name) < 0 ||
+            copy_text(options->application, &build->application) < 0)
                 return -ENOMEM;
         if (string_list_add_all(&build->given, options->arguments) < 0 ||
             string_list_add_all(&build->labels, options->labels) < 0 ||

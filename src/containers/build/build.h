@@ -19,6 +19,7 @@ typedef struct BuildOptions {
         const char *target;     /* stage; NULL: the last */
         const char *platform;   /* "linux/arm64"; NULL: this machine's */
         const StringList *arguments, *labels;      /* "NAME=value"; an argument may have no value */
+        const char *application;                   /* for which a deploy builds; NULL: none */
         const char *host_name;                     /* that commands see; NULL: the builder's usual one */
         const StringList *contexts, *fresh_stages; /* see PlanRequest; may be NULL */
         const StringList *peers;                   /* that images may be fetched from */

@@ -25,7 +25,7 @@ struct Build {
         /* copies of the options */
         BuildRules rules;
         int archive;
-        char *remote, *dockerfile_name, *text, *target, *platform, *host_name;
+        char *remote, *dockerfile_name, *text, *target, *platform, *host_name, *application;
         StringList given, labels, contexts, peers, cache_from, fresh_stages;
         json_t *host_config, *credentials;
         bool no_cache, pull, keep, keep_failed, files_only;

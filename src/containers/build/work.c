@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/app-labels.h"
+#include "containers/image/digest.h"
 #include "containers/image/image-pull.h"
 #include "containers/image/login.h"
 #include "containers/image/reference.h"
@@ -22,6 +24,20 @@ void build_say(Build *build, const char *format, ...) {
 
 int build_check(const Build *build, Error *error) {
         return build->cancelled || build->engine->stopping ? error_set(error, -ECANCELED, "Build cancelled") : 0;
+}
+
+/* An image that a deploy has pulled to build on goes with the application, by a tag that follows its name. Without that
+ * tag it merely stays longer. */
+static void hold_base(const Build *build, const char *name, Image *image) {
+        _cleanup_free_ char *tag = NULL;
+        char digest[DIGEST_TEXT_MAX];
+
+        if (!build->application || image->lent.length == 0 || digest_of(slice_from(name), digest) < 0)
+                return;
+        tag = str_printf(APPLICATION_TAG_PREFIX "%s." APPLICATION_BASE_TAG "%.16s", build->application,
+                         digest_hex(digest));
+        if (tag)
+                (void)image_store_tag(build->engine->images, image, tag, NULL);
 }
 
 /* ---- threads ---- */
@@ -72,6 +88,8 @@ int build_find_image(const Build *build, const char *name, const char *platform,
 
         if (r >= 0)
                 r = platform_check(platform, &(*ret)->config, name, error);
+        if (r >= 0)
+                hold_base(build, name, *ret);
         return r == -ENOENT ? 0 : r < 0 ? r : 1;
 }
 
@@ -84,15 +102,25 @@ static const json_t *find_credentials(const Build *build, const Reference *refer
         return json_object_get(build->credentials, "https://index.docker.io/v1/");
 }
 
+static void on_pulled(void *userdata, int r, const Error *error, Image *image) {
+        Build *build = userdata;
+
+        if (r >= 0 && image)
+                hold_base(build, build->pulled, image);
+        on_worked(build, r, error, image);
+}
+
 static int pull(Build *build, const Reference *reference, Error *error) {
+        static const ImageJobEvents events = {on_progress, on_pulled};
         const json_t *login = find_credentials(build, reference);
         const PullOptions options = {.name = build->pulled,
                                      .platform = build->pull_platform,
+                                     .lends = build->application,
                                      .peers = &build->peers,
                                      .certificates = build->engine->settings->certificates,
                                      .credentials = login_credentials(login)};
 
-        return image_pull_start(build->engine->images, &options, &build_job_events, build, &build->job, error);
+        return image_pull_start(build->engine->images, &options, &events, build, &build->job, error);
 }
 
 static int pull_with(Build *build, json_t *login, Error *error) {

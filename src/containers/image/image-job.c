@@ -50,6 +50,7 @@ struct ImageJob {
         atomic_bool cancelled;
         StringList manifests, names; /* results, pair by pair; "" for no name */
         const char *event;           /* NULL: none */
+        bool lends;
         ImageStep step;
         atomic_ullong unpacked;
         StringList transfers; /* id, name and digest of each */
@@ -104,6 +105,10 @@ int image_job_add_transfer(ImageJob *job, const char *action, const char *id, co
 
 void image_job_set_event(ImageJob *job, const char *action) {
         job->event = action;
+}
+
+void image_job_set_lending(ImageJob *job) {
+        job->lends = true;
 }
 
 void image_job_set_step(ImageJob *job, const ImageStep *step) {
@@ -313,7 +318,7 @@ static int note_transfer(ImageJob *job, const char *id, const char *name, const 
                 return 0; /* removed while it was pushed */
         (void)snprintf(reference.digest, sizeof(reference.digest), "%s", digest);
         image_store_emit(job->store, job->transfer_action, image, name);
-        return image_store_add_digest(job->store, image, &reference, &job->error);
+        return !*digest ? 0 : image_store_add_digest(job->store, image, &reference, &job->error);
 }
 
 static void job_end(ImageJob *job) {
@@ -323,8 +328,11 @@ static void job_end(ImageJob *job) {
                 (void)pthread_join(job->thread, NULL);
         for (size_t i = 0; job->r >= 0 && i < job->manifests.length; i++) {
                 const char *name = job->names.items[i][0] ? job->names.items[i] : NULL;
+                const bool lends = job->lends && name && image_store_may_lend(job->store, name);
 
                 job->r = image_store_add(job->store, job->manifests.items[i], name, &job->step, &image, &job->error);
+                if (job->r >= 0 && lends)
+                        job->r = image_store_lend(job->store, name, &job->error);
                 if (job->r >= 0 && job->event)
                         image_store_emit(job->store, job->event, image, NULL);
         }

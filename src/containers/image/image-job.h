@@ -53,11 +53,15 @@ int image_job_take_turn(ImageJob *job, LayerTurn *turn, const char *key, const c
 /* An image whose contents and layers are there: it gets registered with that name (in full; NULL: none). -ENOMEM. */
 int image_job_add(ImageJob *job, const char *manifest, const char *name);
 
-/* The image with this id was pulled or pushed (`action`, a constant) as `name`, and the registry calls it `digest`. */
+/* The image with this id was pulled or pushed (`action`, a constant) as `name`, and the registry calls it `digest`
+ * (empty: no registry was asked). */
 int image_job_add_transfer(ImageJob *job, const char *action, const char *id, const char *name, const char *digest);
 
 /* Each image that is registered gets this event, such as "load"; a constant. */
 void image_job_set_event(ImageJob *job, const char *action);
+
+/* The names that are registered are lent, unless a user has given them before (see image_store_lend()). */
+void image_job_set_lending(ImageJob *job);
 
 /* What is registered is the result of this step of a build. */
 void image_job_set_step(ImageJob *job, const ImageStep *step);

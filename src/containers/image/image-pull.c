@@ -37,7 +37,7 @@ typedef struct Pull {
         Fetched *known; /* the images of this repository and platform that are here */
         size_t n_known, known_capacity;
         char platform[PLATFORM_TEXT_MAX]; /* "": this machine's */
-        bool all_tags;
+        bool all_tags, lends;
 } Pull;
 
 /* One attempt at one place. */
@@ -436,6 +436,8 @@ static int pull_run(ImageJob *job, void *input, Error *error) {
         int r = pull->all_tags ? registry_reach_mirrored(pull->reference.host, &options, list_tags, &attempt, error)
                                : 0;
 
+        if (pull->lends)
+                image_job_set_lending(job);
         if (tags.length == 0 && (r >= 0 || r == -ENOENT || r == -EHOSTUNREACH)) {
                 pull->all_tags = false; /* without a list there is still "latest", here or on another machine */
                 return pull_one(job, pull, error);
@@ -505,6 +507,7 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
         for (size_t i = 0; r >= 0 && i < min_of(options->peers->length, (size_t)PULL_PEERS_MAX); i++)
                 r = string_list_add(&pull->peers, options->peers->items[i]);
         pull->certificates = options->certificates;
+        pull->lends = options->lends;
         pull->all_tags = options->all_tags && pull->reference.is_bare;
         if (r >= 0)
                 r = platform_parse(options->platform, pull->platform, error);

@@ -18,6 +18,7 @@ typedef struct PullOptions {
         const char *name;                /* as people write it */
         const char *platform;            /* "linux/arm64"; NULL: this machine's */
         bool all_tags;                   /* if the name has none */
+        bool lends;                      /* it is a deploy's: see image_store_lend() */
         const StringList *peers;         /* base URLs of engines that serve images; may be empty */
         PeerCertificates certificates;
         RegistryOptions credentials; /* username, password and tokens; the rest is ignored */

@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/app-labels.h"
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "containers/image/large.h"
 #include "containers/image/manifest.h"
 #include "containers/image/reference.h"
@@ -38,6 +40,7 @@ static void image_free(Image *image) {
         image_config_deinit(&image->config);
         string_list_deinit(&image->names);
         string_list_deinit(&image->digests);
+        string_list_deinit(&image->lent);
         free(image);
 }
 CLEANUP_DEFINE(Image, image_free)
@@ -101,6 +104,13 @@ void image_store_emit_prune(const ImageStore *store, uint64_t bytes) {
 
 /* ---- the index ---- */
 
+static bool has_application_tag(const Image *image) {
+        for (size_t i = 0; i < image->names.length; i++)
+                if (str_starts_with(image->names.items[i], APPLICATION_TAG_PREFIX))
+                        return true;
+        return false;
+}
+
 static char *index_path(const ImageStore *store, bool large) {
         return str_printf("%s/%simages.json", store->directory, large ? LARGE_FOLDER "/" : "");
 }
@@ -120,6 +130,8 @@ static int index_write_one(const ImageStore *store, bool large, Error *error) {
                 json_field_string(&writer, "manifest", store->images[i]->manifest);
                 json_field_strings(&writer, "names", &store->images[i]->names);
                 json_field_strings(&writer, "digests", &store->images[i]->digests);
+                if (store->images[i]->lent.length > 0 || has_application_tag(store->images[i]))
+                        json_field_strings(&writer, "lent", &store->images[i]->lent);
                 if (store->images[i]->step.key[0] || store->images[i]->step.parent[0]) {
                         json_field_string(&writer, "parent", store->images[i]->step.parent);
                         json_field_string(&writer, "step", store->images[i]->step.key);
@@ -241,12 +253,19 @@ static void list_remove(StringList *list, size_t at) {
         list->length--;
 }
 
-static void names_remove(Image *image, const char *name) {
-        for (size_t i = 0; i < image->names.length; i++)
-                if (str_equals(image->names.items[i], name)) {
-                        list_remove(&image->names, i);
-                        return;
+/* Returns whether the list had it. */
+static bool list_drop(StringList *list, const char *name) {
+        for (size_t i = 0; i < list->length; i++)
+                if (str_equals(list->items[i], name)) {
+                        list_remove(list, i);
+                        return true;
                 }
+        return false;
+}
+
+static void names_remove(Image *image, const char *name) {
+        (void)list_drop(&image->lent, name);
+        (void)list_drop(&image->names, name);
 }
 
 static bool is_in_repository(const char *name, const Reference *of) {
@@ -422,6 +441,20 @@ static int open_digests(Image *image, const json_t *digests) {
         return r;
 }
 
+/* Release 0.3.0 noted none, and removed an application's image that was otherwise known only by a digest. */
+static int open_lent(Image *image, const json_t *lent) {
+        const bool is_earlier = !lent && has_application_tag(image);
+
+        for (size_t i = 0; i < image->names.length; i++) {
+                const char *name = image->names.items[i];
+
+                if ((is_earlier ? strchr(name, '@') != NULL : json_has_text(lent, name)) &&
+                    string_list_add(&image->lent, name) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 /* An image that cannot be read any more is left out: it has to be pulled again. A large image loses a name that release
  * 0.2.0 has given to another image meanwhile. */
 static int open_image(ImageStore *store, json_t *entry) {
@@ -452,6 +485,9 @@ static int open_image(ImageStore *store, json_t *entry) {
                 if (r < 0)
                         return r;
         }
+        r = open_lent(image, json_object_get(entry, "lent"));
+        if (r < 0)
+                return r;
         return open_digests(image, json_object_get(entry, "digests"));
 }
 
@@ -731,7 +767,7 @@ static int name_move(ImageStore *store, Image *image, const char *full, Error *e
         int r;
 
         if (before == image)
-                return 0;
+                return list_drop(&image->lent, full) ? index_write(store, image, error) : 0;
         if (image->names.length >= IMAGE_NAMES_MAX)
                 return error_set(error, -ENOSPC, "the image has %d names already", IMAGE_NAMES_MAX);
         r = string_list_add(&image->names, full);
@@ -739,6 +775,7 @@ static int name_move(ImageStore *store, Image *image, const char *full, Error *e
                 return error_set_errno(error, r, "cannot name the image");
         if (before)
                 names_remove(before, full);
+        (void)list_drop(&image->lent, full);
         r = index_write(store, image, error);
         if (r < 0) {
                 names_remove(image, full);
@@ -831,6 +868,34 @@ int image_store_tag(ImageStore *store, Image *image, const char *name, Error *er
         if (r >= 0)
                 image_store_emit(store, "tag", image, full);
         return r;
+}
+
+/* NULL: no image has that name. */
+static Image *find_named(const ImageStore *store, const char *name, char full[static REFERENCE_TEXT_MAX]) {
+        Reference reference;
+
+        full[0] = '\0';
+        if (reference_parse(name, &reference, NULL) >= 0)
+                reference_format(&reference, full);
+        return find_by_name(store, full);
+}
+
+bool image_store_may_lend(const ImageStore *store, const char *name) {
+        char full[REFERENCE_TEXT_MAX];
+        const Image *image = find_named(store, name, full);
+
+        return !str_starts_with(full, APPLICATION_TAG_PREFIX) && (!image || string_list_contains(&image->lent, full));
+}
+
+int image_store_lend(ImageStore *store, const char *name, Error *error) {
+        char full[REFERENCE_TEXT_MAX];
+        Image *image = find_named(store, name, full);
+
+        if (!image || string_list_contains(&image->lent, full))
+                return 0;
+        if (string_list_add(&image->lent, full) < 0)
+                return error_set_errno(error, -ENOMEM, "cannot name the image");
+        return index_write(store, image, error);
 }
 
 static bool is_digest_name(const char *name, const Reference *of) {
@@ -969,7 +1034,7 @@ int image_store_remove(ImageStore *store, const char *name, ImageRemoval how, St
         char full[REFERENCE_TEXT_MAX] = "";
         Reference reference;
         Image *image;
-        bool by_name, has_children, keeps_a_name = false;
+        bool by_name, is_of_application, has_children, keeps_a_name = false;
         int r = image_store_find(store, name, &image, error);
 
         if (r < 0)
@@ -978,11 +1043,12 @@ int image_store_remove(ImageStore *store, const char *name, ImageRemoval how, St
                 reference_format(&reference, full);
         by_name = string_list_contains(&image->names, full);
         has_children = image_has_children(store, image);
+        is_of_application = str_starts_with(full, APPLICATION_TAG_PREFIX);
         for (size_t i = 0; by_name && i < image->names.length; i++)
-                keeps_a_name |=
-                        !str_equals(image->names.items[i], full) && !is_digest_name(image->names.items[i], &reference);
+                keeps_a_name |= !str_equals(image->names.items[i], full) && !is_digest_name(image->names.items[i], &reference) &&
+                                !(is_of_application && string_list_contains(&image->lent, image->names.items[i]));
         if (by_name && (keeps_a_name || has_children))
-                return remove_names(store, image, full, removed, error);
+                return remove_names(store, image, is_of_application && !keeps_a_name ? NULL : full, removed, error);
         if (image->users > 0 && !(how.force && image->names.length > 0))
                 return error_set(
                         error, -EBUSY, "conflict: unable to remove \"%s\": %u container%s made of it: remove %s first",

@@ -40,6 +40,7 @@ typedef struct Image {
         ImageConfig config;             /* its diff_ids are the layers, lowest first */
         StringList names;               /* references in full: "docker.io/library/busybox:latest" */
         StringList digests;             /* what registries call it: "busybox@sha256:…" */
+        StringList lent;                /* those of its names that only a deploy has given; see image_store_lend() */
         uint64_t size;                  /* bytes of its layers' files */
         unsigned users;                 /* containers made of it, and builds: it is not removed while there are any */
         ImageStep step;
@@ -85,6 +86,14 @@ int image_store_list_tags(const ImageStore *store, const Reference *reference, S
 
 /* Gives an image one more name, as people write it. */
 int image_store_tag(ImageStore *store, Image *image, const char *name, Error *error);
+
+/*
+ * A name that a deploy has pulled or built is only lent: it goes with the image's last tag of an application. Any other
+ * way of giving the same name makes it the user's. So a deploy asks first whether the name is free or lent, then gives
+ * it, and then lends it.
+ */
+bool image_store_may_lend(const ImageStore *store, const char *name);
+int image_store_lend(ImageStore *store, const char *name, Error *error);
 
 typedef struct ImageRemoval {
         bool force;

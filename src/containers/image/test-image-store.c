@@ -165,6 +165,57 @@ static void test_name_moves_to_the_newer_image(void **state) {
         assert_int_equal(first->names.length, 0);
 }
 
+static bool exists(const char *name) {
+        Image *found;
+
+        return image_store_find(store, name, &found, NULL) == 0;
+}
+
+static int untag(const char *name) {
+        _cleanup_string_list_ StringList removed = {0};
+
+        return image_store_remove(store, name, (ImageRemoval){0}, &removed, NULL);
+}
+
+#define SHOP_TAG "faering.invalid/app:shop.1"
+#define BLOG_TAG "faering.invalid/app:blog.1"
+
+static void test_lent_name_goes_with_the_last_application(void **state) {
+        Image *image = import("db:16", NULL);
+
+        (void)state;
+        assert_int_equal(image_store_lend(store, "db:16", NULL), 0);
+        assert_int_equal(image_store_tag(store, image, SHOP_TAG, NULL), 0);
+        assert_int_equal(image_store_tag(store, image, BLOG_TAG, NULL), 0);
+        store = image_store_free(store);
+        store = open_store("a");
+        assert_true(image_store_may_lend(store, "db:16"));
+        assert_int_equal(untag(SHOP_TAG), 0);
+        assert_true(exists("db:16"));
+
+        image_store_at(store, 0)->users++;
+        assert_int_equal(untag(BLOG_TAG), -EBUSY); /* without the tag, nobody would come back for it */
+        image_store_at(store, 0)->users--;
+        assert_int_equal(untag(BLOG_TAG), 0);
+        assert_null(image_store_at(store, 0));
+}
+
+static void test_name_that_a_user_gives_again_stays(void **state) {
+        Image *image = import("db:16", NULL);
+
+        (void)state;
+        assert_false(image_store_may_lend(store, "db:16"));
+        assert_true(image_store_may_lend(store, "db:17"));
+        assert_false(image_store_may_lend(store, SHOP_TAG));
+        assert_int_equal(image_store_lend(store, "db:16", NULL), 0);
+        assert_int_equal(image_store_tag(store, image, SHOP_TAG, NULL), 0);
+        assert_int_equal(image_store_tag(store, image, "db:16", NULL), 0);
+        store = image_store_free(store);
+        store = open_store("a");
+        assert_int_equal(untag(SHOP_TAG), 0);
+        assert_true(exists("db:16"));
+}
+
 static void test_broken_import_leaves_nothing(void **state) {
         const ImportOptions options = {.name = "broken"};
         int noise = memfd_create("noise", MFD_CLOEXEC);
@@ -371,6 +422,8 @@ int main(void) {
                 TEST(test_removed_image_leaves_nothing),
                 TEST(test_shared_layer_stays_with_the_other_image),
                 TEST(test_name_moves_to_the_newer_image),
+                TEST(test_lent_name_goes_with_the_last_application),
+                TEST(test_name_that_a_user_gives_again_stays),
                 TEST(test_broken_import_leaves_nothing),
                 TEST(test_bad_change_is_refused),
                 TEST(test_saved_image_loads_the_same_elsewhere),
