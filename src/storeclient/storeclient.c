@@ -53,6 +53,13 @@ void store_reply_deinit(StoreReply *reply) {
         *reply = (StoreReply){0};
 }
 
+const StoreNode *store_node_child(const StoreNode *parent, const char *name) {
+        for (size_t i = 0; parent && i < parent->node_count; i++)
+                if (str_equals(store_node_name(&parent->nodes[i]), name))
+                        return &parent->nodes[i];
+        return NULL;
+}
+
 const char *store_node_name(const StoreNode *node) {
         const char *slash = node->key ? strrchr(node->key, '/') : NULL;
 

@@ -144,5 +144,8 @@ static inline StoreCall *store_call_cancel(StoreCall *call) {
 /* What stands after the last '/' of the node's key. */
 const char *store_node_name(const StoreNode *node);
 
+/* The node of that name directly below `parent`, which may be NULL. NULL: there is none. */
+const StoreNode *store_node_child(const StoreNode *parent, const char *name);
+
 void store_reply_deinit(StoreReply *reply);
 StoreNode *store_node_free(StoreNode *node); /* with all below; NULL is allowed; returns NULL */

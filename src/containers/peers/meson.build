@@ -1,2 +1,6 @@
-libpeers = static_library('peers', 'peers.c', include_directories: source_root, dependencies: [storeclient_dep])
-peers_dep = declare_dependency(link_with: libpeers, dependencies: [storeclient_dep])
+peers_sources = files('kept-images.c', 'peers.c')
+libpeers = static_library('peers', peers_sources, include_directories: source_root, dependencies: [storeclient_dep, image_dep])
+peers_dep = declare_dependency(link_with: libpeers, dependencies: [storeclient_dep, image_dep])
+
+unit_tests += [{'folder': 'containers/peers', 'dependencies': [peers_dep], 'names': ['kept-images']}]
+fuzzers += [{'name': 'kept-images', 'dependencies': [peers_dep]}]
