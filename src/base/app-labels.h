@@ -24,3 +24,6 @@
 
 /* The directory of the store in which each engine that serves images says which of the applications' it has. */
 #define APPLICATION_IMAGE_HOLDERS "/_faering/containers/holders"
+
+/* How often an engine renews that key, and the one with its address. */
+enum { APPLICATION_ANNOUNCE_SEC = 20 };

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "containers/api/keep.h"
 #include "containers/image/image-serve.h"
-#include "containers/peers/peers.h"
+#include "containers/peers/custodian.h"
 #include "daemon/worker-check.h"
 #include "net/own-address.h"
 #include "os/file.h"
@@ -21,6 +21,7 @@ struct ContainersServer {
         ImageStore *images;
         Engine *engine;
         Peers *peers;
+        Custodian *custodian;
         TlsContext *store_tls; /* NULL: the store is not at https */
         TlsContext *api_tls, *images_tls; /* NULL: no listener needs it */
         ContainersApi api;
@@ -141,8 +142,18 @@ static int open_peers(ContainersServer *server, Error *error) {
                 .machine = settings->machine_id,
                 .url = settings->serve_images[0] && settings->machine_id[0] ? images_url(settings, room) : NULL,
         };
+        const int r = settings->n_store > 0 ? image_peers_new(server->loop, &options, &server->peers, error) : 0;
 
-        return settings->n_store > 0 ? image_peers_new(server->loop, &options, &server->peers, error) : 0;
+        if (r < 0 || !server->peers)
+                return r;
+        server->custodian = custodian_new(server->loop, &(CustodianOptions){
+                .images = server->images,
+                .peers = server->peers,
+                .certificates = server->engine_settings.certificates,
+                .machine = options.url ? options.machine : NULL,
+                .note = on_note,
+        });
+        return server->custodian ? 0 : error_set_errno(error, -ENOMEM, "cannot look after the images of applications");
 }
 
 /* ---- listening ---- */
@@ -271,6 +282,7 @@ int containers_server_stop(ContainersServer *server) {
                 http_server_close(server->http, NULL, NULL);
         if (server->serve)
                 http_server_close(server->serve, NULL, NULL);
+        server->custodian = custodian_free(server->custodian);
         server->peers = peers_free(server->peers);
         if (server->engine)
                 engine_close(server->engine);

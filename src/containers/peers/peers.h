@@ -30,8 +30,11 @@ int image_peers_new(uv_loop_t *loop, const PeersOptions *options, Peers **ret, E
 /* Takes our key away, if the store still answers; the loop must run until it is done (half a second at most). NULL is allowed; returns NULL. */
 Peers *peers_free(Peers *peers);
 
-/* Asks for the others' addresses; `found` gets them (borrowed), none when the store does not answer in a second. Never called within. NULL without memory. */
+/* Asks for the others' addresses; `found` gets them (borrowed), the last known ones when the store does not answer in a second. Never called within. NULL without memory. */
 PeersQuery *peers_find(Peers *peers, void (*found)(void *userdata, const StringList *urls), void *userdata);
+
+/* Whether the store has left the last question unanswered. */
+bool peers_are_outdated(const Peers *peers);
 
 /* `found` will not be called. */
 void peers_query_cancel(PeersQuery *query);
