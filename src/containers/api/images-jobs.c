@@ -153,6 +153,7 @@ static void pull_begin(ImageRequest *one, const StringList *peers) {
                 .all_tags = true,
                 .name = one->name,
                 .peers = peers,
+                .peers_are_outdated = one->api->peers && peers_are_outdated(one->api->peers),
                 .certificates = one->api->certificates,
                 .credentials = login_credentials(credentials),
         };

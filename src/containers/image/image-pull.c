@@ -37,7 +37,7 @@ typedef struct Pull {
         Fetched *known; /* the images of this repository and platform that are here */
         size_t n_known, known_capacity;
         char platform[PLATFORM_TEXT_MAX]; /* "": this machine's */
-        bool all_tags, lends;
+        bool all_tags, lends, peers_are_outdated;
 } Pull;
 
 /* One attempt at one place. */
@@ -271,8 +271,8 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
         return image_registry_new(&options, ret, error);
 }
 
-/* 0: one of them had it. What a peer could not give is no error yet. */
-static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret) {
+/* 0: one of them had it. What a peer could not give is no error yet. `doubt` may be NULL, and gets the last failure other than "not here". */
+static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret, Error *doubt) {
         /* Under a registry's tag, a peer has the image for its own architecture. A digest, or an application's tag, names one image. */
         const bool is_exact = pull->reference.digest[0] || str_equals(pull->reference.host, APPLICATION_REGISTRY);
 
@@ -298,6 +298,8 @@ static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret) {
                         image_job_say(job, "", text, 0, 0);
                 if (r >= 0)
                         return 0;
+                if (r != -ENOENT)
+                        (void)error_set(doubt, r, "from the machine at %s: %s", pull->peers.items[i], error.text);
         }
         return -ENOENT;
 }
@@ -382,10 +384,24 @@ static int pull_end(ImageJob *job, const Pull *pull, const Fetched *fetched, Err
         if (!digest || image_job_add(job, fetched->manifest, pull->full) < 0 ||
             image_job_add_transfer(job, "pull", fetched->id, pull->full, fetched->named) < 0)
                 return error_set_errno(error, -ENOMEM, "cannot keep the image");
-        image_job_say(job, "", digest, 0, 0);
+        if (fetched->named[0])
+                image_job_say(job, "", digest, 0, 0);
         if (!pull->all_tags)
                 say_status(job, same ? "Image is up to date for" : "Downloaded newer image for", pull->brief, "");
         return 0;
+}
+
+static int pull_from_cluster(ImageJob *job, const Pull *pull, Error *error) {
+        Error doubt = ERROR_NONE;
+        Fetched fetched;
+
+        if (fetch_from_peers(job, pull, &fetched, &doubt) >= 0)
+                return pull_end(job, pull, &fetched, error);
+        if (doubt.text[0])
+                return error_set(error, -EHOSTUNREACH, "cannot fetch the image %s %s", pull->brief, doubt.text);
+        if (pull->peers_are_outdated)
+                return error_set(error, -EHOSTUNREACH, "the store does not say which machines may have the image %s", pull->brief);
+        return error_set(error, -EHOSTUNREACH, "no machine that is on has the image %s", pull->brief);
 }
 
 /* What a tag means is the registry's to say: a peer's word counts only when no registry answers. A digest means the same
@@ -396,18 +412,16 @@ static int pull_one(ImageJob *job, const Pull *pull, Error *error) {
         Fetched fetched;
         int r;
 
-        if (str_equals(pull->reference.host, APPLICATION_REGISTRY)) {
-                if (fetch_from_peers(job, pull, &fetched) < 0)
-                        return error_set(error, -EHOSTUNREACH, "no machine that is on has the image %s", pull->brief);
-                return pull_end(job, pull, &fetched, error);
-        }
-        r = by_digest && !pull->present[0] ? fetch_from_peers(job, pull, &fetched) : -ENOENT;
+        if (str_equals(pull->reference.host, APPLICATION_REGISTRY))
+                return pull_from_cluster(job, pull, error);
+        r = by_digest && !pull->present[0] ? fetch_from_peers(job, pull, &fetched, NULL) : -ENOENT;
 
         if (r < 0)
                 r = fetch_from_registry(job, pull, &fetched, error);
-        if (r == -EHOSTUNREACH && !pull->present[0] && !by_digest && fetch_from_peers(job, pull, &fetched) >= 0) {
+        if (r == -EHOSTUNREACH && !pull->present[0] && !by_digest && fetch_from_peers(job, pull, &fetched, NULL) >= 0) {
                 why = str_printf("No registry answers (%s): another machine's image of that name is taken", error->text);
                 image_job_say(job, "", why ?: "", 0, 0);
+                fetched.named[0] = '\0'; /* with a digest, it would pass for an image that the registry has */
                 r = 0;
         }
         if (r >= 0)
@@ -508,6 +522,7 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
                 r = string_list_add(&pull->peers, options->peers->items[i]);
         pull->certificates = options->certificates;
         pull->lends = options->lends;
+        pull->peers_are_outdated = options->peers_are_outdated;
         pull->all_tags = options->all_tags && pull->reference.is_bare;
         if (r >= 0)
                 r = platform_parse(options->platform, pull->platform, error);

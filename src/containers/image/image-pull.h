@@ -20,6 +20,7 @@ typedef struct PullOptions {
         bool all_tags;                   /* if the name has none */
         bool lends;                      /* it is a deploy's: see image_store_lend() */
         const StringList *peers;         /* base URLs of engines that serve images; may be empty */
+        bool peers_are_outdated;         /* the store could not say which there are now */
         PeerCertificates certificates;
         RegistryOptions credentials; /* username, password and tokens; the rest is ignored */
 } PullOptions;
