@@ -13,6 +13,7 @@
 #include "copier/rsync.h"
 #include "copier/send.h"
 #include "copier/shelf.h"
+#include "copier/writers.h"
 
 static int delete_copies(Job *job, Error *error) {
         int r = shelf_prepare(job->shelf, error);
@@ -54,6 +55,7 @@ static int do_job(Job *job, Error *error) {
                 {"delete", delete_copies},
                 {"thaw", end_abandoned_pauses},
                 {"archive", archive_job_run},
+                {"writers", writers_list},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

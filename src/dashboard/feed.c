@@ -153,6 +153,7 @@ static void take_survey(Feed *feed, Slice line) {
         (void)json_object_set(facts, "versions", json_object_get(feed->facts, "versions"));
         if (!json_object_get(facts, "usage") && has_majority) {
                 (void)json_object_set(facts, "usage", json_object_get(feed->facts, "usage"));
+                (void)json_object_set(facts, "writers", json_object_get(feed->facts, "writers"));
                 (void)json_object_set(facts, "tunnels", json_object_get(feed->facts, "tunnels"));
         }
         json_decref(feed->facts);

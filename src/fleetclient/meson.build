@@ -5,6 +5,7 @@ fleetclient_sources = files(
   'entrance.c',
   'errors.c',
   'gather.c',
+  'images.c',
   'machines.c',
   'names.c',
   'secrets.c',

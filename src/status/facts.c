@@ -114,6 +114,14 @@ static void add_tunnels(FleetClient *fleet, const json_t *machines, json_t *fact
         }
 }
 
+/* Without the store, no daemon knows which volumes are its machine's. */
+static void add_writers(FleetClient *fleet, json_t *facts) {
+        json_auto_t *homes = report_has_majority(facts) ? report_list_homes(facts) : NULL;
+
+        if (homes)
+                (void)json_object_set_new(facts, "writers", fleet_ask_machines(fleet, "writers", homes));
+}
+
 /* The fact gets the last word of `target`. An older daemon may not know it, and one without a majority does not answer. */
 static int add_resource(FleetClient *fleet, const char *target, json_t *facts, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -137,7 +145,9 @@ static json_t *list_interrupted(FleetClient *fleet) {
                 return NULL;
         for (size_t i = 0; i < first.names.length; i++)
                 has_any |= head_unfinished(&first.items[i]) != CHANGE_NONE;
-        if (!has_any || fleet_client_call(fleet, "GET", NULL, &locks, &error, "/faering/v1/application-locks") < 0 ||
+        if (!has_any)
+                return take_ptr(rows);
+        if (fleet_client_call(fleet, "GET", NULL, &locks, &error, "/faering/v1/application-locks") < 0 ||
             app_load_heads(fleet, &second, &error) < 0)
                 return NULL;
         for (size_t i = 0, k = 0; i < second.names.length; i++) {
@@ -157,6 +167,19 @@ static json_t *list_interrupted(FleetClient *fleet) {
                                         head->current > 0 && head->pending > 0 && head->pending != head->current));
         }
         return take_ptr(rows);
+}
+
+/* An older daemon answers 404, and has nothing to tell. */
+static void add_applications(FleetClient *fleet, json_t *facts) {
+        _cleanup_json_answer_ JsonAnswer holders = {0};
+        Error error = ERROR_NONE;
+
+        if (fleet_client_get(fleet, "/faering/v1/image-holders", NULL, OVERVIEW_TIMEOUT, &holders, &error) == 0 &&
+            holders.status == 200)
+                (void)json_object_set(facts, "image-holders", holders.json);
+        if ((json_object_set_new(facts, "changes", list_interrupted(fleet)) < 0 || holders.status != 200) &&
+            holders.status != 404)
+                (void)json_object_set(facts, "applicationsUnknown", json_true());
 }
 
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
@@ -187,10 +210,11 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         fleet.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && json_flag(answer.json, "current")) {
                 (void)json_object_set_new(facts, "entrance", entrance_read(&fleet));
-                (void)json_object_set_new(facts, "changes", list_interrupted(&fleet));
+                add_applications(&fleet, facts);
         }
         if (!(probes & FACTS_USAGE))
                 return 0;
+        add_writers(&fleet, facts);
         return json_object_set_new(facts, "usage",
                                    fleet_ask_machines(&fleet, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM

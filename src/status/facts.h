@@ -6,7 +6,7 @@
 
 /* The facts for which each machine is asked. A machine that is off makes them take seconds. */
 typedef enum FactsProbes {
-        FACTS_USAGE = 1 << 0,
+        FACTS_USAGE = 1 << 0, /* with the containers that write to volumes */
         FACTS_TUNNELS = 1 << 1,
         FACTS_ALL = FACTS_USAGE | FACTS_TUNNELS,
 } FactsProbes;

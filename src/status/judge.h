@@ -9,7 +9,7 @@ typedef struct Judge {
         bool has_majority;
         size_t voters, answering;
         MachineNames names;
-        json_t *problems, *notes;
+        json_t *problems, *notes, *images;
         bool lacks_memory;
 } Judge;
 
@@ -19,6 +19,12 @@ void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
+
+/* Adds those about other containers that write to volumes of applications. */
+void judge_writers(Judge *judge);
+
+/* Adds those about images that no registry has. Returns the report's "images", or NULL without memory. */
+json_t *judge_images(Judge *judge);
 
 /* Adds the problems of the cluster network. */
 void judge_network(Judge *judge);

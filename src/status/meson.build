@@ -4,9 +4,11 @@ status_sources = files(
   'data.c',
   'entrance.c',
   'facts.c',
+  'images.c',
   'machines.c',
   'network.c',
   'problems.c',
+  'writers.c',
 )
 status_dependencies = [offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)

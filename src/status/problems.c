@@ -339,6 +339,8 @@ static void judge_all(Judge *judge) {
         judge_memory_limits(judge);
         judge_network(judge);
         judge_data(judge);
+        judge_writers(judge);
+        judge->images = judge_images(judge);
         json_array_foreach (json_object_get(judge->fleet, "troubles"), i, item)
                 judge_unit(judge, item);
         judge_entrance(judge);
@@ -352,7 +354,7 @@ static void judge_all(Judge *judge) {
 
 json_t *report_make(const json_t *facts) {
         json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array(),
-                    *volumes = NULL;
+                    *volumes = NULL, *images = NULL;
         const json_t *cluster = json_object_get(facts, "cluster"), *fleet = json_object_get(facts, "fleet");
         json_t *events = json_object_get(json_object_get(facts, "events"), "events");
         Judge judge = {
@@ -366,16 +368,17 @@ json_t *report_make(const json_t *facts) {
         };
 
         judge_all(&judge);
+        images = judge.images;
         volumes = judge_list_volumes(&judge);
         machine_names_deinit(&judge.names);
         if (judge.lacks_memory)
                 return NULL;
-        return json_pack("{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:o, s:O*}", "ok",
-                         json_array_size(problems) == 0, "cluster", "name", json_text(cluster, "name"), "majority",
-                         judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering",
-                         (json_int_t)judge.answering, "problems", problems, "notes", notes, "machines", machines,
-                         "units", json_object_get(fleet, "units"), "unitsCurrent",
-                         judge.has_majority && json_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
-                         "volumes", volumes, "events", json_is_array(events) ? json_incref(events) : json_array(),
-                         "host", json_object_get(facts, "host"));
+        return json_pack(
+                "{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:O, s:o, s:O*}", "ok",
+                json_array_size(problems) == 0, "cluster", "name", json_text(cluster, "name"), "majority",
+                judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering", (json_int_t)judge.answering,
+                "problems", problems, "notes", notes, "machines", machines, "units", json_object_get(fleet, "units"),
+                "unitsCurrent", judge.has_majority && json_flag(fleet, "current"), "backup",
+                json_object_get(facts, "backup"), "volumes", volumes, "images", images, "events",
+                json_is_array(events) ? json_incref(events) : json_array(), "host", json_object_get(facts, "host"));
 }

@@ -12,6 +12,9 @@
  *     entrance    the answer of /faering/v1/entrance
  *     changes     application, verb, failed and canGoBack, for each change that is unfinished and has no command
  *     usage       the answers of /faering/v1/usage, by the machine's ID
+ *     writers     the answers of /faering/v1/writers, by the ID of each machine of report_list_homes()
+ *     image-holders  the answer of /faering/v1/image-holders
+ *     applicationsUnknown  true if that or the changes could not be read
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
@@ -29,6 +32,9 @@ json_t *report_list_machines(const json_t *facts);
 
 /* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
 json_t *report_list_cut_off(const json_t *facts);
+
+/* Lists the machines that are on and have volumes, each with "id" and "present". NULL without memory. */
+json_t *report_list_homes(const json_t *facts);
 
 /* NULL without memory. */
 json_t *report_make(const json_t *facts);

@@ -324,6 +324,64 @@ static void test_a_transfer_is_a_problem_only_while_it_is_stuck(void **state) {
         expect_only(facts, "machine-down(m1) no-margin()");
 }
 
+static void expect_among_notes(const json_t *facts, const char *text) {
+        json_auto_t *report = report_make(facts);
+
+        assert_true(json_has_text(json_object_get(report, "notes"), text));
+}
+
+static void announce(json_t *facts, size_t i, const char *images) {
+        if (!json_object_get(facts, "image-holders"))
+                set(facts, "image-holders", json_pack("{s:[]}", "records"));
+        (void)json_array_append_new(
+                part(facts, "image-holders", "records"),
+                json_pack("{s:s, s:s++}", "name", ids[i], "value", "{\"format\":1,\"images\":{", images, "}}"));
+}
+
+#define HAS "\"faering.invalid/app:shop.1\":{\"has\":true,\"services\":[\"web\",\"worker\"]}"
+#define LACKS "\"faering.invalid/app:shop.1\":{\"problem\":\"no room\",\"services\":[\"web\",\"worker\"]}"
+#define LACKS_EARLIER "\"faering.invalid/app:shop.0\":{\"problem\":\"nobody has it\",\"services\":[]}"
+
+static void test_an_image_is_a_problem_once_a_machine_has_failed_to_fetch_it(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        (void)state;
+        announce(facts, 0, HAS);
+        expect_among_notes(facts,
+                           "Images that are in no registry, and on only one machine: web and worker of shop on m1.");
+        expect_only(facts, "");
+        announce(facts, 1, LACKS "," LACKS_EARLIER);
+        report = expect(facts, "image(shop)");
+        assert_string_equal(json_text(item(report, "problems", 0), "text"),
+                            "Only m1 has the image of web and worker of shop, and m2 fails to take a copy: no room.");
+        announce(facts, 2, HAS);
+        expect_only(facts, "");
+        expect_among_notes(facts, "1 image is in no registry, and on two or more machines.");
+        expect_among_notes(facts,
+                           "Applications with an earlier version whose image no machine that is on offers: shop.");
+        unplug(facts, 2); /* its record has not run out yet */
+        expect_only(facts, "machine-down(m3) no-margin() image(shop)");
+}
+
+static void test_another_writer_is_named_and_silence_is_not_taken_for_none(void **state) {
+        json_auto_t *facts = healthy(3);
+        const char *home = json_text(add_volume(facts, "fresh"), "machine");
+        json_t *answer =
+                json_pack("{s:[{s:s, s:s, s:b}]}", "writers", "volume", "db", "container", "old", "dockerd", true);
+
+        (void)state;
+        set(facts, "writers", json_object());
+        expect_among_notes(facts,
+                           "It is not known whether other containers on m2 write to its volumes: it does not say.");
+        set(json_object_get(facts, "writers"), home, answer);
+        expect_only(facts, "writer(db)");
+        set(answer, "declared", json_pack("{s:b}", "db", true));
+        expect_only(facts, "");
+        expect_among_notes(facts,
+                           "The container old of dockerd on m2 writes to volume db, which an application shares with "
+                           "another unit.");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
@@ -339,6 +397,8 @@ int main(void) {
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),
                 cmocka_unit_test(test_a_transfer_is_a_problem_only_while_it_is_stuck),
+                cmocka_unit_test(test_an_image_is_a_problem_once_a_machine_has_failed_to_fetch_it),
+                cmocka_unit_test(test_another_writer_is_named_and_silence_is_not_taken_for_none),
                 cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
         };
 

@@ -327,6 +327,10 @@ LocalCopier *local_copier_new(uv_loop_t *loop, const LocalCopierConfig *config) 
         return copier;
 }
 
+bool local_copier_is_closed(const LocalCopier *copier) {
+        return copier->closed;
+}
+
 void local_copier_close(LocalCopier *copier) {
         if (!copier)
                 return;

@@ -23,6 +23,9 @@ LocalCopier *local_copier_new(uv_loop_t *loop, const LocalCopierConfig *config);
 void local_copier_close(LocalCopier *copier);
 LocalCopier *local_copier_free(LocalCopier *copier);
 
+/* Once it is closed, its jobs are gone without a word, and must not be cancelled. */
+bool local_copier_is_closed(const LocalCopier *copier);
+
 Copier *local_copier_seam(LocalCopier *copier);
 
 /*

@@ -127,3 +127,7 @@ void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char 
         else
                 pass_on(api, request, "/_faering/containers/images", "", false);
 }
+
+void fleet_image_holders_handle(FleetApi *api, HttpRequest *request, const char *name) {
+        pass_on(api, request, APPLICATION_IMAGE_HOLDERS, name, false);
+}

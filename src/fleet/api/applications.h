@@ -11,3 +11,6 @@ void fleet_application_locks_handle(FleetApi *api, HttpRequest *request, const c
 
 /* Lists the machines whose engines serve their images to the others. */
 void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char *name);
+
+/* Lists what those engines say about the images that no registry has. */
+void fleet_image_holders_handle(FleetApi *api, HttpRequest *request, const char *name);

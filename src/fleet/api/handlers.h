@@ -126,6 +126,7 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volumes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volume_sizes_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_writers_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_waiting_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_status_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path);

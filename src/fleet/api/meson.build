@@ -46,6 +46,7 @@ fleet_api_sources = files(
   'volume-waits.c',
   'volumes.c',
   'write.c',
+  'writers.c',
 )
 libfleet_api = static_library('fleet-api', fleet_api_sources, include_directories: source_root,
                               dependencies: [net_dep, fleet_entrance_dep, fleet_agent_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
