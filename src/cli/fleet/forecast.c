@@ -1,8 +1,10 @@
 /* plan and whatif: what would be. */
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
+#include "fleetclient/images.h"
 #include "fleetclient/names.h"
 
 static void write_machine(const Cell *cell) {
@@ -87,6 +89,77 @@ static int add_lost_data(FleetGroup *group, json_t *losses, bool *ret_added) {
         return code;
 }
 
+/* The images of no registry that would have fewer than two holders, of which a lost machine is one. */
+static json_t *find_lost_images(const json_t *images, const json_t *loss) {
+        json_t *found = json_array(), *image, *holder;
+        size_t i, k;
+
+        json_array_foreach(images, i, image) {
+                const json_t *holders = json_object_get(image, "holders");
+                json_auto_t *left = json_array(), *row = json_copy(image);
+
+                json_array_foreach(holders, k, holder)
+                        if (!json_has_text(json_object_get(loss, "machines"), json_as_text(holder)))
+                                (void)json_array_append(left, holder);
+                if (json_array_size(left) < min_of(json_array_size(holders), (size_t)2) && json_object_set(row, "holders", left) == 0)
+                        (void)json_array_append(found, row);
+        }
+        return found;
+}
+
+/* An older daemon knows no holders. *ret_added: some loss has got "images". */
+static int add_lost_images(FleetGroup *group, json_t *losses, bool *ret_added) {
+        _cleanup_json_answer_ JsonAnswer holders = {0}, machines = {0};
+        _cleanup_string_list_ StringList present = {0};
+        json_auto_t *images = NULL;
+        json_t *item;
+        size_t i;
+
+        if (fleet_request(group, "GET", "/faering/v1/image-holders", NULL, &holders) != 0 ||
+            fleet_request(group, "GET", "/faering/v1/machines", NULL, &machines) != 0)
+                return CLI_FAILED;
+        json_array_foreach(json_object_get(machines.json, "machines"), i, item)
+                (void)string_list_add(&present, json_text(item, "id"));
+        images = fleet_images_list(holders.json, &present);
+        json_array_foreach(losses, i, item) {
+                json_auto_t *found = find_lost_images(images, item);
+
+                if (json_array_size(found) > 0)
+                        *ret_added |= json_object_set(item, "images", found) == 0;
+        }
+        return 0;
+}
+
+/* A service whose image is lost cannot start again. */
+static bool loses_needed_image(const json_t *loss) {
+        const json_t *image;
+        size_t i;
+
+        json_array_foreach(json_object_get(loss, "images"), i, image)
+                if (json_array_size(json_object_get(image, "holders")) == 0 && json_array_size(json_object_get(image, "services")) > 0)
+                        return true;
+        return false;
+}
+
+static void print_lost_images(const json_t *images) {
+        _cleanup_string_list_ StringList told = {0};
+        const json_t *image;
+        size_t i;
+
+        json_array_foreach(images, i, image) {
+                const char *holder = json_item(json_object_get(image, "holders"), 0);
+                _cleanup_buffer_ Buffer line = BUFFER_INIT;
+
+                fleet_image_describe(image, &line);
+                if (*holder)
+                        (void)buffer_printf(&line, " would be left only on %s", fleet_machine_label(holder).text);
+                else
+                        (void)buffer_append_string(&line, " would be lost: no registry and no other machine has it");
+                if (!string_list_contains(&told, text_of(&line)) && string_list_add(&told, text_of(&line)) >= 0)
+                        printf("The image of %s\n", text_of(&line));
+        }
+}
+
 static void print_lost_data(const json_t *volumes) {
         const json_t *volume;
         size_t i;
@@ -116,6 +189,7 @@ static void print_losses(const FleetGroup *group, json_t *losses, bool drains) {
                 printf(":\n");
                 (void)print_units(group, loss, "no unit moves");
                 print_lost_data(json_object_get(loss, "volumes"));
+                print_lost_images(json_object_get(loss, "images"));
         }
 }
 
@@ -149,7 +223,7 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
                 return code;
         losses = json_object_get(answer.json, "losses");
         drains = str_equals(call->arguments.items[0], "drain");
-        code = drains ? 0 : add_lost_data(group, losses, &has_data);
+        code = drains ? 0 : add_lost_data(group, losses, &has_data) ?: add_lost_images(group, losses, &has_data);
         if (code != 0)
                 return code;
         if (has_data) {
@@ -162,7 +236,7 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
                 print_losses(group, losses, drains);
         json_array_foreach(losses, i, loss)
                 if (fleet_warn_of_listed(group, json_object_get(loss, "units"), &told) != 0 ||
-                    json_integer_value(json_object_get(loss, "homeless")) > 0)
+                    json_integer_value(json_object_get(loss, "homeless")) > 0 || loses_needed_image(loss))
                         result = CLI_FAILED;
         return result;
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "base/fleet-keys.h"
 #include "base/json.h"
 #include "cluster/rules/keys.h"
@@ -60,8 +61,37 @@ static int list_last_copies(System *system, Freshness freshness, const char *pre
         return buffer_failed(names);
 }
 
+/* Adds the applications with an image that no registry and no other machine has. */
+static int list_last_images(System *system, Freshness freshness, const char *id, Buffer *names, Error *error) {
+        json_auto_t *here = json_object(), *elsewhere = json_object(), *named = json_object();
+        _cleanup_keys_ Keys all = {0};
+        const char *tag;
+        json_t *entry;
+        const int r = system_get(system, STORE_HERE, APPLICATION_IMAGE_HOLDERS, freshness, &all, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < all.values.length; i++) {
+                json_auto_t *record = json_loads(all.values.items[i], 0, NULL);
+                const bool is_here = str_equals(strrchr(all.paths.items[i], '/') + 1, id);
+
+                json_object_foreach (json_object_get(record, "images"), tag, entry)
+                        if (json_flag(entry, "has") && str_starts_with(tag, APPLICATION_TAG_PREFIX))
+                                (void)json_object_set(is_here ? here : elsewhere, tag, entry);
+        }
+        json_object_foreach (here, tag, entry) {
+                const char *app = tag + strlen(APPLICATION_TAG_PREFIX);
+
+                if (!json_object_get(elsewhere, tag))
+                        (void)json_object_setn(named, app, strcspn(app, "."), entry);
+        }
+        json_object_foreach (named, tag, entry)
+                text_list(names, tag);
+        return buffer_failed(names);
+}
+
 int departure_describe_volumes(System *system, Freshness freshness, const Machine *machine, char **ret, Error *error) {
-        _cleanup_buffer_ Buffer names = BUFFER_INIT, copies = BUFFER_INIT, text = BUFFER_INIT;
+        _cleanup_buffer_ Buffer names = BUFFER_INIT, copies = BUFFER_INIT, images = BUFFER_INIT, text = BUFFER_INIT;
         _cleanup_string_list_ StringList prefixes = {0};
         int r = *machine->id ? keys_fleet_prefixes(system, STORE_HERE, freshness, &prefixes, error) : 0;
 
@@ -73,6 +103,9 @@ int departure_describe_volumes(System *system, Freshness freshness, const Machin
                 if (r < 0)
                         return r;
         }
+        r = list_last_images(system, freshness, machine->id, &images, error);
+        if (r < 0)
+                return r;
         *ret = NULL;
         if (buffer_length(&names) > 0)
                 (void)buffer_printf(
@@ -87,6 +120,11 @@ int departure_describe_volumes(System *system, Freshness freshness, const Machin
                                     "%sThe cluster would lose these copies on %s, which no other machine has: %s. "
                                     "\"faering volume copies\" lists them.",
                                     buffer_length(&text) > 0 ? " " : "", machine_label(machine), text_of(&copies));
+        if (buffer_length(&images) > 0)
+                (void)buffer_printf(&text,
+                                    "%sOnly %s has images of these applications, which are in no registry: %s. "
+                                    "\"faering status\" says when another machine has them, too.",
+                                    buffer_length(&text) > 0 ? " " : "", machine_label(machine), text_of(&images));
         if (buffer_length(&text) == 0)
                 return buffer_failed(&text);
         *ret = buffer_steal_string(&text, NULL);
