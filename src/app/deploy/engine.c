@@ -2,10 +2,13 @@
 #include "app/deploy/engine.h"
 
 #include <poll.h>
+#include <unistd.h>
 
+#include "base/app-labels.h"
 #include "fleetclient/names.h"
 
-#define ANNOUNCING (25 * USEC_PER_SEC) /* an engine renews its announcement every 20 s */
+#define ANNOUNCING ((APPLICATION_ANNOUNCE_SEC + 5) * USEC_PER_SEC)
+#define SILENCE_MAX (4 * APPLICATION_ANNOUNCE_SEC * USEC_PER_SEC) /* an announcement has run out by then */
 
 enum { PAUSE_MSEC = 100 };
 
@@ -23,6 +26,11 @@ DockerClient *app_engine_try(const App *app, const char *machine) {
         if (engine)
                 engine->asks_again = true;
         return engine;
+}
+
+int app_pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
+        engine->lends = true;
+        return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
 }
 
 int app_list_machines(const App *app, StringList *ids) {
@@ -87,6 +95,45 @@ int app_await_image_server(const App *app, const char *machine) {
         ui_complain(app->ui, "warning: %s does not offer its images to the other machines",
                     fleet_machine_label(machine).text);
         return 0;
+}
+
+static DockerClient *reach_engine(const App *app, const char *machine) {
+        _cleanup_docker_ DockerClient *engine = app_engine_try(app, machine);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error;
+
+        if (!engine || docker_ask(engine, "GET", "/version", NULL, &answer, &error) < 0)
+                return NULL;
+        engine->asks_again = false;
+        return take_ptr(engine);
+}
+
+int app_await_engine(const App *app, const char *machine, DockerClient **ret) {
+        const MachineLabel label = fleet_machine_label(machine);
+        const Usec end = clock_monotonic() + SILENCE_MAX;
+
+        for (bool is_first = true; clock_monotonic() < end; is_first = false) {
+                _cleanup_string_list_ StringList servers = {0};
+
+                *ret = reach_engine(app, machine);
+                if (*ret)
+                        return 0;
+                if (app_list_image_servers(app, &servers) != 0)
+                        return UI_FAILED;
+                if (!string_list_contains(&servers, machine)) {
+                        ui_complain(app->ui, "warning: images that only %s has are not found, since its engine is away",
+                                    label.text);
+                        return 0;
+                }
+                if (is_first) {
+                        ui_say(app->ui, "Waiting for the container engine of %s, which may have the image\n",
+                               label.text);
+                        app->ui->flush();
+                }
+                (void)poll(NULL, 0, 10 * PAUSE_MSEC);
+        }
+        return ui_fail(app->ui, "the container engine of %s does not say which images it has. Nothing was changed",
+                       label.text);
 }
 
 int app_get_volumes(const App *app, json_t **ret) {

@@ -10,6 +10,9 @@ int app_engine_open(const App *app, const char *machine, DockerClient **ret);
 /* The same, but it says nothing, and neither does the engine later if it cannot be reached. NULL: it cannot be used. */
 DockerClient *app_engine_try(const App *app, const char *machine);
 
+/* The image goes with the last application that uses it. `platform` may be empty. */
+int app_pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet);
+
 /* Appends the IDs of the machines that are on. */
 int app_list_machines(const App *app, StringList *ids);
 
@@ -21,6 +24,10 @@ int app_list_image_servers(const App *app, StringList *ids);
  * machine can fetch from it. This waits for the announcement, and only warns if none comes.
  */
 int app_await_image_server(const App *app, const char *machine);
+
+/* Connects to the engine of a machine that serves images, and waits while it is silent. If the machine ceases to be listed
+ * meanwhile, this warns that its images are not known, and *ret is NULL. */
+int app_await_engine(const App *app, const char *machine, DockerClient **ret);
 
 /* fleet_client_get_volumes(). */
 int app_get_volumes(const App *app, json_t **ret);

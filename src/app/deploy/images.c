@@ -48,11 +48,6 @@ static int tag(DockerClient *engine, const char *name, const char *as) {
         return answer.status >= 400 ? docker_complain(engine, &answer) : 0;
 }
 
-static int pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
-        engine->lends = true;
-        return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
-}
-
 int app_provide_image(DockerClient *engine, const char *use, const char *platform) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
@@ -60,7 +55,7 @@ int app_provide_image(DockerClient *engine, const char *use, const char *platfor
         code = inspect(engine, use, &answer);
         if (code != 0)
                 return code;
-        return answer.status == 200 ? 0 : pull_image(engine, use, platform, true);
+        return answer.status == 200 ? 0 : app_pull_image(engine, use, platform, true);
 }
 
 /* The machine that built last has the cache, and only a build from the cache gives the same image again. */
@@ -126,7 +121,7 @@ static int copy_to(Resolver *resolver, const char *holder, const char *machine, 
         if (!str_equals(resolver->awaited ?: "", holder) && app_await_image_server(resolver->app, holder) != 0)
                 return UI_FAILED;
         resolver->awaited = holder;
-        return pull_image(engine, use, json_text(image, "platform"), true);
+        return app_pull_image(engine, use, json_text(image, "platform"), true);
 }
 
 /* `holder` is the machine that has the image. Another one that is on must get it, if there is one. */
@@ -188,14 +183,15 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
         const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
 
         for (size_t i = 0; i < resolver->servers.length; i++) {
-                _cleanup_docker_ DockerClient *other =
-                        i > 0 ? app_engine_try(resolver->app, resolver->servers.items[i]) : NULL;
-                DockerClient *engine = i > 0 ? other : resolver->engine;
+                _cleanup_docker_ DockerClient *other = NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code = engine ? inspect(engine, name, &answer) : 0;
+                DockerClient *engine;
 
-                if (code != 0 && i == 0)
-                        return code;
+                if (i > 0 && app_await_engine(resolver->app, resolver->servers.items[i], &other) != 0)
+                        return UI_FAILED;
+                engine = i > 0 ? other : resolver->engine;
+                if (engine && inspect(engine, name, &answer) != 0)
+                        return UI_FAILED;
                 if (answer.status != 200 || (*platform && !strstr(platform, json_text(answer.json, "Architecture"))))
                         continue;
                 return only_loaded && find_digest(answer.json, name)
@@ -217,7 +213,7 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
                 return ui_fail(resolver->app->ui, "no machine has the image %s, and its pull_policy is never", name);
         ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         resolver->app->ui->flush();
-        if (pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
+        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
                 code = inspect(resolver->engine, name, &answer);
                 return code ?: fix(resolver, resolver->engine, resolver->first, wanted, answer.json, ret);
         }

@@ -12,6 +12,7 @@ app_deploy_sources = files(
   'prune.c',
   'records.c',
   'running.c',
+  'supply.c',
   'takeover-files.c',
   'takeover-sites.c',
   'takeover.c',

@@ -1,6 +1,7 @@
 /* Moves an application from its current version to another, and says how that has ended. */
 #include "app/deploy/engine.h"
 #include "app/deploy/event.h"
+#include "app/deploy/supply.h"
 #include "app/publish.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -172,7 +173,8 @@ int app_switch(App *app, AppChange *change) {
         change->request.crowded = &app->crowded;
         if (!change->request.homes)
                 change->request.homes = &app->pins;
-        if (app_drive(app, change) != 0)
+        if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0 ||
+            app_drive(app, change) != 0)
                 return CLI_FAILED;
         if (change->result.outcome == ROLLOUT_FAILED)
                 return report_failure(app);

@@ -1,6 +1,7 @@
 /* cordon, uncordon, drain, rebalance: what people order of machines. */
 #include <unistd.h>
 
+#include "app/deploy/supply.h"
 #include "base/json.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/fleet/dry-run.h"
@@ -182,10 +183,27 @@ static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringL
         return code ?: fleet_warn_of_listed(group, json_object_get(units, id), told) ?: set_state(group, id, "draining");
 }
 
+/* A release that cannot preview a drain has no applications either. */
+static int supply_drain(FleetGroup *group, const StringList *ids) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        FleetRequest request = {.method = "GET", .takes_refusals = true};
+
+        for (size_t i = 0; i < ids->length; i++)
+                (void)buffer_printf(&target, "%smachine=%s", i ? "&" : "/faering/v1/whatif/drain?", ids->items[i]);
+        request.target = buffer_string(&target);
+        if (fleet_check(group, fleet_client_send(&group->client, &request, &answer, &group->error)) != 0)
+                return CLI_FAILED;
+        if (answer.status >= 500)
+                return fleet_complain_answer(group, &answer);
+        return app_supply_moves(&group->client, fleet_ui(group),
+                                json_object_get(json_array_get(json_object_get(answer.json, "losses"), 0), "units"));
+}
+
 static int drain_units(FleetGroup *group, const StringList *ids, bool no_block) {
         _cleanup_string_list_ StringList told = {0};
         json_auto_t *units = json_object();
-        int code = 0, result = CLI_OK;
+        int code = supply_drain(group, ids), result = CLI_OK;
 
         for (size_t i = 0; code == 0 && i < ids->length; i++)
                 code = begin_drain(group, ids->items[i], units, &told);
@@ -309,6 +327,14 @@ static int check_moved(FleetGroup *group, json_t *moves) {
         return result;
 }
 
+static int supply_rebalance(FleetGroup *group) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (fleet_request_own(group, "GET", "/faering/v1/rebalance", NULL, "moves", &answer) != 0)
+                return CLI_FAILED;
+        return app_supply_moves(&group->client, fleet_ui(group), json_object_get(answer.json, "moves"));
+}
+
 int fleet_verb_rebalance(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList told = {0};
@@ -324,6 +350,8 @@ int fleet_verb_rebalance(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
+        if (!dry && supply_rebalance(group) != 0)
+                return CLI_FAILED;
         code = fleet_request_own(group, dry ? "GET" : "POST", "/faering/v1/rebalance", NULL, "moves", &answer);
         if (code != 0)
                 return code;

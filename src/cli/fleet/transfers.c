@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "app/deploy/supply.h"
 #include "base/json.h"
 #include "cli/fleet/volumes.h"
 #include "fleetclient/copies.h"
@@ -43,10 +44,30 @@ static int post(FleetGroup *group, const json_t *order, JsonAnswer *ret) {
         return ret->status < 300 && !*json_text(ret->json, "kind") ? fleet_complain_foreign(group, ret) : 0;
 }
 
+/* The new home gets the images first. If the move is refused, the order itself says why. */
+static int supply_move(FleetGroup *group, const json_t *order) {
+        json_auto_t *plan = NULL, *all = NULL, *moves = json_array();
+        const json_t *name, *unit;
+        Error refusal;
+        size_t i, k;
+
+        if (fleet_transfer_check(group, order, &plan, &refusal) != 0 || fleet_get_volumes(group, &all) != 0)
+                return CLI_FAILED;
+        json_array_foreach (json_object_get(plan, "volumes"), i, name)
+                json_array_foreach (json_object_get(fleet_find_volume(all, json_as_text(name)), "users"), k, unit)
+                        if (json_array_append_new(moves, json_pack("{s:O, s:s, s:b}", "unit", unit, "to",
+                                                                   json_text(plan, "to"), "withGroup", true)) < 0)
+                                return fleet_fail(group, "out of memory");
+        return app_supply_moves(&group->client, fleet_ui(group), moves);
+}
+
 int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = post(group, order, &answer);
+        int code = str_equals(json_text(order, "kind"), "move") ? supply_move(group, order) : 0;
 
+        if (code != 0)
+                return code;
+        code = post(group, order, &answer);
         if (code != 0)
                 return code;
         if (answer.status >= 300)

@@ -1,0 +1,143 @@
+/* A unit would fetch its image itself, but only after its predecessor has stopped, and perhaps in vain. */
+#include "app/deploy/supply.h"
+
+#include "app/deploy/engine.h"
+#include "base/json.h"
+#include "fleetclient/names.h"
+
+/* `machine` NULL: that of the daemon. `done` has those that were seen to. */
+static int supply(const App *app, const Service *service, const char *machine, StringList *done) {
+        const ServiceImage *image = &service->image;
+        const MachineLabel label = fleet_machine_label(machine ? machine : "the cluster");
+        _cleanup_free_ char *key = str_printf("%s %s", label.text, image->use);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_docker_ DockerClient *engine = NULL;
+
+        if (key && string_list_contains(done, key))
+                return 0;
+        if (string_list_take(done, take_ptr(key)) < 0)
+                return app_out_of_memory(app);
+        if (app_engine_open(app, machine, &engine) == 0 &&
+            docker_ask_about(engine, "GET", "images", image->use, "/json", NULL, &answer) == 0) {
+                if (answer.status == 200)
+                        return 0;
+                ui_remark(app->ui, "Fetching the image of %s%s%s\n", service->name, machine ? " on " : "",
+                          machine ? label.text : "");
+                app->ui->flush();
+                if (app_pull_image(engine, image->use, image->platform, true) == 0)
+                        return 0;
+        }
+        return ui_fail(app->ui, "%s cannot get the image of %s of %s, so nothing was stopped", label.text,
+                       service->name, app->name);
+}
+
+static bool has_other_image(const Version *version, const Service *service) {
+        const Service *old = version_service(version, service->name);
+
+        return version && (!old || !str_equals(old->image.use, service->image.use));
+}
+
+int app_supply_version(App *app, const Version *version, bool checks_all) {
+        _cleanup_string_list_ StringList done = {0};
+
+        version_foreach (version, service) {
+                bool has_machine = false;
+
+                if (!has_other_image(app->state.current, service) && !has_other_image(app->state.pending, service))
+                        continue;
+                instances_foreach (&app->state.instances, instance) {
+                        if (!instance->is_present || instance->is_one_off ||
+                            !str_equals(instance->service.text, service->name))
+                                continue;
+                        has_machine = true;
+                        if (supply(app, service, instance->machine, &done) != 0)
+                                return UI_FAILED;
+                }
+                if (checks_all && !has_machine && app_replicas(app, service) > 0 &&
+                    supply(app, service, NULL, &done) != 0)
+                        return UI_FAILED;
+        }
+        return 0;
+}
+
+/* While a change is unfinished, the unit may be of either version. */
+static int supply_instance(const App *app, const Instance *instance, const char *to, StringList *done) {
+        const Service *services[] = {version_service(app->state.current, instance->service.text),
+                                     version_service(app->state.pending, instance->service.text)};
+        const UnitVerdict verdict = application_verdict(&app->state, instance);
+
+        for (size_t i = 0; i < ARRAY_SIZE(services) && !instance->is_timer && verdict_is_running(&verdict); i++)
+                if (services[i] && supply(app, services[i], to, done) != 0)
+                        return UI_FAILED;
+        return 0;
+}
+
+static bool is_in_group(const App *app, const Instance *instance) {
+        const Service *service = application_service(&app->state, instance->service.text);
+
+        return service && service_shares_machine(service);
+}
+
+/* A move of volumes names only their users, and the rest of their group goes along. */
+static int supply_for_move(const App *app, const json_t *move, StringList *done) {
+        const Instance *moved = app_unit(app, json_text(move, "unit"));
+
+        if (!moved->exists || !*json_text(move, "to") || json_flag(move, "homeless"))
+                return 0;
+        instances_foreach (&app->state.instances, instance) {
+                const bool goes_along = json_flag(move, "withGroup") && str_equals(instance->machine, moved->machine) &&
+                                        is_in_group(app, moved) && is_in_group(app, instance);
+
+                if ((instance == moved || goes_along) &&
+                    supply_instance(app, instance, json_text(move, "to"), done) != 0)
+                        return UI_FAILED;
+        }
+        return 0;
+}
+
+/* The names of an application's units begin with its own, and have an instance. */
+static bool may_have_unit(const char *app, const json_t *moves) {
+        const json_t *move;
+        size_t i;
+
+        json_array_foreach (moves, i, move)
+                if (str_starts_with(json_text(move, "unit"), app) && strchr(json_text(move, "unit"), '@'))
+                        return true;
+        return false;
+}
+
+static int supply_application(App *app, const json_t *moves, StringList *done) {
+        const json_t *move;
+        size_t i;
+
+        if (app_read(app, false) != 0)
+                return UI_FAILED;
+        json_array_foreach (moves, i, move)
+                if (supply_for_move(app, move, done) != 0)
+                        return UI_FAILED;
+        return 0;
+}
+
+int app_supply_moves(FleetClient *fleet, const Ui *ui, const json_t *moves) {
+        _cleanup_json_answer_ JsonAnswer heads = {0};
+        _cleanup_string_list_ StringList done = {0};
+        const App asker = {.fleet = fleet, .ui = ui};
+        const json_t *head;
+        size_t i;
+
+        if (!may_have_unit("", moves))
+                return 0;
+        if (app_send(&asker,
+                     &(FleetRequest){.method = "GET", .target = "/faering/v1/applications", .takes_refusals = true},
+                     &heads) != 0)
+                return UI_FAILED;
+        if (heads.status != 200 && heads.status != 404) /* 0.2.0 has no applications */
+                return app_fail_refused(&asker, &heads);
+        json_array_foreach (json_object_get(heads.json, "records"), i, head) {
+                _cleanup_app_ App app = {.fleet = fleet, .ui = ui, .name = json_text(head, "name")};
+
+                if (may_have_unit(app.name, moves) && supply_application(&app, moves, &done) != 0)
+                        return UI_FAILED;
+        }
+        return 0;
+}

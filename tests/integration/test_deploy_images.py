@@ -1,0 +1,121 @@
+"""The cluster keeps the images that no registry has, brings an image before it stops anything, and removes only its own."""
+import json
+import os
+from collections.abc import Iterator
+
+import pytest
+from applications import BUSYBOX, Application, prepare, service
+from fleets import wait_for
+from machines import Machines
+
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+
+NAMES = ("m1", "m2", "m3")
+TAGS = "docker images --format '{{.Repository}}:{{.Tag}}'"
+
+
+@pytest.fixture(name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("images")) as machines:
+        yield prepare(machines)
+
+
+def status(machines: Machines, machine: str = "m1") -> dict:
+    return json.loads(machines.sh(machine, "faering status --json"))
+
+
+def holders(machines: Machines, machine: str = "m1") -> list[set[str]]:
+    return [set(image["holders"]) for image in status(machines, machine)["images"]]
+
+
+def built(machines: Machines, name: str, **keys: object) -> Application:
+    web = service(build=".", **keys)
+    if web["image"] == "bb":
+        del web["image"]
+    return edition(Application(machines, name, {"web": web}, volumes={"rows": {}}), "first")
+
+
+def edition(app: Application, text: str, base: str = "bb") -> Application:
+    app.write("Dockerfile", f"FROM {base}\nRUN echo {text} >/edition\n")
+    return app
+
+
+def engine(machines: Machines, machine: str, verb: str) -> None:
+    assert machines.init(machine, "POST", f"units/faering-containers.service/{verb}")[0] == 200
+
+
+def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines) -> None:
+    for machine in ("m2", "m3"):
+        engine(three, machine, "stop")
+    app = built(three, "site", **{"x-faering": {"machines": ["m1"]}})
+    assert "exists only on m1" in app.deploy()
+    edition(app, "second").deploy()
+    wait_for("m1 has both", lambda: holders(three) == [{"m1"}, {"m1"}])
+    assert any("on only one machine" in note and "web of site on m1" in note for note in status(three)["notes"])
+    lost = three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1")
+    assert lost.returncode == 1 and "The image of web of site would be lost" in lost.stdout, lost.stdout
+
+    engine(three, "m2", "start")
+    wait_for("m2 has fetched both", lambda: holders(three) == [{"m1", "m2"}] * 2)
+    assert "The image of web of site would be left only on m2" in three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1").stdout
+
+    engine(three, "m3", "start")
+    three.pull_plug("m1")
+    wait_for("m3 has taken the place of m1", lambda: holders(three, "m2") == [{"m2", "m3"}] * 2, 120)
+    three.sh("m3", f"docker rmi $({TAGS})")
+    wait_for("m3 has fetched them again", lambda: three.sh("m3", TAGS).count("faering.invalid/app:site.") == 2)
+
+
+def test_a_rollback_and_a_move_stop_nothing_without_the_image(three: Machines) -> None:
+    app = built(three, "shop", volumes=["rows:/rows"])
+    app.deploy()
+    earlier = app.inspect("web.1")["Config"]["Image"]
+    edition(app, "second").deploy()
+    starts, home = app.starts(), app.home()
+    other = next(name for name in NAMES if name != home)
+
+    engine(three, other, "stop")
+    done = three.run("m1", "faering", "volume", "move", "shop_rows", other, "--yes")
+    assert done.returncode == 1 and f"{other} cannot get the image of web of shop, so nothing was stopped" in done.stderr, done.stderr
+    engine(three, other, "start")
+
+    def remove_earlier() -> bool:
+        for name in NAMES:
+            three.run(name, "docker", "rmi", earlier)
+        return any("earlier version whose image" in note for note in status(three)["notes"])
+
+    wait_for("no machine has the earlier image", remove_earlier)
+    done = three.run("m1", "faering", "app", "rollback", "shop", "--yes")
+    assert done.returncode == 1 and "so nothing was stopped" in done.stderr, done.stderr
+    assert app.starts() == starts and status(three)["ok"]
+
+    three.sh("m1", f"faering volume move shop_rows {other} --yes")
+    assert app.home() == other and app.sh("web", "cat /edition") == "second"
+
+
+def test_what_a_deploy_has_fetched_goes_with_its_last_application_and_the_users_stays(three: Machines) -> None:
+    """m3 serves as the registry: its images are there under names whose registry does not answer."""
+    three.sh("m3", BUSYBOX)
+    for name in ("pulled", "base", "wanted"):
+        three.sh("m3", f"tar -C /root/bb -c . | docker import -c 'ENV A={name}' - localhost:1/{name}")
+    first = edition(built(three, "first", image="named:1"), "first", "localhost:1/base")
+    first.services.update(pulled=service(image="localhost:1/pulled", pull_policy="always"), wanted=service(image="localhost:1/wanted", pull_policy="always"),
+                          loaded=service())
+    second = Application(three, "second", {"pulled": service(image="localhost:1/pulled")})
+    first.deploy()
+    second.deploy()
+    assert set(three.sh("m1", TAGS).split()) >= {"named:1", "localhost:1/base:latest", "localhost:1/pulled:latest", "localhost:1/wanted:latest"}
+    three.sh("m1", "docker pull localhost:1/wanted")
+
+    def own(machine: str) -> set[str]:
+        return {tag for tag in three.sh(machine, TAGS).split() if not tag.startswith("faering.invalid/app:second.")}
+
+    three.pull_plug("m2")
+    wait_for("m2 has gone", lambda: three.sh("m1", "fleetctl list-machines --no-legend").count("\n") == 2)
+    first.app("remove", "--yes")
+    wait_for("m1 has only what is needed", lambda: own("m1") == {"bb:latest", "localhost:1/pulled:latest", "localhost:1/wanted:latest"})
+    second.app("remove", "--yes")
+    wait_for("m1 has only the user's", lambda: set(three.sh("m1", TAGS).split()) == {"bb:latest", "localhost:1/wanted:latest"})
+    three.up("m2")
+    wait_for("m2 has caught up", lambda: three.run("m2", "sh", "-c", "docker images -q && docker ps -aq && echo all").stdout == "all\n")
+    wait_for("m3 has what it had", lambda: set(three.sh("m3", TAGS).split()) == {"bb:latest", *(f"localhost:1/{name}:latest" for name in ("pulled", "base", "wanted"))})
