@@ -95,6 +95,9 @@ int fleet_wait_unloaded(FleetLook *look, const char *name, const FleetWaiting *w
 /* Waits until the unit is neither in the registry nor on any machine. */
 int fleet_wait_destroyed(FleetLook *look, const char *name, const FleetWaiting *waiting);
 
+/* Says so if the unit waits for a container engine to end its container, and returns whether it does. */
+bool fleet_tell_if_engine_is_awaited(FleetGroup *group, const char *name);
+
 VerbRun fleet_verb_cat;
 VerbRun fleet_verb_cordon;
 VerbRun fleet_verb_destroy;

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "cli/fleet/look.h"
+#include "fleet/unit/state.h"
 
 enum { LOOK_MSEC = 50, WINDOW_SEC = 2, ACTIVE_SEC = 2, SETTLE_MSEC = 100, WAIT_SEC_MAX = 20, TELL_SEC = 2 };
 
@@ -17,6 +18,29 @@ typedef struct Wait {
         Usec tell;                /* when people are told why it takes so long; 0: they were, or are not to be */
 } Wait;
 
+static bool awaits_end(const Wait *wait) {
+        return str_equals(wait->until, "stopped") || str_equals(wait->until, "gone");
+}
+
+bool fleet_tell_if_engine_is_awaited(FleetGroup *group, const char *name) {
+        json_auto_t *states = NULL;
+        const json_t *state;
+        size_t i;
+
+        (void)fleet_list(group, "state", "states", &states);
+        json_array_foreach (states, i, state)
+                if (str_equals(json_text(state, "name"), name) && str_equals(json_text(state, "systemdSubState"), SUB_CONTAINER)) {
+                        fleet_complain(group, "%s is " PROGRESS_CONTAINER " on %s", name, json_text(state, "machineID"));
+                        return true;
+                }
+        return false;
+}
+
+static void tell_engine(Wait *wait) {
+        if (awaits_end(wait) && wait->tell && clock_monotonic() >= wait->tell)
+                wait->tell = fleet_tell_if_engine_is_awaited(wait->look->group, wait->name) ? 0 : clock_monotonic() + TELL_SEC * USEC_PER_SEC;
+}
+
 /* Sleeps until the next look. False when the time is over. */
 static bool wait_more(Wait *wait) {
         Usec now = clock_monotonic(), left = wait->end ? wait->end - min_of(wait->end, now) : USEC_INFINITY;
@@ -24,6 +48,7 @@ static bool wait_more(Wait *wait) {
 
         if (left == 0)
                 return false;
+        tell_engine(wait);
         if (wait->tell && (wait->tell <= now || wait->tell - now < left))
                 left = wait->tell > now ? wait->tell - now : 0;
         if (wait->asked || look->many || look->polls)
@@ -43,7 +68,7 @@ static Wait wait_begin(FleetLook *look, const char *name, const char *until, uin
         Usec now = clock_monotonic();
         Wait wait = {.look = look, .name = name, .until = until, .end = seconds ? now + seconds * USEC_PER_SEC : 0};
 
-        if (!look->group->old && (str_equals(until, "launched") || str_equals(until, "loaded")))
+        if (!look->group->old && (str_equals(until, "launched") || str_equals(until, "loaded") || awaits_end(&wait)))
                 wait.tell = now + TELL_SEC * USEC_PER_SEC;
         if (!look->many && !look->polls && !json_object_get(look->units, name))
                 (void)wait_more(&wait);
@@ -112,7 +137,7 @@ static void tell_why(Wait *wait, json_t *unit) {
         _cleanup_free_ char *target = NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
-        if (!wait->tell || clock_monotonic() < wait->tell)
+        if (!wait->tell || clock_monotonic() < wait->tell || awaits_end(wait))
                 return;
         wait->tell = 0;
         if (*json_text(unit, "machineID") && !fleet_unit_has_key(unit, "Needs"))
