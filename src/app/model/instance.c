@@ -27,9 +27,7 @@ static Instance read_instance(const char *app, const json_t *row) {
                 .unit = json_text(row, "name"),
                 .hash = json_text(row, "hash"),
                 .is_timer = str_ends_with(json_text(row, "name"), ".timer"),
-                .desired = str_equals(desired, "launched") ? UNIT_LAUNCHED
-                           : str_equals(desired, "loaded") ? UNIT_LOADED
-                                                           : UNIT_INACTIVE,
+                .desired = UNIT_INACTIVE,
                 .machine = json_text(row, "machine"),
                 .address = json_text(row, "address"),
                 .is_present = json_flag(row, "present"),
@@ -48,6 +46,7 @@ static Instance read_instance(const char *app, const json_t *row) {
                 .row = row,
         };
 
+        (void)unit_state_from_string(desired, &instance.desired, NULL);
         instance.service = instance_service_of(app, instance.unit, &instance.number);
         instance.is_one_off = instance.number == 0 || instance.number > APP_REPLICAS_MAX;
         return instance;
