@@ -61,7 +61,7 @@ def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines
 
     engine(three, "m3", "start")
     three.pull_plug("m1")
-    wait_for("m3 has taken the place of m1", lambda: holders(three, "m2") == [{"m2", "m3"}] * 2, 120)
+    wait_for("m3 has taken the place of m1", lambda: holders(three, "m2") == [{"m2", "m3"}] * 2, seconds=120)
     three.sh("m3", f"docker rmi $({TAGS})")
     wait_for("m3 has fetched them again", lambda: three.sh("m3", TAGS).count("faering.invalid/app:site.") == 2)
 

@@ -1,6 +1,6 @@
 """An application's container ends with its unit, also if the engine was away then, and other writers of its data are named.
 
-tests/sim-fleet/deploys.c tries the agent's decisions under faults. test_hosts_deploy_images.py runs these tests with systemd, too.
+tests/sim-fleet/deploys.c tries the agent's decisions under faults. test_hosts_deploy_writers.py runs these tests with systemd, too.
 """
 import json
 import os
@@ -12,10 +12,13 @@ from pathlib import Path
 import pytest
 from applications import Application, prepare, service
 from dockerd import Dockerd
+from fleets import wait_for
 from machines import Machines
 from stock import Docker
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+
+WRAPPER = "/usr/local/sbin/faering"
 
 
 
@@ -53,13 +56,17 @@ def test_a_container_keeps_its_files_through_a_stop_and_leaves_with_its_unit(thr
 
 @contextmanager
 def without_engine(machines: Machines, machine: str, command: list[str], waiting: str) -> Iterator[None]:
-    """The command on m1 says `waiting` before the block, and succeeds once the engine is back after it."""
+    """The command on m1 says `waiting` before the block, and succeeds once the engine is back after it.
+    The unit's client is killed and its ExecStopPost= fails, so the container outlasts its unit."""
     engine(machines, machine, "stop")
+    machines.sh(machine, f"""printf '#!/bin/sh\\n[ "$1 $2" != "containers stop" ] && exec %s "$@"\\n' $(command -v faering) >{WRAPPER}; chmod +x {WRAPPER}
+        kill -KILL $(pgrep -f '^[a-z/]*faering containers run')""")
     with subprocess.Popen(machines.command("exec", "m1", "--", *command), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         try:
             assert any(waiting in line for line in process.stdout)
             yield
         finally:
+            machines.sh(machine, f"rm {WRAPPER}")
             engine(machines, machine, "start")
         said = process.communicate()[0]
     assert process.returncode == 0, said
@@ -82,6 +89,19 @@ def test_a_unit_that_is_destroyed_while_the_engine_is_away_takes_its_container_a
         with without_engine(three, home, ["faering", "fleet", "destroy", "gone-main@1.service"], f"to end its last container on {home}"):
             three.sh(home, "pgrep -f '[s]leep 86400'")
         assert not containers(three, home, "gone")
+
+
+def test_a_machine_whose_engine_is_away_can_be_drained(three: Machines) -> None:
+    with Application(three, "flee", {"main": service()}) as app:
+        app.deploy()
+        home = app.home()
+        engine(three, home, "stop")
+        try:
+            three.sh("m1", f"faering machine drain {home}")
+        finally:
+            engine(three, home, "start")
+            three.sh("m1", f"faering machine uncordon {home}")
+        wait_for("the container has gone", lambda: not containers(three, home, "flee"))
 
 
 def test_status_names_another_container_that_writes_to_a_volume(three: Machines) -> None:
@@ -111,5 +131,5 @@ def test_status_names_a_container_of_dockerd(three: Machines, tmp_path: Path) ->
     dockerd.options = ("--host", f"unix:///proc/{three.status()['m1']['pid']}/root/run/docker.sock")
     with dockerd, Application(three, "old", {"db": service(volumes=[f"{data}:/data"], **{"x-faering": {"machines": ["m1"]}})}) as app:
         app.deploy()
-        Docker(dockerd, tmp_path)("run", "-d", "--init", "--name", "before", "-v", f"{data}:/data", "busybox", "sleep", "1000")
+        Docker(dockerd, tmp_path)("run", "-d", "--pull", "never", "--stop-timeout", "0", "--name", "before", "-v", f"{data}:/data", "bb", "sleep", "1000")
         assert [one["text"] for one in status(three)["problems"]] == [f"The container before of dockerd on m1 writes to volume {data}, which an application uses."]

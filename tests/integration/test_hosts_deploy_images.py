@@ -1,28 +1,15 @@
-"""Built images in a cluster of `faering cluster` that grows and shrinks, and the tests of test_deploy_writers.py with systemd."""
+"""Built images in a cluster of `faering cluster` that grows, and then loses its first machine."""
 import json
 import re
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import BUSYBOX, prepare
-from host_machines import HostMachines, host_machines
+from applications import BUSYBOX
+from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
 from test_deploy_images import built, holders
-from test_deploy_writers import (  # pylint: disable=unused-import
-    test_a_container_keeps_its_files_through_a_stop_and_leaves_with_its_unit,
-    test_a_stop_waits_for_an_engine_that_is_away_and_says_so,
-    test_a_unit_that_is_destroyed_while_the_engine_is_away_takes_its_container_along,
-    test_status_names_another_container_that_writes_to_a_volume,
-)
 
 pytestmark = [needs_hosts, pytest.mark.variant]
-
-
-@pytest.fixture(scope="module", name="three")
-def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
-    with host_machines(tmp_path_factory.mktemp("writers")) as machines:
-        yield prepare(machines)
 
 
 def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(tmp_path: Path) -> None:
@@ -37,11 +24,12 @@ def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(
         app.deploy()
         wait_until("m1 says that it has the image", lambda: holders(machines) == [{"m1"}])
 
-        machines.sh("m2", "systemctl mask --runtime --now faering-containers")
+        machines.sh("m2", "nft 'add table inet held; add chain inet held out { type filter hook output priority 0; }; add rule inet held out tcp dport 2374 reject'")
         machines.sh("m2", re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
+        wait_until("status says why there is no second copy", lambda: "m2 fails to take a copy" in machines.sh("m1", "faering status"))
         left = machines.run("m1", "faering", "cluster", "leave")
         assert left.returncode != 0 and "Only m1 has images of these applications, which are in no registry: site" in left.stdout + left.stderr, left
-        machines.sh("m2", "systemctl unmask --runtime faering-containers; systemctl start faering-containers")
+        machines.sh("m2", "nft delete table inet held")
 
         machines.sh("m3", re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
         wait_until("all vote", lambda: json.loads(machines.sh("m1", "faering status --json"))["cluster"]["voters"] == 3)

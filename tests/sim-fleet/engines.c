@@ -31,9 +31,11 @@ void container_engine_start(ContainerEngine *engine, const char *unit) {
 
 static void answer_listing(ContainerEngine *engine) {
         ServiceContainer found[CONTAINERS_MAX];
-        ServiceListing listing = {.containers = found, .problem = engine->is_away ? AWAY : NULL};
+        ServiceListing listing = {.containers = found,
+                                  .is_whole = !engine->is_away || engine->has_files,
+                                  .problem = engine->is_away ? AWAY : NULL};
 
-        for (size_t i = 0; i < CONTAINERS_MAX && !engine->is_away; i++) {
+        for (size_t i = 0; i < CONTAINERS_MAX && listing.is_whole; i++) {
                 const Container *container = &engine->containers[i];
 
                 if (*container->unit)
@@ -96,5 +98,6 @@ void container_engine_cancel(ContainerEngine *engine) {
 }
 
 void container_engine_init(ContainerEngine *engine, Machine *machine) {
-        *engine = (ContainerEngine){.machine = machine, .answer = TIMER_INIT(on_answer)};
+        *engine = (ContainerEngine){
+                .machine = machine, .has_files = machine->world->seed % 3 > 0, .answer = TIMER_INIT(on_answer)};
 }

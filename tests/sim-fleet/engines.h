@@ -14,6 +14,7 @@ typedef struct Container {
 typedef struct ContainerEngine {
         Machine *machine;
         bool is_away;
+        bool has_files; /* that tell of its containers while it is away, as ours has and dockerd has not */
         Container containers[CONTAINERS_MAX];
         unsigned made;
 

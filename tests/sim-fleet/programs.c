@@ -242,7 +242,9 @@ static void stop_program(Program *program, bool has_ended) {
                 note_work(program);
         program->is_stopping = true;
         program->pid = has_ended ? 0 : program->pid;
-        if (has_ended && !program->waits && !host_of(program->machine)->engine.is_away)
+        /* A client can stop its container without the engine, unless it is killed first. */
+        if (has_ended && !program->waits &&
+            (!host_of(program->machine)->engine.is_away || random_chance(&world->programs->chance, 1, 2)))
                 end_container(program);
         world_cancel(world, &program->end);
         if (world->programs->forbids_gaps && !programs_serve(world))

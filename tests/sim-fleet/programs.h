@@ -31,7 +31,7 @@ void programs_watch_load(Machine *machine, const char *name, Slice text, const c
 void programs_watch_unit(Machine *machine, const char *name, const SupervisorState *state);
 void programs_watch_power_off(Machine *machine);
 
-/* While its container engine is away, a machine's containers neither start nor stop, whatever their units do. */
+/* While its container engine is away, a machine's containers do not start, and may outlive their units. */
 void programs_set_engine(Machine *machine, bool is_away);
 
 /* The unit of a container that runs without it, or lies on a machine that the unit has left. NULL: there is none. */

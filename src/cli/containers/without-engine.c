@@ -2,18 +2,15 @@
 #include "cli/containers/without-engine.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/json.h"
-#include "base/volume-files.h"
+#include "containers/shim/engine-files.h"
 #include "containers/shim/protocol.h"
 #include "unitfile/value.h"
 
@@ -22,8 +19,6 @@ enum {
         GRACE_SEC = 10, /* Docker's default */
         SIGNAL_TEXT_MAX = 32,
 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 static bool addresses_own_engine(const ContainersGroup *group) {
         return !group->docker->endpoint_text || !*group->docker->endpoint_text ||
@@ -48,46 +43,29 @@ bool containers_must_stop_without_engine(ContainersGroup *group) {
 
 /* ---- finding the container ---- */
 
-/* The containers lie beside the volumes, wherever the engine's settings have put both. */
-static DIR *open_containers(void) {
-        _cleanup_free_ char *path = NULL;
-        char volumes[PATH_MAX] = "";
+typedef struct Search {
+        const char *name;
+        json_t *record;
+        int shim;
+} Search;
 
-        if (readlink(ENGINE_RUN_DIR "/" VOLUMES_LINK, volumes, sizeof(volumes) - 1) < 0 || volumes[0] != '/')
-                return NULL;
-        *strrchr(volumes, '/') = '\0';
-        path = str_printf("%s/containers", volumes);
-        return path ? opendir(path) : NULL;
-}
+static int take_if_named(void *userdata, const char *id, int folder, json_t *record) {
+        Search *search = userdata;
 
-/* Returns the connection, or a negative errno if the container does not run. */
-static int connect_to_shim(int folder) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-        /* The real path is too long for an address. */
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" SHIM_SOCKET, folder);
-        if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-                return -errno;
-        return take_fd(fd);
+        if (!str_equals(json_text(record, "Name"), search->name) && !str_equals(id, search->name))
+                return 0;
+        search->record = json_incref(record);
+        search->shim = engine_files_connect(folder, 0);
+        return 1;
 }
 
 /* Returns the connection to the container's shim, and its record. */
 static int find_container(const char *name, json_t **ret_record) {
-        _cleanup_(closedirp) DIR *containers = open_containers();
-        const struct dirent *entry;
+        Search search = {.name = name, .shim = -ENOENT};
 
-        while (containers && (entry = readdir(containers))) {
-                _cleanup_close_ int folder = openat(dirfd(containers), entry->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-                _cleanup_close_ int file = folder < 0 ? -1 : openat(folder, "config.json", O_RDONLY | O_CLOEXEC);
-                json_auto_t *record = file < 0 ? NULL : json_loadfd(file, JSON_ALLOW_NUL, NULL);
-
-                if (!record || (!str_equals(json_text(record, "Name"), name) && !str_equals(entry->d_name, name)))
-                        continue;
-                *ret_record = take_ptr(record);
-                return connect_to_shim(folder);
-        }
-        return -ENOENT;
+        (void)engine_files_walk(take_if_named, &search);
+        *ret_record = search.record;
+        return search.shim;
 }
 
 /* ---- stopping it ---- */

@@ -90,6 +90,7 @@ typedef struct AgentStays {
         Map all; /* unit name → Stay */
         bool is_enabled;
         bool is_complete; /* the engine has listed its containers once */
+        bool is_provisional; /* the last listing is from the engine's files, and the engine may yet start a container late */
         bool is_dormant;  /* see ServiceListing */
         bool is_asking;
         bool has_changed;

@@ -5,7 +5,7 @@
  * A "stay" is the time for which a service's container is on this machine. While the unit is stopped here, or has no
  * machine, the container must not run. Once the unit is destroyed or placed elsewhere, the container is removed.
  *
- * Only the engine's answer counts. Until it has come, the unit stays loaded and is reported as "deactivating", so all
+ * Only a listing counts. Until one shows the end, the unit stays loaded and is reported as "deactivating", so all
  * who wait for the end of a unit also wait for its container. Only the mirror says that a unit has left. The agent
  * runs after the mirror has shown this daemon's registration, which a majority has taken.
  */
@@ -87,6 +87,11 @@ static bool is_settled(const Stay *stay) {
         return stay->is_known && !needs_ending(stay);
 }
 
+/* A container that has stopped and cannot be removed now keeps nobody waiting, but for the unit's next start here. */
+static bool has_ended(const Stay *stay) {
+        return is_settled(stay) || (stay->is_known && !stay->runs && stay->has_failed);
+}
+
 static bool is_elsewhere(const Agent *agent, const char *name) {
         const RegistryUnit *unit = registry_unit(agent->registry, name);
 
@@ -146,15 +151,16 @@ static void on_listed(void *userdata, const ServiceListing *listing) {
 
         stays->is_dormant = listing->is_dormant;
         end_call(agent, listing->problem);
-        if (listing->problem)
+        if (!listing->is_whole)
                 return;
         stays->is_complete = true;
+        stays->is_provisional = listing->problem;
         map_foreach (&stays->all, entry) {
                 Stay *stay = entry->value;
 
                 stay->is_known = stay->is_asked;
                 stay->id[0] = '\0';
-                stay->has_failed = false;
+                stay->has_failed = stays->is_provisional;
                 if (stay->must_end || stay->has_left)
                         touch(agent, stay);
         }
@@ -211,7 +217,7 @@ static bool is_in_doubt(Agent *agent, const Stay *stay, bool *ret_is_over) {
         const bool is_loaded = unit && unit->loaded;
 
         if (agent->stays.is_complete)
-                *ret_is_over = !is_loaded && stay->is_known && !*stay->id;
+                *ret_is_over = !is_loaded && stay->is_known && !*stay->id && !agent->stays.is_provisional;
         else /* a machine without an engine would collect the names of all units that ever were */
                 *ret_is_over = !is_loaded && !registry_unit(agent->registry, stay->unit);
         return stay->has_failed || (!stay->is_known && rests(unit) && (stay->must_end || stay->has_left || !is_loaded));
@@ -221,7 +227,7 @@ void agent_tend_stays(Agent *agent) {
         AgentStays *stays = &agent->stays;
         _cleanup_string_list_ StringList over = {0};
         const bool is_due = stays->next > 0 && agent->now >= stays->next;
-        bool has_doubt = !stays->is_complete;
+        bool has_doubt = !stays->is_complete || stays->is_provisional;
         Stay *first = NULL;
 
         if (!stays->is_enabled || stays->is_asking || agent->leaving || !(stays->has_changed || is_due))
@@ -261,12 +267,14 @@ bool agent_stay_delays_unload(AgentUnit *unit, const RegistryUnit *wanted, const
                 return false;
         agent->stays.has_changed = true;
         note_volumes(stay, &unit->volumes);
+        if (!desired && !stay->must_end) /* somebody may have started the container by hand */
+                stay->is_asked = stay->is_known = false;
         if (!desired || (wanted->desired == UNIT_LOADED && unit->start_asked))
                 stay->must_end = true;
         else if (is_settled(stay) || (wanted->desired == UNIT_LAUNCHED && unit->in_flight != TASK_STOP))
                 stay->must_end = false;
         follow(agent, stay);
-        if (desired || is_settled(stay) || agent->leaving || agent->stays.is_dormant || !unit->loaded ||
+        if (desired || has_ended(stay) || agent->leaving || agent->stays.is_dormant || !unit->loaded ||
             !str_equals(unit->state.load, "loaded"))
                 return false;
         unit->start_asked |= !has_no_process(unit); /* what its timer has started must stop, too */
@@ -295,7 +303,7 @@ void agent_stay_describe(const AgentUnit *unit, StateRecord *record) {
         const AgentStays *stays = &unit->agent->stays;
         const Stay *stay = find_stay(unit->agent, unit->name);
 
-        if (!stay || !stay->must_end || is_settled(stay) || stays->is_dormant || !has_no_process(unit))
+        if (!stay || !stay->must_end || has_ended(stay) || stays->is_dormant || !has_no_process(unit))
                 return;
         record->active = "deactivating";
         record->sub = SUB_CONTAINER;

@@ -1,14 +1,18 @@
-/* Lists, stops and removes the containers of applications, through the API of this machine's container engine. */
+/* Lists, stops and removes the containers of applications, through the API of this machine's container engine.
+ * While our engine does not answer, its files still tell which containers there are, and which of them run. */
 #include "fleet/agent/local-services.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "app/model/names.h"
 #include "base/app-labels.h"
+#include "base/array.h"
 #include "base/json.h"
 #include "base/volume-files.h"
+#include "containers/shim/engine-files.h"
 #include "fleet/agent/local-containers.h"
 #include "fleet/agent/local-machine.h"
 
@@ -38,37 +42,76 @@ static const char *describe_failure(HttpCall *call, int r, const json_t *answer,
         return problem->text;
 }
 
-static void on_list(HttpCall *call, int r, const Error *error) {
-        LocalServices *services = &((LocalMachine *)http_call_userdata(call))->services;
-        json_auto_t *answer = r < 0 ? NULL : json_loads(http_call_body(call).data ?: "", 0, NULL);
-        _cleanup_free_ ServiceContainer *containers = calloc(json_array_size(answer) + 1, sizeof(*containers));
-        _cleanup_free_ AppName *units = calloc(json_array_size(answer) + 1, sizeof(*units));
-        ServiceListing listing = {.containers = containers};
-        Error problem = ERROR_NONE;
+/* The containers that were found so far. */
+typedef struct Found {
+        ServiceContainer *items;
+        size_t length, capacity;
+        StringList texts; /* that they borrow */
+} Found;
+
+static void found_deinit(Found *found) {
+        free(found->items);
+        string_list_deinit(&found->texts);
+}
+
+static int add_found(Found *found, const char *id, const char *name, const json_t *labels, bool runs) {
+        char **texts;
+        AppName unit;
+
+        if (!app_unit_of_container(json_text(labels, APPLICATION_LABEL), name + (*name == '/'), &unit))
+                return 0;
+        if (array_reserve(&found->items, &found->capacity, found->length + 1) < 0 ||
+            string_list_add(&found->texts, unit.text) < 0 || string_list_add(&found->texts, id) < 0)
+                return -ENOMEM;
+        texts = &found->texts.items[found->texts.length - 2];
+        found->items[found->length++] = (ServiceContainer){.unit = texts[0], .id = texts[1], .runs = runs};
+        return 0;
+}
+
+static int read_answer(const json_t *answer, Found *found) {
         const json_t *row;
         size_t i;
 
+        json_array_foreach (answer, i, row) {
+                const char *state = json_text(row, "State");
+
+                if (add_found(found, json_text(row, "Id"), json_item(json_object_get(row, "Names"), 0),
+                              json_object_get(row, "Labels"),
+                              str_equals(state, "running") || str_equals(state, "paused") ||
+                                      str_equals(state, "restarting")) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* A container runs for as long as its shim listens. */
+static int read_files(void *userdata, const char *id, int folder, json_t *record) {
+        _cleanup_close_ int shim = engine_files_connect(folder, SOCK_NONBLOCK);
+
+        return add_found(userdata, id, json_text(record, "Name"),
+                         json_object_get(json_object_get(record, "Config"), "Labels"),
+                         shim != -ENOENT && shim != -ECONNREFUSED);
+}
+
+static void on_list(HttpCall *call, int r, const Error *error) {
+        LocalServices *services = &((LocalMachine *)http_call_userdata(call))->services;
+        json_auto_t *answer = r < 0 ? NULL : json_loads(http_call_body(call).data ?: "", 0, NULL);
+        _cleanup_(found_deinit) Found found = {0};
+        ServiceListing listing = {0};
+        Error problem = ERROR_NONE;
+
         (void)error;
         services->call = NULL;
-        if (!containers || !units || !json_is_array(answer)) {
+        if (json_is_array(answer)) {
+                listing.is_whole = read_answer(answer, &found) == 0;
+                listing.problem = listing.is_whole ? NULL : "out of memory";
+        } else {
+                listing.is_whole = engine_files_walk(read_files, &found) == 0;
                 listing.problem = describe_failure(call, r, answer, &problem);
                 listing.is_dormant = r == -ENOENT && access(ENGINE_RUN_DIR, F_OK) < 0;
-                services->listed(services->userdata, &listing);
-                return;
         }
-        json_array_foreach (answer, i, row) {
-                const char *name = json_item(json_object_get(row, "Names"), 0), *state = json_text(row, "State");
-                const char *app = json_text(json_object_get(row, "Labels"), APPLICATION_LABEL);
-
-                if (!app_unit_of_container(app, name + (*name == '/'), &units[i]))
-                        continue;
-                containers[listing.count++] = (ServiceContainer){
-                        .unit = units[i].text,
-                        .id = json_text(row, "Id"),
-                        .runs = str_equals(state, "running") || str_equals(state, "paused") ||
-                                str_equals(state, "restarting"),
-                };
-        }
+        listing.containers = found.items;
+        listing.count = found.length;
         services->listed(services->userdata, &listing);
 }
 

@@ -37,7 +37,8 @@ typedef struct ServiceContainer {
 typedef struct ServiceListing {
         const ServiceContainer *containers;
         size_t count;
-        const char *problem; /* why nothing is known; NULL: the engine has answered */
+        bool is_whole;       /* false: nothing is known */
+        const char *problem; /* why the engine could end none of them; NULL: it has answered */
         bool is_dormant;     /* with a problem: no engine has run since the boot, so no container does */
 } ServiceListing;
 
