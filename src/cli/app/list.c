@@ -184,7 +184,7 @@ static Summary sum_up(const App *app) {
                         continue;
                 if (state == SHOWN_RUNNING && words.verdict.kind != VERDICT_WORKS)
                         state = words.verdict.kind == VERDICT_FAILED ? SHOWN_FAILED : SHOWN_WAITING;
-                else if (state == SHOWN_WAITING && service && *service->timer && instance->is_present)
+                if (state == SHOWN_WAITING && service && *service->timer && instance->is_present)
                         state = SHOWN_RUNNING;
                 if (!*sum.why)
                         sum.why = state == SHOWN_FAILED ? words.why : instance->waiting;
