@@ -157,6 +157,26 @@ static void heal(Story *story) {
         }
 }
 
+/* The units leave a machine and come back to it, before its engine does. */
+static void move_there_and_back(Story *story) {
+        World *world = story->world;
+        Machine *machine = &world->machines[draw(world, world->plan.machines)];
+
+        story->is_calm = false;
+        programs_set_engine(machine, true);
+        for (size_t turn = 0; turn < 2; turn++) {
+                for (size_t i = 0; i < world->plan.machines; i++) {
+                        const bool is_drained = (&world->machines[i] == machine) == (turn == 0);
+
+                        (void)registry_set_cordon(world->seen, world->machines[i].id,
+                                                  is_drained ? CORDON_DRAINING : CORDON_NONE, NULL, NULL);
+                }
+                pass(world, turn == 0 ? 60 * USEC_PER_SEC : draw(world, 40 * USEC_PER_SEC));
+        }
+        programs_set_engine(machine, false);
+        heal(story);
+}
+
 /* ---- commands ---- */
 
 static void draw_wish(Story *story, Wish *wish) {
@@ -419,6 +439,8 @@ static void run_round(Story *story) {
         if ((run_command(story, &command, &can_work) != ENDED_WELL || !story->is_calm) && draw(world, 3) > 0)
                 finish(story, &command);
         pass(world, draw(world, 2) * draw(world, 20 * USEC_PER_SEC));
+        if (draw(world, 20) == 0)
+                move_there_and_back(story);
 }
 
 static void ignore(void *userdata, const StoreReply *reply) {

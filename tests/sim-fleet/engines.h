@@ -8,7 +8,7 @@ typedef struct Container {
         char unit[32]; /* "": this place is free */
         char id[16];
         bool runs;
-        bool is_stale; /* the machine's daemon has seen the unit start elsewhere, while it did not run here */
+        bool is_stale; /* the machine's daemon has seen the unit placed elsewhere, while it did not run here */
 } Container;
 
 typedef struct ContainerEngine {

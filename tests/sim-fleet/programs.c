@@ -197,8 +197,8 @@ static void outdate_containers(const Program *program) {
                 const Machine *machine = host->machine;
                 const RegistryUnit *seen = machine->alive ? registry_unit(machine->registry, program->unit) : NULL;
 
-                if (container && machine != program->machine && !(there && there->pid > 0) && seen && !seen->source &&
-                    seen->machine && str_equals(seen->machine, program->machine->id) && !machine->leaving)
+                if (container && !(there && there->pid > 0) && seen && !seen->source && seen->machine &&
+                    !str_equals(seen->machine, machine->id) && !machine->leaving)
                         container->is_stale = true;
         }
 }
@@ -246,6 +246,7 @@ static void stop_program(Program *program, bool has_ended) {
         if (has_ended && !program->waits &&
             (!host_of(program->machine)->engine.is_away || random_chance(&world->programs->chance, 1, 2)))
                 end_container(program);
+        outdate_containers(program);
         world_cancel(world, &program->end);
         if (world->programs->forbids_gaps && !programs_serve(world))
                 world_violate(world, "%s ends, and no other instance serves", program->unit);
