@@ -473,6 +473,7 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
                 r = agent_new(settings->machine.id, server->registry, &agent_events, runs_global, server, &server->agent);
         if (r >= 0) {
                 local_volumes_init(&server->volumes, settings->state_dir, settings->volumes_dir);
+                server->volumes.must_not_hang = true;
                 agent_enable_volumes(server->agent, &server->volumes.base, settings->machine.instance);
                 server->prober = health_prober_new(loop);
                 r = server->prober ? agent_enable_health(server->agent, &health_prober_ops, server->prober) : -ENOMEM;

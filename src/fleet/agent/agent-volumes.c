@@ -136,7 +136,8 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         bool home = volume_is_settled_on(&volume->record, report.epoch, agent->machine);
         const VolumeReport *told;
 
-        (void)do_duty(agent, volume, &report.found, &error); /* the report has the error */
+        if (do_duty(agent, volume, &report.found, &error) == -EAGAIN) /* the report has any other error */
+                return;
         if (home && report.found.mark != volume->record.generation && agent_uses_volume(agent, volume->name))
                 agent_touch_all(agent);
         if (!self)

@@ -16,6 +16,7 @@ fleet_agent_sources = files(
   'agent.c',
   'attempt-retry.c',
   'attempt-watch.c',
+  'bounded-call.c',
   'disk-room.c',
   'failures.c',
   'former-units.c',
@@ -26,6 +27,7 @@ fleet_agent_sources = files(
   'local-machine.c',
   'local-network.c',
   'local-services.c',
+  'path-look.c',
   'touched.c',
   'transient.c',
   'volume-disk.c',
@@ -37,6 +39,6 @@ fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fl
 
 unit_tests += [
   {'folder': 'fleet/agent', 'dependencies': [fleet_reconcile_dep], 'names': ['reconcile']},
-  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health', 'transient']},
+  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['bounded-call', 'disk-room', 'failures', 'health', 'transient']},
 ]
 fuzzers += [{'name': 'transient', 'dependencies': [fleet_agent_dep]}]

@@ -4,6 +4,9 @@
  * A path gets an extended attribute. A file inside would stop programs that want an empty directory, such as
  * PostgreSQL's initdb. A file beside it would be on the wrong disk if the path is a mount point.
  *
+ * An editor replaces a file, and its attribute with it. So the directory of a file has the generation, too, under a name
+ * of that file's own.
+ *
  * A named volume gets a file beside _data, where the container engine sees it, and the attribute as well if the file
  * system has them: somebody may mount a disk on _data.
  */
@@ -12,21 +15,24 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
 #include "base/siphash.h"
 #include "base/volume-files.h"
+#include "fleet/agent/bounded-call.h"
+#include "fleet/agent/path-look.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
-#include "os/folder.h"
 
 #define WITH_ATTRIBUTE " attribute"
 #define INCOMING_ATTRIBUTE "trusted.faering.incoming"
 #define INCOMING_WHOLE " whole"
+#define FILE_ATTRIBUTE "trusted.faering.file."
 
-enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
+enum { MARK_TEXT_MAX = 64, SAVING_TRIES = 10, SAVING_STEP_MSEC = 10 };
 
 static const char *const attributes[] = {VOLUME_GENERATION_ATTRIBUTES};
 
@@ -69,6 +75,79 @@ static uint64_t parse_generation(const char *text) {
                                                                                                           : generation;
 }
 
+/* 0 removes it. Returns the error of the last attempt. */
+static int write_attribute(const char *path, uint64_t generation) {
+        char text[MARK_TEXT_MAX];
+        int r = 0;
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64, generation);
+        for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
+                if (generation > 0 && setxattr(path, attributes[i], text, strlen(text), 0) == 0)
+                        return 0;
+                if (generation > 0 ||
+                    (getxattr(path, attributes[i], NULL, 0) >= 0 && removexattr(path, attributes[i]) < 0))
+                        r = -errno;
+        }
+        return r;
+}
+
+/* ---- the second mark of a file ---- */
+
+typedef struct FileMark {
+        char folder[PATH_MAX];
+        char attribute[MARK_TEXT_MAX];
+} FileMark;
+
+/* The mark goes by the path as it is written, since an editor may also put a file in the place of a link. */
+static FileMark file_mark_of(const char *path) {
+        const char *name = strrchr(path, '/') + 1;
+        FileMark mark;
+
+        (void)snprintf(mark.folder, sizeof(mark.folder), "%.*s", (int)(name - path), path);
+        (void)snprintf(mark.attribute, sizeof(mark.attribute), FILE_ATTRIBUTE "%016" PRIx64,
+                       siphash24(name, strlen(name), (SipKey){0}));
+        return mark;
+}
+
+static uint64_t read_file_mark(const char *path) {
+        const FileMark mark = file_mark_of(path);
+        char text[MARK_TEXT_MAX] = "";
+
+        return getxattr(mark.folder, mark.attribute, text, sizeof(text) - 1) < 0 ? 0 : parse_generation(text);
+}
+
+/* 0 removes it. Without it the file has only its own mark, which is safe. */
+static void write_file_mark(const char *path, uint64_t generation) {
+        const FileMark mark = file_mark_of(path);
+        char text[MARK_TEXT_MAX];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64, generation);
+        if (generation == 0)
+                (void)removexattr(mark.folder, mark.attribute);
+        else
+                (void)setxattr(mark.folder, mark.attribute, text, strlen(text), 0);
+}
+
+/* A directory says nothing about a file of another disk, which is mounted in it or linked to. */
+static bool is_file_of_its_folder(const char *path) {
+        const FileMark mark = file_mark_of(path);
+        struct statx file, folder;
+
+        return statx(AT_FDCWD, path, 0, STATX_TYPE | STATX_MNT_ID, &file) == 0 && S_ISREG(file.stx_mode) &&
+               statx(AT_FDCWD, mark.folder, 0, STATX_MNT_ID, &folder) == 0 && file.stx_mnt_id == folder.stx_mnt_id;
+}
+
+/* Some editors rename the old file before they write the new one. */
+static void wait_while_saved(const char *path) {
+        const FileMark mark = file_mark_of(path);
+        struct stat folder;
+
+        if (read_file_mark(path) == 0 || stat(mark.folder, &folder) < 0 || folder.st_mtime < time(NULL) - 1)
+                return;
+        for (int i = 0; i < SAVING_TRIES && access(path, F_OK) < 0; i++)
+                (void)usleep(SAVING_STEP_MSEC * 1000);
+}
+
 /* ---- looking ---- */
 
 /* A file that is not there gives an empty text. */
@@ -93,47 +172,6 @@ static int read_attribute(const char *path, uint64_t *ret, Error *error) {
                         return error_set_errno(error, -errno, "cannot read the attributes of %s", path);
         }
         *ret = 0;
-        return 0;
-}
-
-/* Appends the subdirectories. 1: there is something else, or there are too many. */
-static int list_folders(const char *path, StringList *folders, Error *error) {
-        _cleanup_(closedirp) DIR *folder = opendir(path);
-        const struct dirent *entry;
-        struct stat status;
-        int r = 0;
-
-        if (!folder)
-                return error_set_errno(error, -errno, "cannot read %s", path);
-        while (r == 0 && (entry = readdir(folder))) {
-                if (str_equals(entry->d_name, ".") || str_equals(entry->d_name, "..") ||
-                    str_equals(entry->d_name, "lost+found"))
-                        continue;
-                if (folders->length == EMPTY_FOLDERS_MAX ||
-                    fstatat(dirfd(folder), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISDIR(status.st_mode))
-                        r = 1;
-                else if (string_list_take(folders, str_printf("%s/%s", path, entry->d_name)) < 0)
-                        r = out_of_memory(error);
-        }
-        return r;
-}
-
-/* A few empty directories are not data: a volume may lie inside another, and people prepare places. */
-static int read_content(const char *path, VolumeContent *ret, Error *error) {
-        _cleanup_string_list_ StringList folders = {0};
-        struct stat status;
-        int r;
-
-        if (stat(path, &status) < 0) {
-                *ret = VOLUME_NOTHING;
-                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot look at %s", path);
-        }
-        r = S_ISREG(status.st_mode) ? status.st_size > 0 : list_folders(path, &folders, error);
-        if (r < 0)
-                return r;
-        for (size_t i = 0; r == 0 && i < folders.length; i++) /* what vanishes or is closed to us is in use */
-                r = list_folders(folders.items[i], &folders, NULL);
-        *ret = r == 0 ? VOLUME_EMPTY : VOLUME_DATA;
         return 0;
 }
 
@@ -166,28 +204,86 @@ static void read_incoming(const char *path, VolumeFinding *found) {
         found->whole = strstr(text, INCOMING_WHOLE);
 }
 
+/* Each of a file's two marks restores the other. 0.3.0 and the container engine know only the file's own. */
+static void join_marks(const char *path, VolumeFinding *found) {
+        const uint64_t second = read_file_mark(path);
+
+        if (found->incoming > 0 || found->mark == second || !is_file_of_its_folder(path))
+                return;
+        if (found->mark > second) {
+                write_file_mark(path, found->mark);
+        } else if (found->mark == 0) {
+                found->mark = second;
+                (void)write_attribute(path, second);
+        }
+}
+
+static int look_at_files(const char *files, VolumeFinding *found, Error *error) {
+        const int r = path_read_content(files, &found->content, error);
+
+        if (r < 0 || found->content == VOLUME_NOTHING)
+                return r;
+        return read_attribute(files, &found->mark, error);
+}
+
+typedef struct PathLook {
+        int r;
+        VolumeFinding found;
+        Error error;
+} PathLook;
+
+static void look_at_path(const char *path, void *result) {
+        PathLook *look = result;
+
+        wait_while_saved(path);
+        look->r = look_at_files(path, &look->found, &look->error);
+        if (look->r < 0 || look->found.content == VOLUME_NOTHING)
+                return;
+        read_incoming(path, &look->found);
+        join_marks(path, &look->found);
+}
+
+static int look_for_path(const LocalVolumes *volumes, const char *path, VolumeFinding *ret, Error *error) {
+        PathLook look = {0};
+        int r = 0;
+
+        if (volumes->must_not_hang && path_may_hang(path))
+                r = bounded_call(look_at_path, path, &look, sizeof(look));
+        else
+                look_at_path(path, &look);
+        if (r < 0)
+                return error_set(error, r, "the network share with %s does not answer", path);
+        *ret = look.found;
+        return look.r < 0 ? error_set(error, look.r, "%s", look.error.text) : 0;
+}
+
+static int look_for_name(const LocalVolumes *volumes, const char *name, VolumeFinding *found, Error *error) {
+        _cleanup_free_ char *files = local_volumes_files(volumes, name);
+        int r = files ? look_at_files(files, found, error) : out_of_memory(error);
+
+        if (r < 0 || found->content == VOLUME_NOTHING)
+                return r;
+        r = look_beside(volumes, name, found, error);
+        if (r < 0)
+                return r;
+        read_incoming(files, found);
+        return 0;
+}
+
 static int local_look(VolumeDisk *disk, const char *name, VolumeFinding *ret, Error *error) {
         const LocalVolumes *volumes = container_of(disk, LocalVolumes, base);
-        _cleanup_free_ char *files = local_volumes_files(volumes, name), *memory = memory_path(volumes, name);
+        _cleanup_free_ char *memory = memory_path(volumes, name);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         VolumeFinding found = {0};
-        int r = files ? read_text(memory, &text, error) : out_of_memory(error);
+        int r = read_text(memory, &text, error);
 
         if (r < 0)
                 return r;
-        found.seen = parse_generation(buffer_string(&text));
-        r = read_content(files, &found.content, error);
+        r = volume_is_path(name) ? look_for_path(volumes, name, &found, error)
+                                 : look_for_name(volumes, name, &found, error);
         if (r < 0)
                 return r;
-        if (found.content != VOLUME_NOTHING) {
-                r = read_attribute(files, &found.mark, error);
-                if (r < 0)
-                        return r;
-                r = volume_is_path(name) ? 0 : look_beside(volumes, name, &found, error);
-                if (r < 0)
-                        return r;
-                read_incoming(files, &found);
-        }
+        found.seen = parse_generation(buffer_string(&text));
         *ret = found;
         return 0;
 }
@@ -211,33 +307,21 @@ static int sync_upwards(const char *path, Error *error) {
         return 0;
 }
 
-/* 0 removes it. Returns the error of the last attempt. */
-static int write_attribute(const char *path, uint64_t generation) {
-        char text[MARK_TEXT_MAX];
-        int r = 0;
-
-        (void)snprintf(text, sizeof(text), "%" PRIu64, generation);
-        for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
-                if (generation > 0 && setxattr(path, attributes[i], text, strlen(text), 0) == 0)
-                        return 0;
-                if (generation > 0 ||
-                    (getxattr(path, attributes[i], NULL, 0) >= 0 && removexattr(path, attributes[i]) < 0))
-                        r = -errno;
-        }
-        return r;
-}
-
 static int mark_path(const char *path, uint64_t generation, Error *error) {
         int r = generation > 0 && access(path, F_OK) < 0 ? file_make_folder(path, 0755, error) : 0;
 
         if (r < 0)
                 return r;
+        if (generation == 0 || is_file_of_its_folder(path))
+                write_file_mark(path, generation);
         r = write_attribute(path, generation);
         if (r == -EOPNOTSUPP)
-                return error_set(error, r,
-                                 "the file system of %s has no extended attributes, which fleet needs to recognize the "
-                                 "data. Use another file system, or a named volume",
-                                 path);
+                return error_set(
+                        error, r,
+                        "the file system of %s has no extended attributes, which fleet needs to recognize the "
+                        "data. Use another file system, or a named volume. A share of all machines needs no Volume=, "
+                        "and belongs under \"x-faering: shared:\"",
+                        path);
         return r < 0 ? error_set_errno(error, r, "cannot set an extended attribute on %s", path) : 0;
 }
 

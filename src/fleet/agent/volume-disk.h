@@ -6,6 +6,7 @@ typedef struct LocalVolumes {
         VolumeDisk base;
         const char *state_dir;   /* fleet's own */
         const char *volumes_dir; /* the container engine's; "": it is looked for at each use */
+        bool must_not_hang;      /* a look at a network share fails if that is slow: see bounded-call.h */
 } LocalVolumes;
 
 /* Borrows both. Touches nothing yet. */

@@ -13,6 +13,7 @@ fleet_unit_sources = files(
   'lint-volumes.c',
   'lint.c',
   'network-keys.c',
+  'path-findings.c',
   'port.c',
         'programs.c',
   'resources.c',

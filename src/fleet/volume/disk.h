@@ -9,7 +9,8 @@
 typedef struct VolumeDisk VolumeDisk;
 
 typedef struct VolumeDiskOps {
-        /* Called every few seconds for each volume, and before each start. A volume that is not there is no error. */
+        /* Called every few seconds for each volume, and before each start. A volume that is not there is no error.
+         * -EAGAIN: the answer is slow to come, and a later call has it. */
         int (*look)(VolumeDisk *disk, const char *name, VolumeFinding *ret, Error *error);
         /* Makes the volume unless it exists, and keeps the generation with it. 0 removes the mark and nothing else. */
         int (*mark)(VolumeDisk *disk, const char *name, uint64_t generation, Error *error);

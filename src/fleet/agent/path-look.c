@@ -1,0 +1,141 @@
+/* Tells files from an empty mount point, and a network share from a disk of this machine. */
+#include "fleet/agent/path-look.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "fleet/agent/bounded-call.h"
+#include "fleet/unit/volume-name.h"
+#include "os/folder.h"
+
+#define MOUNTS "/proc/self/mounts"
+
+enum { EMPTY_FOLDERS_MAX = 32, MOUNT_LINE_MAX = 4096 };
+
+/* Appends the subdirectories. 1: there is something else, or there are too many. */
+static int list_folders(const char *path, StringList *folders, Error *error) {
+        _cleanup_(closedirp) DIR *folder = opendir(path);
+        const struct dirent *entry;
+        struct stat status;
+        int r = 0;
+
+        if (!folder)
+                return error_set_errno(error, -errno, "cannot read %s", path);
+        while (r == 0 && (entry = readdir(folder))) {
+                if (str_equals(entry->d_name, ".") || str_equals(entry->d_name, "..") ||
+                    str_equals(entry->d_name, "lost+found"))
+                        continue;
+                if (folders->length == EMPTY_FOLDERS_MAX ||
+                    fstatat(dirfd(folder), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISDIR(status.st_mode))
+                        r = 1;
+                else if (string_list_take(folders, str_printf("%s/%s", path, entry->d_name)) < 0)
+                        r = error_set(error, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
+/* A few empty directories are not data: a volume may lie inside another, and people prepare places. */
+int path_read_content(const char *path, VolumeContent *ret, Error *error) {
+        _cleanup_string_list_ StringList folders = {0};
+        struct stat status;
+        int r;
+
+        if (stat(path, &status) < 0) {
+                *ret = VOLUME_NOTHING;
+                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot look at %s", path);
+        }
+        r = S_ISREG(status.st_mode) ? status.st_size > 0 : list_folders(path, &folders, error);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r == 0 && i < folders.length; i++) /* what vanishes or is closed to us is in use */
+                r = list_folders(folders.items[i], &folders, NULL);
+        *ret = r == 0 ? VOLUME_EMPTY : VOLUME_DATA;
+        return 0;
+}
+
+typedef struct Mount {
+        size_t length; /* of its mount point; 0: there is none but the root, which is the machine's own in any case */
+        char type[PATH_SHARE_SIZE];
+} Mount;
+
+/* The innermost of the table's mounts that has the path. */
+static Mount find_mount(const char *table, const char *path) {
+        FILE *mounts = setmntent(table, "re");
+        char line[MOUNT_LINE_MAX];
+        struct mntent entry;
+        Mount found = {0};
+
+        if (!mounts)
+                return found;
+        while (getmntent_r(mounts, &entry, line, sizeof(line))) {
+                volume_name_normalize(entry.mnt_dir);
+                if (!volume_contains(entry.mnt_dir, path) || strlen(entry.mnt_dir) < found.length)
+                        continue;
+                found.length = strlen(entry.mnt_dir);
+                (void)snprintf(found.type, sizeof(found.type), "%s", entry.mnt_type);
+        }
+        (void)endmntent(mounts);
+        return found;
+}
+
+bool path_may_hang(const char *path) {
+        const Mount mount = find_mount(MOUNTS, path);
+
+        return path_type_is_share(mount.type) || str_starts_with(mount.type, "fuse.") ||
+               str_equals(mount.type, "autofs");
+}
+
+static void note_share(const Mount *mount, PathFinding *found) {
+        if (path_type_is_share(mount->type))
+                memcpy(found->share, mount->type, sizeof(found->share));
+}
+
+static PathContent read_path(const char *path, uint64_t *ret_inode) {
+        VolumeContent content;
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return errno == ENOENT || errno == ENOTDIR ? PATH_MISSING : PATH_SILENT;
+        if (!S_ISDIR(status.st_mode))
+                return PATH_PRESENT;
+        *ret_inode = status.st_ino;
+        if (path_read_content(path, &content, NULL) < 0)
+                return PATH_SILENT;
+        return content == VOLUME_DATA ? PATH_PRESENT : PATH_EMPTY;
+}
+
+static void look_slowly(const char *path, void *result) {
+        PathFinding *found = result;
+        _cleanup_free_ char *real = NULL;
+        Mount mounted, listed;
+
+        found->content = read_path(path, &found->inode);
+        real = realpath(path, NULL);
+        mounted = find_mount(MOUNTS, real ?: path);
+        note_share(&mounted, found);
+        if (!path_is_lacking(found->content))
+                return;
+        listed = find_mount("/etc/fstab", real ?: path);
+        if (listed.length > mounted.length) {
+                found->content = PATH_UNMOUNTED;
+                note_share(&listed, found);
+        } else if (found->content == PATH_EMPTY && found->share[0]) { /* that is what the server has */
+                found->content = PATH_PRESENT;
+        }
+}
+
+PathFinding path_look(const char *path) {
+        PathFinding found = {0};
+        const int r = bounded_call(look_slowly, path, &found, sizeof(found));
+        Mount mounted;
+
+        if (r == 0)
+                return found;
+        found.content = r == -EAGAIN ? PATH_UNASKED : PATH_SILENT;
+        mounted = find_mount(MOUNTS, path);
+        note_share(&mounted, &found);
+        return found;
+}

@@ -1,0 +1,14 @@
+#pragma once
+/* Looks at paths of this machine that may lie on a network share. */
+#include "base/error.h"
+#include "fleet/unit/path-findings.h"
+#include "fleet/volume/records.h"
+
+/* Whether there are files at the path. It blocks for as long as the file system does. */
+int path_read_content(const char *path, VolumeContent *ret, Error *error);
+
+/* Whether a server must answer for the path. It reads only the table of mounts, so it follows no link. */
+bool path_may_hang(const char *path);
+
+/* Returns within a moment in any case: see bounded-call.h. */
+PathFinding path_look(const char *path);
