@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "fleet/registry/text-guard.h"
+#include "fleet/unit/path-findings.h"
 #include "fleet/volume/records.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
@@ -38,6 +39,15 @@ static void try_census(const char *text) {
         assert(census_read(buffer_string(&written), &again) == 0 && again.length == census.length);
 }
 
+static void try_paths(const char *text) {
+        _cleanup_path_findings_ PathFindings findings = {0}, again = {0};
+        json_auto_t *report = json_loads(text, 0, NULL), *written = NULL;
+
+        assert(path_findings_read(&findings, report) == 0);
+        written = path_findings_write(&findings);
+        assert(written && path_findings_read(&again, written) == 0 && again.paths.length == findings.paths.length);
+}
+
 static void try_guard(char *text) {
         _cleanup_free_ char *guarded = text_guard_add(text);
 
@@ -55,6 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         try_record(text);
         try_report(text);
         try_census(text);
+        try_paths(text);
         try_guard(text);
         return 0;
 }

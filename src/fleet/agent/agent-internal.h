@@ -78,6 +78,13 @@ typedef struct AgentVolumes {
         uint64_t written; /* index of the last that was taken */
 } AgentVolumes;
 
+typedef struct AgentPaths {
+        Usec next;          /* of the next round; USEC_INFINITY: no unit names a path */
+        StringList doubted; /* those that were lacking in the last round, although the store has them as present */
+        bool refused;       /* a unit waits for a path: the next round looks at it again */
+        bool writing;
+} AgentPaths;
+
 typedef struct AgentDisks {
         Disks known;  /* of the last round */
         char *full;   /* why the machine takes no new units; NULL: it does */
@@ -126,6 +133,7 @@ struct Agent {
         Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;
         AgentStays stays;
+        AgentPaths paths;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
         Usec attempts_next; /* when one of them has something to do */
@@ -181,6 +189,12 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
 
 /* Marks and reports, if anything has changed or a round is due. */
 void agent_tend_volumes(Agent *agent);
+
+/* agent-paths.c: looks and reports, if a round is due; the unit of that name (NULL: any) has changed in the registry. */
+void agent_tend_paths(Agent *agent);
+void agent_paths_unit_changed(Agent *agent, const char *name);
+/* Whether a unit must wait for one of its paths. The reason is then the caller's, or NULL without memory. */
+bool agent_paths_hold(Agent *agent, const UnitRequirements *asks, char **ret_progress);
 
 /* attempt-retry.c: the unit gets a task; its start is over with `r`; its state has changed; an earlier run of the program has left it. */
 void agent_attempt_task(AgentUnit *unit, TaskKind kind);

@@ -1,5 +1,5 @@
 /*
- * Holds a unit's start back: until its Needs= are met, until its group has stopped on the machine that it comes from,
+ * Holds a unit's start back: until its Needs= and NeedsPath= are met, until its group has stopped on the machine that it comes from,
  * until the cluster network is ready, and for good if it has Once= and has finished before. A unit that runs is stopped
  * here only when people have asked for another run.
  *
@@ -133,6 +133,7 @@ static bool must_wait(AgentUnit *unit, const UnitText *text) {
         const char *name = requirements->together.length > 0 && agent->events->lingers
                                    ? agent->events->lingers(agent->userdata, unit->name)
                                    : NULL;
+        char *progress;
 
         if (name)
                 return wait_for(unit, name,
@@ -153,7 +154,7 @@ static bool must_wait(AgentUnit *unit, const UnitText *text) {
                                            : other->desired == UNIT_LAUNCHED ? ""
                                                                              : "; it is stopped"));
         }
-        return false;
+        return agent_paths_hold(agent, requirements, &progress) && wait_for(unit, unit->name, progress);
 }
 
 /* The network comes last: its document must know what the unit has waited for. */

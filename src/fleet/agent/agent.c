@@ -314,6 +314,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_retry_states(agent);
         agent_tend_volumes(agent);
         agent_tend_disks(agent);
+        agent_tend_paths(agent);
         agent_tend_attempts(agent);
         agent_tend_network(agent);
         if (touched_any(&agent->touched))
@@ -339,6 +340,8 @@ Usec agent_next(const Agent *agent) {
         }
         if (agent->volumes.next && !agent->leaving)
                 again = min_of(again, agent->volumes.next);
+        if (!agent->leaving)
+                again = min_of(again, agent->paths.next);
         if (agent->host && !agent->leaving) {
                 again = min_of(again, agent->disks.next);
                 again = min_of(again, agent->attempts_next);
@@ -445,6 +448,7 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 networking_registry_changed(agent->networking, change, subject);
         switch (change) {
         case REGISTRY_LOADED:
+                agent_paths_unit_changed(agent, NULL);
                 agent_meet(agent);
                 break;
         case REGISTRY_VOLUME:
@@ -463,6 +467,8 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 agent_touch_all(agent);
                 break;
         case REGISTRY_UNIT:
+                agent_paths_unit_changed(agent, subject);
+                __attribute__((fallthrough));
         case REGISTRY_PLACEMENT:
         case REGISTRY_STATE:
                 touched_add(&agent->touched, subject);
@@ -518,6 +524,7 @@ Agent *agent_free(Agent *agent) {
         agent_disable_health(agent);
         touched_deinit(&agent->touched);
         free(agent->disks.full);
+        string_list_deinit(&agent->paths.doubted);
         free(agent);
         return NULL;
 }

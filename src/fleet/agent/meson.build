@@ -8,6 +8,7 @@ fleet_agent_sources = files(
   'agent-health.c',
   'agent-needs.c',
   'agent-network.c',
+  'agent-paths.c',
   'agent-ports.c',
   'agent-states.c',
   'agent-stays.c',

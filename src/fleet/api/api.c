@@ -274,6 +274,7 @@ static const Route routes[] = {
         {"/faering/v1", "routes", .handle = fleet_routes_handle},
         {"/faering/v1", "tunnel", .handle = fleet_tunnel_state_handle, .reads = true},
         {"/faering/v1", "overview", .handle = fleet_overview_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "paths", .handle = fleet_paths_handle, .judges = true, .only = "POST", .is_single = true},
         {"/faering/v1", "plan", .handle = fleet_plan_handle, .only = "POST"},
         {"/faering/v1", "programs", .handle = fleet_programs_handle, .reads = true, .only = "GET", .is_single = true},
         {"/faering/v1", "rebalance", .handle = fleet_rebalance_handle},

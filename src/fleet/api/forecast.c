@@ -7,6 +7,7 @@
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/paths.h"
 #include "net/url.h"
 
 static void write_optional(JsonWriter *json, const char *key, const char *value) {
@@ -238,6 +239,20 @@ static int assume_homes(const Registry *registry, Picture *picture, json_t *body
         return 0;
 }
 
+/* A machine has the paths that it has not looked at, unless "paths" says otherwise. */
+static int assume_paths(Picture *picture, json_t *body) {
+        const char *id;
+        json_t *report;
+
+        json_object_foreach(json_object_get(body, "paths"), id, report)
+                if (picture_machine(picture, id) && path_findings_read(&picture_machine(picture, id)->paths, report) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; picture->with_paths > 0 && i < picture->units.length; i++)
+                if (picture_assume_paths(picture, picture->units.items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 static int forecast_body(const Registry *registry, const Picture *picture, json_t *body, Forecast *ret, Error *error) {
         Picture before = {0}, after = {0};
         int r = schedule_settle(picture, &before);
@@ -249,7 +264,7 @@ static int forecast_body(const Registry *registry, const Picture *picture, json_
         if (r >= 0)
                 r = apply_body(&after, body, error);
         if (r >= 0)
-                r = assume_homes(registry, &after, body);
+                r = assume_paths(&after, body) ?: assume_homes(registry, &after, body);
         if (r >= 0)
                 r = schedule_forecast(&before, &after, ret);
         picture_deinit(&before);

@@ -43,6 +43,7 @@ typedef struct FleetRelay {
         const char *target;
         Slice body;         /* JSON; data NULL: none */
         const char *what;   /* for complaints: "the log is" */
+        bool needs_tls;     /* a machine with certificates takes TLS also where it serves plain HTTP */
 } FleetRelay;
 
 /* Passes it on, and the answer back as it comes. */
@@ -112,6 +113,7 @@ void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_changes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_verify_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_programs_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_paths_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_rolls_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -28,6 +28,7 @@ fleet_api_sources = files(
   'orders.c',
   'overview.c',
   'own-states.c',
+  'paths.c',
   'programs.c',
   'relay.c',
   'rolls.c',

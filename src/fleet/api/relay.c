@@ -99,6 +99,8 @@ void fleet_relay(FleetApi *api, HttpRequest *request, const RegistryMachine *mac
                 fleet_fail(request, 502, error.text);
                 return;
         }
+        if (asked->needs_tls)
+                url.scheme = URL_HTTPS;
         relay = calloc(1, sizeof(*relay));
         if (relay)
                 *relay = (Relay){.request = request, .machine = strdup(machine->id)};

@@ -7,6 +7,7 @@
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/teams.h"
 
 /* Machines that are kept from one unit; of more, some are tried again. */
@@ -65,6 +66,8 @@ static int update_machine(Cluster *cluster, const char *id) {
                                          machine->secrets_allowed);
         if (r >= 0)
                 r = picture_set_disk_full(&cluster->picture, id, registry_disk_full(cluster->registry, id));
+        if (r >= 0) /* a machine that has fallen back never removes its report */
+                r = picture_set_paths(&cluster->picture, id, machine->record.applications >= APPLICATIONS_PATHS ? &machine->paths : NULL);
         return r < 0 ? r : picture_set_cordon(&cluster->picture, id, machine->rebooting ? CORDON_DRAINING : machine->cordon);
 }
 

@@ -10,6 +10,7 @@
 #define REGISTRY_CENSUS_KEY "census"
 #define REGISTRY_TRANSFERS_KEY "transfer"
 #define REGISTRY_DISK_KEY "disk-full"
+#define REGISTRY_PATHS_KEY "paths"
 
 struct Registry {
         StoreClient *client;
@@ -122,6 +123,9 @@ void mirror_clear_orders(Registry *registry);
 /* disks.c: the mark of a listed machine. `value` NULL: it is gone, which cannot fail and is not told. */
 int mirror_disk_full(Registry *registry, const char *id, const char *value, bool quiet);
 void mirror_clear_disks(Registry *registry);
+
+/* paths.c */
+int mirror_paths(Registry *registry, const char *id, const char *value, bool quiet);
 
 /* runs.c: the key done/UNIT or trial/UNIT, by `kind`. `value` NULL: it is gone. */
 int mirror_runs(Registry *registry, const char *kind, const char *unit, const char *value, uint64_t index, bool quiet);

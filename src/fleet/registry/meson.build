@@ -13,6 +13,7 @@ fleet_registry_sources = files(
   'mirror.c',
   'names.c',
   'network.c',
+  'paths.c',
   'recorder-tidy.c',
   'recorder.c',
   'records.c',

@@ -54,6 +54,7 @@ static void machine_free(RegistryMachine *machine) {
         machine_clear_states(machine);
         mirror_clear_reports(machine);
         machine_record_deinit(&machine->record);
+        path_findings_deinit(&machine->paths);
         metadata_pairs_free(machine->changed, machine->n_changed);
         free(machine->id);
         free(machine);
@@ -369,6 +370,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return mirror_rebooting(registry, part[1], quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_DISK_KEY))
                 return mirror_disk_full(registry, part[1], value, quiet);
+        if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_PATHS_KEY))
+                return mirror_paths(registry, part[1], value, quiet);
         if (str_equals(part[0], "machines") && key.length == 4 && str_equals(part[2], "metadata"))
                 return mirror_metadata(registry, part[1], part[3], value, quiet);
         if (str_equals(part[0], "unit") && key.length == 2)
@@ -406,6 +409,8 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
                 machine->rebooting = false;
         if (!what || str_equals(what, REGISTRY_DISK_KEY))
                 (void)mirror_disk_full(registry, id, NULL, quiet);
+        if (!what || str_equals(what, REGISTRY_PATHS_KEY))
+                path_findings_deinit(&machine->paths);
         if (!what || str_equals(what, "metadata"))
                 for (size_t i = machine->n_changed; i > 0; i--) {
                         MetadataPair *pair = &machine->changed[i - 1];

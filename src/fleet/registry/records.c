@@ -48,6 +48,8 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
                 json_field_string(&json, record->metadata[i].key, record->metadata[i].value);
         if (repeats)
                 json_field_string(&json, TEXT_GUARD_METADATA, "1");
+        if (record->applications >= APPLICATIONS_PATHS && !has_metadata(record, TEXT_GUARD_PATHS))
+                json_field_string(&json, TEXT_GUARD_PATHS, "1");
         json_end_object(&json);
         json_field_string(&json, "Version", record->version);
         json_field_string(&json, "Instance", record->instance);
@@ -206,6 +208,7 @@ static int read_metadata(json_t *object, MachineRecord *record) {
                 return 0;
         if (json_is_true(json_object_get(object, "ApplicationsRepeated")))
                 (void)json_object_del(metadata, TEXT_GUARD_METADATA);
+        (void)json_object_del(metadata, TEXT_GUARD_PATHS);
         record->metadata = calloc(json_object_size(metadata) + 1, sizeof(*record->metadata));
         if (!record->metadata)
                 return -ENOMEM;
@@ -250,7 +253,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_NETWORK);
+        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_PATHS);
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);

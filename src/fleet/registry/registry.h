@@ -27,6 +27,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "fleet/registry/records.h"
+#include "fleet/unit/path-findings.h"
 #include "storeclient/storeclient.h"
 
 #define REGISTRY_PREFIX_DEFAULT "/_coreos.com/fleet/"
@@ -47,6 +48,7 @@ typedef struct RegistryMachine {
         bool secrets_allowed;    /* the key secrets/ID exists: units with Files= may run there */
         Map states;              /* unit name → RegistryState */
         Map reports;             /* volume name → RegistryReport */
+        PathFindings paths;      /* see paths.h */
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */
         uint64_t registered;     /* index at which its daemon last made the key "object" */
 } RegistryMachine;

@@ -7,21 +7,26 @@
 #define ASSERTION "\nAssertPathExists=/run/faering/this-release-does-not-know-"
 #define METADATA "\nMachineMetadata=" TEXT_GUARD_METADATA "=1\n"
 #define GUARD(what) "\n[Unit]" ASSERTION what "\n[X-Fleet]" METADATA
+#define PATHS_METADATA "\nMachineMetadata=" TEXT_GUARD_PATHS "=1\n"
+#define PATHS_GUARD "\n[Unit]" ASSERTION "paths\n[X-Fleet]" PATHS_METADATA GUARD("applications")
 
 static const struct {
         const char *whole, *assertion;
 } guards[] = {
+        {PATHS_GUARD, ASSERTION "paths\n"}, /* first, since it ends like the last */
         {GUARD("volumes"), ASSERTION "volumes\n"},
         {GUARD("applications"), ASSERTION "applications\n"},
 };
 
 char *text_guard_add(const char *text) {
         _cleanup_string_list_ StringList volumes = {0};
-        int keys = unit_text_has_application_keys(slice_from(text));
+        int keys = unit_text_has_application_keys(slice_from(text)), paths = unit_text_has_paths(slice_from(text));
 
-        if (keys < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
+        if (keys < 0 || paths < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
                 return NULL;
-        return str_printf("%s%s", text, keys || volumes.length > 0 ? guards[keys].whole : "");
+        if (paths || keys)
+                return str_printf("%s%s", text, paths ? PATHS_GUARD : GUARD("applications"));
+        return str_printf("%s%s", text, volumes.length > 0 ? GUARD("volumes") : "");
 }
 
 bool text_guard_is_in(Slice text) {
@@ -52,5 +57,6 @@ bool text_guard_remove(char *text) {
         for (size_t i = 0; i < ARRAY_SIZE(guards); i++)
                 remove_line(text, guards[i].assertion);
         remove_line(text, METADATA);
+        remove_line(text, PATHS_METADATA);
         return true;
 }

@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/schedule.h"
 #include "fleet/schedule/silence.h"
 #include "fleet/unit/application-keys.h"
@@ -255,6 +256,15 @@ static int explain_volumes(const Picture *picture, const PictureUnit *unit, Mach
         return add(verdict, OBSTACLE_RELEASE, "", strdup("its release does not know volumes"), strdup("upgrade the machine"));
 }
 
+static int explain_paths(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
+        char *why = NULL;
+        const ObstacleKind kind = verdict->machine->present ? paths_obstacle(picture, unit, verdict->machine, false, &why) : OBSTACLE_KINDS;
+
+        if (kind == OBSTACLE_KINDS)
+                return 0;
+        return add(verdict, kind, "", why, strdup(kind == OBSTACLE_RELEASE ? "upgrade the machine" : "check that its files are there, and that its disk or share is mounted"));
+}
+
 static int explain_cordon(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
         const PictureMachine *machine = verdict->machine;
 
@@ -366,6 +376,8 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
         r = explain_machine(unit, verdict);
         if (r >= 0)
                 r = explain_volumes(picture, unit, verdict);
+        if (r >= 0)
+                r = explain_paths(picture, unit, verdict);
         if (r >= 0)
                 r = explain_cordon(picture, unit, verdict);
         if (r >= 0)

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/teams.h"
 
 void forecast_deinit(Forecast *forecast) {
@@ -296,6 +297,7 @@ static int undo_loss(const Picture *settled, Picture *scratch, const PictureMach
             picture_set_capacity(scratch, lost->id, lost->memory, lost->cpu) < 0 ||
             picture_set_traits(scratch, lost->id, lost->knows_volumes, lost->only_reboots) < 0 ||
             picture_set_identity(scratch, lost->id, lost->hostname, lost->knows_keys, lost->has_secrets) < 0 ||
+            picture_set_paths(scratch, lost->id, lost->knows_paths ? &lost->paths : NULL) < 0 ||
             picture_set_disk_full(scratch, lost->id, lost->disk_full) < 0 || picture_set_cordon(scratch, lost->id, lost->cordon) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < plan->length; i++) {

@@ -28,6 +28,16 @@ const char *picture_home(const Picture *picture, const char *volume) {
         return home ? home->machine_id : NULL;
 }
 
+const char *picture_home_around(const Picture *picture, const char *path) {
+        for (const char *end = path + strlen(path); end && end > path; end = memrchr(path, '/', (size_t)(end - path))) {
+                const PictureHome *home = map_get(&picture->homes, (Slice){path, (size_t)(end - path)});
+
+                if (home)
+                        return home->machine_id;
+        }
+        return NULL;
+}
+
 int picture_set_home(Picture *picture, const char *volume, const char *machine_id) {
         _cleanup_(home_freep) PictureHome *home = NULL;
 
@@ -36,6 +46,9 @@ int picture_set_home(Picture *picture, const char *volume, const char *machine_i
         for (size_t i = 0; i < picture->with_volumes.length; i++)
                 if (string_list_contains(&picture->with_volumes.items[i]->requirements->volumes, volume))
                         picture_touch_unit(picture, picture->with_volumes.items[i]);
+        for (size_t i = 0; picture->with_paths > 0 && i < picture->units.length; i++)
+                if (picture->units.items[i]->requirements->paths.length > 0)
+                        picture_touch_unit(picture, picture->units.items[i]);
         home_free(map_remove(&picture->homes, slice_from(volume)));
         if (!machine_id)
                 return 0;

@@ -5,6 +5,9 @@
 /* The ID of the volume's home, which need not be in the picture; NULL: it has none. */
 const char *picture_home(const Picture *picture, const char *volume);
 
+/* The same for the innermost volume that is this path, or contains it. */
+const char *picture_home_around(const Picture *picture, const char *path);
+
 /* `machine_id` NULL: it has no home. Copies both. -ENOMEM. */
 int picture_set_home(Picture *picture, const char *volume, const char *machine_id);
 

@@ -1,6 +1,7 @@
 /* What a unit asks for, and what the picture has beyond fleet 1.0: groups that spread, bans, cordons, capacities; and copies of it. */
 #include <errno.h>
 
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/picture-internal.h"
 
 /* ---- what it asks for ---- */
@@ -229,6 +230,8 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
                 r = picture_set_identity(to, machine->id, machine->hostname, machine->knows_keys, machine->has_secrets);
         if (r >= 0)
                 r = picture_set_disk_full(to, machine->id, machine->disk_full);
+        if (r >= 0)
+                r = picture_set_paths(to, machine->id, machine->knows_paths ? &machine->paths : NULL);
         return r < 0 ? r : picture_set_cordon(to, machine->id, machine->cordon);
 }
 

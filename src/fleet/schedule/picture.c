@@ -190,6 +190,7 @@ static void machine_free(PictureMachine *machine) {
         free(machine->id);
         free(machine->address);
         free(machine->disk_full);
+        path_findings_deinit(&machine->paths);
         free(machine->hostname);
         free(machine);
 }
@@ -511,6 +512,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
         if (unit->requirements->volumes.length > 0)
                 picture_units_remove(&picture->with_volumes, unit);
         picture->with_keys -= unit_application_key(unit->requirements) != NULL;
+        picture->with_paths -= unit->requirements->paths.length > 0;
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
         picture_withdraw(picture, &unit->replaces);
@@ -533,6 +535,7 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
                 }
         }
         picture->with_keys += unit_application_key(unit->requirements) != NULL;
+        picture->with_paths += unit->requirements->paths.length > 0;
         if (picture_join_team(picture, unit) < 0)
                 return -ENOMEM;
         if (unit->requirements->volumes.length > 0 && !unit->requirements->global &&

@@ -15,6 +15,7 @@
  * A Picture owns all it holds; the structs are for reading only.
  */
 #include "base/map.h"
+#include "fleet/unit/path-findings.h"
 #include "fleet/unit/unit.h"
 
 #define PICTURE_MACHINES_MAX 16384
@@ -25,6 +26,7 @@ enum {
         APPLICATIONS_VOLUMES = 1, /* Volume= */
         APPLICATIONS_KEYS = 2,    /* the keys of application-keys.h, and trials */
         APPLICATIONS_NETWORK = 3, /* the keys of network-keys.h */
+        APPLICATIONS_PATHS = 4,   /* NeedsPath= */
 };
 
 typedef struct PictureMachine PictureMachine;
@@ -68,6 +70,8 @@ struct PictureMachine {
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
         bool knows_keys;    /* and those of application-keys.h */
+        bool knows_paths;   /* and NeedsPath= */
+        PathFindings paths; /* what it has reported of those */
         bool has_secrets;   /* units with Files= may run there */
         char *hostname;     /* NULL: it did not say */
         uint64_t memory, cpu;           /* for units: bytes, thousandths of a CPU; 0: not told */
@@ -175,6 +179,7 @@ typedef struct Picture {
         Map groups;              /* → PictureGroup */
         Map teams;               /* word of Together= → PictureTeam */
         size_t with_keys;        /* units that use a key of application-keys.h */
+        size_t with_paths;        /* units with NeedsPath= */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;

@@ -1,6 +1,7 @@
 #include "fleet/schedule/schedule.h"
 
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/picture-touch.h"
 #include "fleet/schedule/silence.h"
 #include "fleet/unit/application-keys.h"
@@ -115,6 +116,7 @@ static bool is_closed_to(const Picture *picture, const PictureUnit *unit, const 
 static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         const UnitRequirements *requirements = unit->requirements;
         bool staying = question == MAY_STAY, has_volumes = requirements->volumes.length > 0 && !requirements->global;
+        ObstacleKind kind;
 
         if (staying && !machine->present && team_is_tied_to(picture, unit, machine) && !picture_has_volume_elsewhere(picture, unit, machine))
                 return OBSTACLE_KINDS;
@@ -129,6 +131,9 @@ static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit
                 return OBSTACLE_VOLUME;
         if (has_volumes && !machine->knows_volumes)
                 return OBSTACLE_RELEASE;
+        kind = paths_obstacle(picture, unit, machine, staying, NULL);
+        if (kind != OBSTACLE_KINDS)
+                return kind;
         if (staying ? has_volumes && machine->cordon == CORDON_DRAINING && !machine->only_reboots : is_closed_to(picture, unit, machine))
                 return OBSTACLE_CORDONED;
         if (staying && machine->cordon == CORDON_DRAINING && !machine->only_reboots && team_is_tied_to(picture, unit, machine))
@@ -344,7 +349,7 @@ static Score score_of_team(const PictureTeam *team, const PictureMachine *machin
 
 /* For the unit, or if that is NULL, for the whole team. */
 static Decision choose(const Picture *picture, const PictureUnit *unit, PictureTeam *team) {
-        Decision decision = {.unit = unit};
+        Decision decision = {.picture = picture, .unit = unit};
         Score best = {0};
 
         for (size_t slot = 0; slot < picture->n_slots; slot++) {
@@ -430,9 +435,10 @@ static Decision decide_member(const Picture *picture, const PictureUnit *unit) {
 Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
         Decision decision;
 
+        decision = unit->team ? decide_member(picture, unit) : choose(picture, unit, NULL);
+        decision.is_open = picture->with_paths > 0 && paths_are_open(picture, unit);
         if (unit->team)
-                return decide_member(picture, unit);
-        decision = choose(picture, unit, NULL);
+                return decision;
         note_volumes(picture, unit, &decision);
         decision.homeless = decision.volume && !decision.home;
         for (size_t slot = 0; decision.homeless && slot < picture->n_slots; slot++)
@@ -441,7 +447,7 @@ Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
 }
 
 bool schedule_is_hopeless(const Decision *decision) {
-        if (decision->machine || decision->follows)
+        if (decision->machine || decision->follows || decision->is_open)
                 return false;
         if (decision->torn || (decision->stray && !decision->anchor))
                 return true;
@@ -492,6 +498,8 @@ const char *obstacle_phrase(ObstacleKind kind) {
                 [OBSTACLE_METADATA] = "no longer has the metadata it needs",
                 [OBSTACLE_VOLUME] = "is not the home of its volumes",
                 [OBSTACLE_RELEASE] = "runs a release that does not know its keys",
+                [OBSTACLE_PATH] = "lacks a path that it needs",
+                [OBSTACLE_UNANSWERED] = "is not known to have a path that it needs",
                 [OBSTACLE_CORDONED] = "is cordoned",
                 [OBSTACLE_FAILED] = "is one where it failed",
                 [OBSTACLE_PEER] = "no longer has a unit that it must run beside",
@@ -503,6 +511,15 @@ const char *obstacle_phrase(ObstacleKind kind) {
         };
 
         return words[kind];
+}
+
+/* Names the path, if that is the obstacle. */
+static void describe_path(const Decision *decision, const PictureUnit *unit, const PictureMachine *machine, ObstacleKind kind, Buffer *to) {
+        _cleanup_free_ char *why = NULL;
+
+        if (machine && (kind == OBSTACLE_PATH || kind == OBSTACLE_UNANSWERED) &&
+            paths_obstacle(decision->picture, unit, machine, false, &why) == kind && why)
+                (void)buffer_printf(to, ": %s", why);
 }
 
 static int describe_volumes(const Decision *decision, Buffer *to) {
@@ -517,6 +534,7 @@ static int describe_volumes(const Decision *decision, Buffer *to) {
                             decision->at_home == OBSTACLE_RELEASE && !unit_application_key(decision->unit->requirements)
                                     ? "runs a release that does not know volumes"
                                     : obstacle_phrase(decision->at_home));
+        describe_path(decision, decision->unit, picture_machine(decision->picture, decision->home), decision->at_home, to);
         return buffer_failed(to);
 }
 
@@ -542,6 +560,7 @@ static int describe_team(const Decision *decision, Buffer *to) {
         (void)buffer_append_string(to, obstacle_phrase(decision->at_home));
         if (decision->at_home == OBSTACLE_PORT)
                 describe_port(decision->unit, decision->anchor_machine, to);
+        describe_path(decision, decision->unit, decision->anchor_machine, decision->at_home, to);
         return buffer_failed(to);
 }
 
@@ -561,6 +580,8 @@ int schedule_describe_choice(const Decision *decision, Buffer *to, Choice *ret) 
                 [OBSTACLE_METADATA] = "excluded by MachineMetadata",
                 [OBSTACLE_VOLUME] = "without its volumes",
                 [OBSTACLE_RELEASE] = "of an older release",
+                [OBSTACLE_PATH] = "without a path that it needs",
+                [OBSTACLE_UNANSWERED] = "where a path is in doubt",
                 [OBSTACLE_CORDONED] = "cordoned",
                 [OBSTACLE_FAILED] = "where it failed",
                 [OBSTACLE_PEER] = "without a unit that it must run beside",
@@ -608,6 +629,7 @@ int schedule_describe_choice(const Decision *decision, Buffer *to, Choice *ret) 
                         (void)buffer_printf(to, ", for %s", picture_unit_name(refusal->member));
                 if (i == OBSTACLE_PORT)
                         describe_port(refusal->member ?: decision->unit, refusal->example, to);
+                describe_path(decision, refusal->member ?: decision->unit, refusal->example, (ObstacleKind)i, to);
                 (void)buffer_append_byte(to, ')');
                 separator = ", ";
         }

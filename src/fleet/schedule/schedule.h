@@ -17,6 +17,8 @@ typedef enum ObstacleKind {
         OBSTACLE_METADATA, /* MachineMetadata= does not admit it */
         OBSTACLE_VOLUME,   /* a volume of Volume= is elsewhere, or has no home */
         OBSTACLE_RELEASE,  /* the machine's release does not know one of the unit's keys */
+        OBSTACLE_PATH,     /* it lacks a path of NeedsPath= */
+        OBSTACLE_UNANSWERED, /* it is not known yet who has such a path */
         OBSTACLE_CORDONED, /* people keep new units off it */
         OBSTACLE_FAILED,   /* the unit has failed there lately */
         OBSTACLE_PEER,     /* a unit of MachineOf= is not there */
@@ -53,6 +55,7 @@ typedef struct Decision {
         const char *stray;       /* another of them that is elsewhere; NULL: none */
         ObstacleKind at_home;    /* why the home cannot run the unit */
         /* Borrowed from the picture. */
+        const Picture *picture;
         const PictureUnit *unit;         /* that it is about; NULL: a whole team */
         const PictureUnit *const *clash; /* two members of its team that exclude each other; NULL: none */
         const char *anchor;              /* the ID of the machine that its team is on; at_home is about that. NULL: none */
@@ -60,6 +63,7 @@ typedef struct Decision {
         bool torn;                       /* its team is on several machines, and it belongs to none of them */
         bool follows;                    /* it only waits for another member, which it names in MachineOf= */
         bool homeless;                   /* its volume has no home, and no machine could become that */
+        bool is_open;                    /* a machine has yet to say whether it has a path that is needed */
 } Decision;
 
 #define SPREAD_NO_VALUE SIZE_MAX

@@ -344,6 +344,8 @@ static bool remove_obstacle(Picture *picture, const char *unit_name_, const char
                 assert_int_equal(picture_put_unit(picture, unit_name_, &changed, unit->desired, unit->order), 0);
                 return true;
         }
+        case OBSTACLE_PATH:
+        case OBSTACLE_UNANSWERED:
         case OBSTACLE_KINDS:
                 break;
         }

@@ -7,6 +7,7 @@
  *   unit NAME STATE [ORDER]               a unit comes, or changes; indented lines below are its [X-Fleet] section
  *   cordon ID none|closed|draining
  *   disk-full ID, disk-free ID
+ *   path ID PATH CONTENT|old              what it reports of a path; or its release does not look at paths
  *   capacity ID MEMORY CPU                what it has for units, as in unit files
  *   home VOLUME ID|-                      the volume's home
  *   choose VOLUME                         a first home for the volume's group, as the engine gives it
@@ -34,6 +35,7 @@
 
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
+#include "fleet/schedule/paths.h"
 #include "fleet/schedule/test-change.h"
 #include "fleet/unit/resources.h"
 
@@ -188,6 +190,16 @@ static void run_traits(Script *script, const char *id, Slice rest) {
         assert_int_equal(picture_set_identity(&script->picture, id, id, !str_equals(word, "old"), str_equals(word, "secrets")), 0);
 }
 
+static void run_path(Script *script, const char *id, Slice rest) {
+        _cleanup_free_ char *path = slice_word(&rest), *content = slice_word(&rest);
+        json_auto_t *report = json_pack("{s:i, s:{s:{s:s}}}", "format", 1, "paths", path, "content", content);
+        _cleanup_path_findings_ PathFindings findings = {0};
+
+        assert_int_equal(path_findings_put_all(&findings, &picture_machine(&script->picture, id)->paths), 0);
+        assert_int_equal(path_findings_read(&findings, report), 0);
+        assert_int_equal(picture_set_paths(&script->picture, id, str_equals(content, "old") ? NULL : &findings), 0);
+}
+
 static void run_plan(Script *script) {
         _cleanup_plan_ Plan plan = {0};
 
@@ -262,6 +274,8 @@ static void run_command(Script *script, const char *verb, const char *name, Slic
                 run_machine(script, name, rest);
         } else if (str_equals(verb, "disk-full") || str_equals(verb, "disk-free")) {
                 assert_int_equal(picture_set_disk_full(&script->picture, name, str_equals(verb, "disk-full") ? "its disk is nearly full" : NULL), 0);
+        } else if (str_equals(verb, "path")) {
+                run_path(script, name, rest);
         } else if (str_equals(verb, "cordon")) {
                 run_cordon(script, name, rest);
         } else if (str_equals(verb, "capacity")) {

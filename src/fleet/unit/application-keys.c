@@ -1,5 +1,5 @@
 /*
- * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, Once=, the keys that begin with Copy, and those of
+ * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, NeedsPath=, Once=, the keys that begin with Copy, and those of
  * network-keys.h. The API refuses a unit with an invalid one. An older release may have stored it all the same, so the
  * fault is kept, and such a unit is placed nowhere.
  */
@@ -14,6 +14,7 @@
 
 #define BLANKS " \t\n\v\f\r"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define TEMPLATE_EXAMPLE "unit@1.service"             /* a path is invalid while it has a specifier */
 #define COPY_TIME_MAX (USEC_PER_SEC * 31557600 * 100) /* 100y */
 
 static int add_word(StringList *list, const char *word, Error *error) {
@@ -82,6 +83,22 @@ static int read_need(const char *line, UnitRequirements *to, Error *error) {
         to->needs = larger;
         larger[to->n_needs++] = (UnitNeed){take_ptr(name), kind};
         return 0;
+}
+
+static int read_path(const char *line, UnitRequirements *to, Error *error) {
+        const bool may_be_empty = str_ends_with(line, PATH_OR_EMPTY);
+        _cleanup_free_ char *path = strndup(line, strlen(line) - (may_be_empty ? strlen(PATH_OR_EMPTY) : 0));
+
+        if (!path)
+                return -ENOMEM;
+        if (!volume_is_path(path))
+                return error_set(error, -EINVAL, "expected one absolute path, without quotes");
+        volume_name_normalize(path);
+        if (volume_name_check(path, error) < 0)
+                return -EINVAL;
+        if (may_be_empty && string_list_add(&to->empty_paths, path) < 0)
+                return -ENOMEM;
+        return add_word(&to->paths, path, error);
 }
 
 static int read_once(const char *line, UnitRequirements *to, Error *error) {
@@ -164,6 +181,7 @@ static const ApplicationKey keys[] = {
         {"MachineName", read_machine_name, true},
         {"Files", read_files, true},
         {"Needs", read_need, false},
+        {"NeedsPath", read_path, false},
         {"Once", read_once, false},
         {"CopyEvery", read_copy_every, false},
         {"CopyKeep", read_copy_keep, false},
@@ -242,6 +260,8 @@ const char *unit_application_key(const UnitRequirements *requirements) {
                 return "Files=";
         if (requirements->n_needs > 0)
                 return "Needs=";
+        if (requirements->paths.length > 0)
+                return "NeedsPath=";
         if (requirements->once)
                 return "Once=";
         if (unit_copy_key(&requirements->copying))
@@ -251,8 +271,8 @@ const char *unit_application_key(const UnitRequirements *requirements) {
         return requirements->fault ? "an invalid key" : NULL;
 }
 
-int unit_text_has_application_keys(Slice text) {
-        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+/* Leaves `ret` alone for a text that has no such section, or cannot be parsed. */
+static int read_text(Slice text, UnitRequirements *ret) {
         _cleanup_unitfile_ UnitFile file = {0};
         int r;
 
@@ -261,8 +281,21 @@ int unit_text_has_application_keys(Slice text) {
         r = unitfile_parse(&file, text, NULL, NULL);
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
-        r = unit_requirements_read(&file, NULL, &requirements);
+        return unit_requirements_read(&file, TEMPLATE_EXAMPLE, ret);
+}
+
+int unit_text_has_application_keys(Slice text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        const int r = read_text(text, &requirements);
+
         return r < 0 ? r : unit_application_key(&requirements) != NULL;
+}
+
+int unit_text_has_paths(Slice text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        const int r = read_text(text, &requirements);
+
+        return r < 0 ? r : requirements.paths.length > 0;
 }
 
 bool machine_names_admit(const StringList *names, const char *hostname) {

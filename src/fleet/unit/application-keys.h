@@ -5,6 +5,7 @@
 
 #define UNIT_WORDS_MAX 4096 /* values of each of Together=, MachineName=, Files=, Needs= and CopyTo= */
 #define FILES_NAME_MAX 200
+#define PATH_OR_EMPTY " or-empty" /* may follow the path in NeedsPath= */
 
 /* Takes one value of one of these keys, whose specifiers are replaced, into `requirements`. An invalid value is noted in
  * requirements->fault. -ENOMEM. */
@@ -15,6 +16,8 @@ bool application_key_is_known(const char *key);
 const char *unit_application_key(const UnitRequirements *requirements);
 /* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
 int unit_text_has_application_keys(Slice text);
+/* Likewise for NeedsPath=, which 0.3.0 does not know. */
+int unit_text_has_paths(Slice text);
 
 /* The first of the keys of network-keys.h that the unit uses; NULL: none. */
 const char *unit_network_key(const UnitRequirements *requirements);

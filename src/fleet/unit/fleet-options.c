@@ -25,6 +25,8 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         string_list_deinit(&requirements->together);
         string_list_deinit(&requirements->machine_names);
         string_list_deinit(&requirements->files);
+        string_list_deinit(&requirements->paths);
+        string_list_deinit(&requirements->empty_paths);
         free(requirements->ports);
         for (size_t i = 0; i < requirements->n_needs; i++)
                 free(requirements->needs[i].unit);
@@ -68,7 +70,8 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
             string_list_add_all(&to->together, &from->together) < 0 ||
-            string_list_add_all(&to->files, &from->files) < 0 ||
+            string_list_add_all(&to->files, &from->files) < 0 || string_list_add_all(&to->paths, &from->paths) < 0 ||
+            string_list_add_all(&to->empty_paths, &from->empty_paths) < 0 ||
             string_list_add_all(&to->machine_names, &from->machine_names) < 0 ||
             string_list_add_all(&to->copying.to, &from->copying.to) < 0 ||
             unit_networking_copy(&from->networking, &to->networking) < 0 ||
@@ -286,6 +289,7 @@ static const KeySpellings spellings_port = {{"Port"}};
 static const KeySpellings spellings_name = {{"MachineName"}};
 static const KeySpellings spellings_files = {{"Files"}};
 static const KeySpellings spellings_needs = {{"Needs"}};
+static const KeySpellings spellings_path = {{"NeedsPath"}};
 static const KeySpellings spellings_once = {{"Once"}};
 static const KeySpellings spellings_copy_every = {{"CopyEvery"}};
 static const KeySpellings spellings_copy_keep = {{"CopyKeep"}};
@@ -305,6 +309,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_name,           &spellings_files,   &spellings_needs,     &spellings_once,
         &spellings_copy_every,     &spellings_copy_to, &spellings_copy_keep, &spellings_copy_pause,
         &spellings_copy_before,    &spellings_network, &spellings_internal,  &spellings_publish,
+        &spellings_path,
 };
 
 bool unit_requirement_is_known(const char *key) {

@@ -68,6 +68,8 @@ typedef struct UnitRequirements {
         StringList together;      /* Together=: names of groups */
         StringList machine_names; /* MachineName=: any of these host names will do */
         StringList files;         /* Files=: NAME@VERSION */
+        StringList paths;         /* NeedsPath=: normalized */
+        StringList empty_paths;   /* those of them that may be empty directories */
         UnitPort *ports;
         size_t n_ports;
         UnitNeed *needs;

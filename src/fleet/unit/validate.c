@@ -162,6 +162,8 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
                 return error_set(error, -EINVAL, "Together= cannot be used with Global=: a group is on one machine");
         if (requirements->global && requirements->once)
                 return error_set(error, -EINVAL, "Once= cannot be used with Global=: such a unit runs on every machine");
+        if (requirements->global && requirements->paths.length > 0)
+                return error_set(error, -EINVAL, "NeedsPath= cannot be used with Global=: use ConditionPathExists= in [Unit]");
         if (copy_key && requirements->global)
                 return error_set(error, -EINVAL, "%s cannot be used with Global=: such a unit has no volumes", copy_key);
         if (copy_key && requirements->volumes.length == 0)
