@@ -186,12 +186,12 @@ static int add_service(const AppInput *input, AppDraft *draft, const char *name,
                 return -ENOMEM;
         service.record->kind = is_job ? SERVICE_JOB : SERVICE_LASTING;
         service.record->is_spread = !*draft->version->bound;
-        service.work =
-                json_pack("{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[], s:[], s:[]}, s:[], "
-                          "s:[], s:[], s:O}",
-                          "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks",
-                          "volumes", "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "optional",
-                          "local", "files", "uploads", "external", "model", service.model);
+        service.work = json_pack(
+                "{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[], s:[], s:[], s:[], s:[]}, s:[], "
+                "s:[], s:[], s:[], s:O}",
+                "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks", "volumes",
+                "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "optional", "local", "paths",
+                "oldPaths", "files", "uploads", "external", "binds", "model", service.model);
         if (json_object_set_new(draft->work, name, service.work) < 0)
                 return -ENOMEM;
         service.container = json_object_get(service.work, "container");

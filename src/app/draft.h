@@ -32,6 +32,11 @@ typedef struct AppKnown {
         const json_t *on_bridge;  /* name of a network → who needs the others in its bridge */
         const json_t *off_bridge; /* name of a network → who is in it only by the cluster network */
         const Pairs *publish;     /* the head's options for publishing */
+        const Version *current;
+        const Pairs *data; /* an absolute path that is data so far → itself if it is a volume of its own, or else "" */
+        const Pairs *shares;     /* an absolute path → the type of the network share that some machine has there */
+        const StringList *empty; /* absolute paths of which the machines have only empty directories */
+        bool has_old_machine;    /* one does not know NeedsPath= */
 } AppKnown;
 
 typedef struct AppInput {
@@ -52,6 +57,7 @@ typedef struct AppDraft {
          *   "uploads"    [{"source", "to" in the folder volume, "mirror"}], which are too large for the bundle
          *   "closed"     {source: its place in the folder volume} for writable folders that the user may not read
          *   "external"   the names of the volumes that must exist already
+         *   "binds"      its absolute paths, but for those of the system
          *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
          *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets
          *   "unit"       the settings that unit-text.c writes

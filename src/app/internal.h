@@ -28,6 +28,22 @@ int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, E
 /* mounts.c: notes a volume of each instance for that path. *ret_name has APP_INSTANCE in it, and is the caller's. */
 int app_add_unnamed_volume(const char *app, Service *service, const char *target, json_t *work, char **ret_name);
 
+typedef enum BindRole {
+        BIND_NEEDED,    /* nobody writes it. The service runs wherever it exists */
+        BIND_DATA,      /* it is a volume */
+        BIND_OLD_DATA,  /* as in 0.3.0, where the directory stood for a path that was named like a file */
+        BIND_UNDECIDED, /* it is a writable network share, so the file must say whether it is shared or data */
+} BindRole;
+
+/* binds.c: for a normalized path that is neither the system's nor under "shared". */
+BindRole app_judge_bind(const Drafting *service, const char *path, bool is_read_only);
+
+/*
+ * binds.c: notes the NeedsPath= for a path that is BIND_NEEDED, or under "shared". The unit's "paths" get the line that
+ * fits what is known now, and its "oldPaths" the one that the service has so far. -ENOMEM.
+ */
+int app_note_needed_path(Drafting *service, const char *path, bool is_shared);
+
 /* networks.c: if the project needs bridges, sets the version's "bound" to the reason. -ENOMEM. */
 int app_find_bridge_need(const ComposeProject *project, Version *version);
 

@@ -1,4 +1,5 @@
 app_sources = files(
+  'binds.c',
   'build.c',
   'copying.c',
   'diff.c',
@@ -15,5 +16,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['draft', 'records']}]
+unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['binds', 'draft', 'records']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]

@@ -2,7 +2,7 @@
  * Decides where each mount of a service comes from in the cluster:
  *
  *   a named or unnamed volume                      a volume, which ties the service to its machine
- *   an absolute path                               that path; it ties the service, unless it belongs to the system
+ *   an absolute path                               that path; binds.c says whether it ties the service
  *   a relative file, or a read-only folder         the service's sealed bundle
  *   a relative folder that is writable or empty    the application's folder volume, filled from the bundle
  *   a secret or config                             the bundle
@@ -148,8 +148,7 @@ static int note_data(Drafting *service, const json_t *mount, const char *source)
         return pairs_set(&service->record->data, json_text(mount, "target"), source);
 }
 
-static int tie(Drafting *service, const json_t *mount, const char *volume, Error *error) {
-        StringList *volumes = &service->record->volumes;
+static int check_name(Drafting *service, const json_t *mount, const char *volume, Error *error) {
         Error why = ERROR_NONE;
 
         if (strpbrk(volume, "$%:"))
@@ -157,6 +156,15 @@ static int tie(Drafting *service, const json_t *mount, const char *volume, Error
         if (why.text[0] || volume_name_check(volume, &why) < 0)
                 return compose_refuse(service->project, mount, NULL, error,
                                       "the cluster cannot keep track of this data: %s", why.text);
+        return 0;
+}
+
+static int tie(Drafting *service, const json_t *mount, const char *volume, Error *error) {
+        StringList *volumes = &service->record->volumes;
+        const int r = check_name(service, mount, volume, error);
+
+        if (r < 0)
+                return r;
         if (list_add_once(volumes, volume) < 0)
                 return -ENOMEM;
         if (volumes->length <= UNIT_VOLUMES_MAX)
@@ -203,8 +211,22 @@ static int note_local(Drafting *service, const char *source) {
         return counts ? app_list_add(json_object_get(service->unit, "local"), source) : 0;
 }
 
-static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
+/* The engine must not make an empty directory if the path has gone when the unit restarts its container. */
+static int add_needed(Drafting *service, const json_t *mount, json_t *own, const char *path, Error *error) {
+        json_auto_t *options = json_pack("{s:b}", "create_host_path", false);
+        const int r = check_name(service, mount, path, error);
+
+        if (r < 0)
+                return r;
+        (void)json_object_update_missing(options, json_object_get(own, "bind"));
+        if (json_object_set(own, "bind", options) < 0)
+                return -ENOMEM;
+        return app_note_needed_path(service, path, false);
+}
+
+static int add_absolute(Drafting *service, const json_t *mount, json_t *own, Error *error) {
         _cleanup_free_ char *path = strdup(json_text(mount, "source"));
+        BindRole role;
         int r;
 
         if (!path)
@@ -219,16 +241,28 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
                                     service->name);
         service->record->writes_data |= !is_read_only(mount) && !str_ends_with(path, ".sock") &&
                                         (!volume_is_system_path(path) || volume_contains("/dev", path));
-        if (is_on_all_machines(service, path))
-                return 0;
         if (volume_is_system_path(path) || str_ends_with(path, ".sock") ||
             (is_read_only(mount) && volume_contains("/var/log", path)))
-                return note_local(service, path);
+                return is_on_all_machines(service, path) ? 0 : note_local(service, path);
+        if (app_list_add(json_object_get(service->work, "binds"), path) < 0)
+                return -ENOMEM;
+        if (is_on_all_machines(service, path))
+                return check_name(service, mount, path, &(Error){0}) < 0 ? 0
+                                                                         : app_note_needed_path(service, path, true);
+        role = app_judge_bind(service, path, is_read_only(mount));
+        if (role == BIND_NEEDED)
+                return add_needed(service, mount, own, path, error);
+        if (role == BIND_UNDECIDED)
+                return compose_refuse(service->project, mount, NULL, error,
+                                      "%s is a network share (%s), and %s writes to it. Name it under \"x-faering: "
+                                      "shared:\" to run wherever it is mounted; a machine that is cut off may then go "
+                                      "on writing. Or name it under \"data:\" to stay on one machine, which needs "
+                                      "extended attributes on the share",
+                                      path, pairs_get(service->input->known.shares, path), service->name);
         r = note_data(service, mount, path);
         if (r < 0)
                 return r;
-        /* An editor replaces a file, and fleet's mark would go with it. So the directory stands for the file. */
-        if (looks_like_file(path) && strrchr(path, '/') > path) {
+        if (role == BIND_OLD_DATA && looks_like_file(path) && strrchr(path, '/') > path) {
                 *strrchr(path, '/') = '\0';
                 if (volume_is_system_path(path))
                         return compose_warn(service->project, mount, NULL,
@@ -468,7 +502,7 @@ int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, E
                         : is_type(mount, "volume")                  ? add_volume(service, mount, own, error)
                         : !is_type(mount, "bind")                   ? 0
                         : is_relative_bind(service->project, mount) ? add_relative(service, mount, own, sources, error)
-                                                                    : add_absolute(service, mount, error);
+                                                                    : add_absolute(service, mount, own, error);
 
                 if (r < 0)
                         return r;

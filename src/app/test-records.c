@@ -114,7 +114,9 @@ static void test_only_a_service_that_may_run_twice_starts_first(void **state) {
                 {FIRST ", volumes: [./pages:/p]", false, ORDER_WRITES_DATA},
                 {FIRST ", volumes: [/srv/a:/a], x-faering: {shared: /srv/a}", false, ORDER_WRITES_DATA},
                 {FIRST ", network_mode: host", false, ORDER_SHARES_NAMESPACE},
-                {FIRST ", ports: ['81:81'], volumes: ['/srv/a:/a:ro']", false, ORDER_FIXED_PORT},
+                {FIRST ", ports: ['81:81'], volumes: ['/srv/a:/a:ro'], x-faering: {data: /srv/a}", false,
+                 ORDER_FIXED_PORT},
+                {FIRST ", ports: ['81:81'], volumes: ['/srv/a:/a:ro']", false, ORDER_STARTS_FIRST},
                 {FIRST ", mac_address: '02:00:00:00:00:01'", false, ORDER_ON_BRIDGES},
         };
 

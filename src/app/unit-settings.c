@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/suggest.h"
 #include "fleet/unit/port.h"
+#include "fleet/unit/run-mounts.h"
 
 enum { STOP_SEC_DEFAULT = 10, STOP_SEC_MARGIN = 10 };
 
@@ -59,9 +60,9 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
 }
 
 const char *app_nearest_own_key(const char *key) {
-        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to",
-                                           "machines",    "publish", /* also at the top */
-                                           "before_copy", "once",      "schedule",   "shared"};
+        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to",  "machines",
+                                           "publish", /* also at the top */
+                                           "before_copy", "data",      "once",       "schedule", "shared"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -80,7 +81,7 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                         return compose_refuse(project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                               near ? "did you mean "
                                                    : "it has before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                                     "machines, once, publish, schedule and shared",
+                                                     "data, machines, once, publish, schedule and shared",
                                               near ?: "");
                 if (node == project->model && !str_starts_with(key, "copy_") && !str_equals(key, "machines") &&
                     !str_equals(key, "publish"))
@@ -123,6 +124,31 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
         return r < 0 ? r : keep_text(&service->record->room, json_text(own, "schedule"), &service->record->schedule);
 }
 
+/* A path that covers no bind would be a wish for copies that nothing fulfils. */
+static int read_data(Drafting *service, const json_t *own, Error *error) {
+        const int r = read_list(service, own, "data", error);
+        const json_t *paths = json_object_get(service->unit, "data"), *mount;
+        size_t k;
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < json_array_size(paths); i++) {
+                bool covers = false;
+
+                json_array_foreach (json_object_get(service->model, "volumes"), k, mount)
+                        covers |= volume_is_path(json_item(paths, i)) &&
+                                  !volume_is_system_path(json_text(mount, "source")) &&
+                                  volume_contains(json_item(paths, i), json_text(mount, "source"));
+                if (!covers)
+                        return compose_refuse(service->project, own, "data", error,
+                                              "%s mounts nothing from %s that could be data. Give the absolute path of "
+                                              "one of its binds, "
+                                              "as the machine has it and without a slash at the end",
+                                              service->name, json_item(paths, i));
+        }
+        return 0;
+}
+
 int app_draft_own_keys(Drafting *service, Error *error) {
         const json_t *own = json_object_get(service->model, "x-faering");
         const json_t *with_machines =
@@ -133,6 +159,9 @@ int app_draft_own_keys(Drafting *service, Error *error) {
         if (r < 0)
                 return r;
         r = read_list(service, with_machines, "machines", error) ?: read_list(service, own, "shared", error);
+        if (r < 0)
+                return r;
+        r = read_data(service, own, error);
         if (r < 0)
                 return r;
         r = read_machines(service, with_machines, error) ?: read_kind(service, own, error);

@@ -15,6 +15,7 @@ typedef struct Writing {
         const json_t *settings; /* "unit" of its work */
         Pairs needs;            /* service → need_kind_name(), for all that its start waits for */
         StringList required;    /* those of them that are not optional */
+        const json_t *paths;    /* the values of its NeedsPath= */
 } Writing;
 
 static void writing_deinit(Writing *writing) {
@@ -37,10 +38,13 @@ static void write_each(Buffer *to, const char *key, const StringList *list) {
 }
 
 /* Begins [X-Fleet] with the keys that choose the machine. A service and its timer get the same. */
-static void write_placement(Buffer *to, const char *app, const Service *service) {
+static void write_placement(Buffer *to, const Writing *writing) {
+        const Service *service = writing->service;
+        const char *app = writing->app;
         const AppName template = app_unit_name(app, service->name, 0, "");
 
         (void)buffer_append_string(to, "\n[X-Fleet]\n");
+        write_lines(to, "NeedsPath=", writing->paths);
         if (!service->is_spread) {
                 (void)buffer_printf(to, "Together=application:%s", app);
                 for (size_t i = 0; i < service->bridges.length; i++) {
@@ -139,7 +143,7 @@ static int write_timer(const Writing *writing) {
                             writing->app);
         write_lines(&text, "OnCalendar=", json_object_get(writing->settings, "calendars"));
         (void)buffer_append_string(&text, "AccuracySec=1s\n");
-        write_placement(&text, writing->app, service);
+        write_placement(&text, writing);
         write_needs(&text, writing);
         /* A timer fails when its service is unloaded, so it is replaced with that. */
         (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", writing->app);
@@ -169,7 +173,7 @@ static int write_service(Buffer *to, const Writing *writing) {
                 "ExecStopPost=-/bin/sh -c \"faering containers stop %s.%%i >/dev/null 2>&1\"\n",
                 container.text, container.text);
         write_lines(to, "", json_object_get(settings, "Service"));
-        write_placement(to, writing->app, service);
+        write_placement(to, writing);
         write_networks(to, service);
         (void)buffer_printf(to, "Files=%s\n", service->bundle);
         if (service->kind != SERVICE_SCHEDULED)
@@ -235,7 +239,8 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         _cleanup_(writing_deinit) Writing writing = {.draft = draft,
                                                      .app = draft->version->name,
                                                      .service = service,
-                                                     .settings = settings_of(draft, service)};
+                                                     .settings = settings_of(draft, service),
+                                                     .paths = json_object_get(settings_of(draft, service), "oldPaths")};
         const Service *old = version_service(earlier->version, service->name);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_pairs_ Pairs jobs = {0};
@@ -244,6 +249,13 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         if (runs_again < 0 || keep_text(&service->room, bundle, &service->bundle) < 0 ||
             collect_needs(&writing, service, true, &jobs) < 0 || write_service(&text, &writing) < 0)
                 return -ENOMEM;
+        /* What the machines have at a path differs from day to day, and must not restart a service that has not changed. */
+        if (!old || !str_starts_with(old->unit, text_of(&text))) {
+                writing.paths = json_object_get(writing.settings, "paths");
+                buffer_clear(&text);
+                if (write_service(&text, &writing) < 0)
+                        return -ENOMEM;
+        }
         /* 0.3.0 wrote no Optional=, and an upgrade must restart nothing. */
         service->has_old_unit = rest_of(old, &text) && old->has_old_unit && !runs_again;
         write_optional(&text, &writing);

@@ -15,6 +15,14 @@ typedef struct AppLock {
         Usec checked;
 } AppLock;
 
+/* See paths.h. The others are those of AppKnown. */
+typedef struct AppPaths {
+        json_t *reports; /* a machine's ID → its findings; NULL: none was asked */
+        Pairs data, shares;
+        StringList empty;
+        bool has_old_machine;
+} AppPaths;
+
 /* Zeroed but for the first three, it is ready. Owns all others. */
 typedef struct App {
         FleetClient *fleet;
@@ -27,6 +35,7 @@ typedef struct App {
         AppLock lock;
 
         /* For the plan: */
+        AppPaths paths;
         Pairs homes;                    /* new volume → the ID of the machine that has its data */
         Pairs planned;                  /* unit → the ID of the machine that the plan has named */
         Pairs pins;                     /* those of them that must get just that machine, if they have none */

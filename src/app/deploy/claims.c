@@ -5,6 +5,7 @@
 
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
+#include "app/deploy/paths.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 
@@ -125,12 +126,19 @@ int app_settle_claims(App *app, Project *project) {
         code = neighbours_read(app, &heads) ?: neighbours_add_project(app, &project->compose);
         if (code != 0)
                 return code;
+        if (app_ask_paths(app, &project->draft) != 0)
+                return UI_FAILED;
         code = project_redraft(app->ui, project,
                                &(AppKnown){.renamed = &app->state.head.renamed,
                                            .shared = shared,
                                            .on_bridge = app->on_bridge,
                                            .off_bridge = app->off_bridge,
-                                           .publish = &app->state.head.options.publish});
+                                           .publish = &app->state.head.options.publish,
+                                           .current = app->state.current,
+                                           .data = &app->paths.data,
+                                           .shares = &app->paths.shares,
+                                           .empty = &app->paths.empty,
+                                           .has_old_machine = app->paths.has_old_machine});
         code = code ?: number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)

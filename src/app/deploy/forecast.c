@@ -1,5 +1,6 @@
 /* Asks fleet where the units of a version would run, and explains it if one could run nowhere. */
 #include "app/deploy/app.h"
+#include "app/deploy/paths.h"
 #include "app/model/units.h"
 #include "app/publish.h"
 #include "base/json.h"
@@ -92,8 +93,9 @@ static const char *place_of(const Forecast *forecast, const char *unit) {
 /* With `last`, the units of later services that have no machine yet are only submitted. */
 static int ask(const Forecast *forecast, const char *last, JsonAnswer *ret) {
         json_auto_t *units = json_array();
-        json_auto_t *body = json_pack("{s:b, s:O, s:O, s:O}", "admit", !last, "units", units, "destroy",
-                                      forecast->destroy, "homes", forecast->homes);
+        json_auto_t *body =
+                json_pack("{s:b, s:O, s:O, s:O, s:O*}", "admit", !last, "units", units, "destroy", forecast->destroy,
+                          "homes", forecast->homes, "paths", forecast->app->paths.reports);
         bool has_reached = false;
         const char *name;
         json_t *unit;
@@ -161,6 +163,7 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
 
         ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service->name, app->name,
                     json_text(row, "why"));
+        app_explain_paths(app, service);
         if (app_port_of_entrance(service) && json_array_size(app->routes) > 0)
                 ui_complain(app->ui,
                             "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "

@@ -7,6 +7,7 @@ app_deploy_sources = files(
   'images.c',
   'lock.c',
   'neighbours.c',
+  'paths.c',
   'project-files.c',
   'project.c',
   'prune.c',

@@ -19,6 +19,10 @@ void app_deinit(App *app) {
         json_decref(app->routes);
         json_decref(app->on_bridge);
         json_decref(app->off_bridge);
+        json_decref(app->paths.reports);
+        pairs_deinit(&app->paths.data);
+        pairs_deinit(&app->paths.shares);
+        string_list_deinit(&app->paths.empty);
 }
 
 int app_out_of_memory(const App *app) {

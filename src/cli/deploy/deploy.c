@@ -6,6 +6,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/fitness.h"
 #include "app/deploy/images.h"
+#include "app/deploy/paths.h"
 #include "app/deploy/project.h"
 #include "app/deploy/takeover.h"
 #include "app/publish.h"
@@ -314,6 +315,7 @@ static int run(Deploy *deploy) {
         deploy->plan.checkout = &deploy->checkout;
         if (app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
+        app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (deploy->plan.has_changes)
                 app_suggest_published(&deploy->project.draft);

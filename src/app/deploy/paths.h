@@ -1,0 +1,13 @@
+#pragma once
+/* What the machines have at the absolute paths of a project. Functions return 0, or UI_FAILED after they have said why. */
+#include "app/deploy/app.h"
+
+/* Asks all machines that are on about the draft's paths, and fills app->paths. */
+int app_ask_paths(App *app, const AppDraft *draft);
+
+/* For the plan: where the `changed` services find their paths, and what it means that one is a network share. */
+void app_describe_paths(const App *app, const ComposeProject *project, const AppDraft *draft,
+                        const StringList *changed);
+
+/* For a service that could run nowhere: says what each machine has at its paths. */
+void app_explain_paths(const App *app, const Service *service);
