@@ -55,6 +55,7 @@ struct Engine {
 
         char *moving;          /* the unit that moves now, or NULL */
         Usec moving_until;     /* its time is over then */
+        bool stops_data; /* the last move of a drain has ended, perhaps without a write that would bring the next round */
         StringList suspects;   /* units whose states have changed, to be looked at for failures */
         bool suspect_all;      /* an engine that has just taken the lease knows of no change */
 

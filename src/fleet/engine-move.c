@@ -3,6 +3,7 @@
 
 #include "fleet/engine-internal.h"
 #include "fleet/schedule/move.h"
+#include "fleet/schedule/outage.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/verdict.h"
 
@@ -20,6 +21,15 @@ static bool works_on(const Engine *engine, const PictureMachine *machine, const 
         return state && unit_verdict(&state->record, false).kind == VERDICT_WORKS;
 }
 
+/* A drain has stopped what the unit needs, so it can start nowhere. Without memory, the move runs into its time limit. */
+static bool waits_for_uncordon(const Engine *engine, const PictureUnit *unit) {
+        _cleanup_outage_ Outage outage = {0};
+
+        if (unit->source && unit->source->cordon != CORDON_DRAINING) /* a rebalance must not end the instance that runs */
+                return false;
+        return schedule_find_outage(&engine->cluster->picture, true, &outage) == 0 && outage_has(&outage, unit);
+}
+
 /* How a unit does on the machine that it is to run on. */
 static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
         const char *name = picture_unit_name(unit);
@@ -32,6 +42,8 @@ static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
         verdict = unit_verdict(&state->record, false);
         if (verdict.reason > REASON_RESTARTING || verdict.reason == REASON_NOT_LOADED)
                 return ARRIVAL_FAILED;
+        if (verdict.reason == REASON_HELD && waits_for_uncordon(engine, unit))
+                return ARRIVAL_THERE;
         /* the old instance takes the connections until the new one can */
         if (unit_network_key(unit->requirements) && works_on(engine, unit->source, name) && verdict.kind != VERDICT_WORKS)
                 return ARRIVAL_PENDING;

@@ -1,4 +1,5 @@
 #include "fleet/engine-internal.h"
+#include "fleet/schedule/move.h"
 
 #include <errno.h>
 
@@ -332,12 +333,15 @@ static void engine_make_plan(Engine *engine) {
         engine->failed = false;
         if (!picture || engine_must_wait(engine, picture))
                 return;
-        engine->dirty = false;
+        engine->dirty = engine->stops_data = false;
         engine->figures.rounds++;
         engine_ban_failing(engine, picture);
+        (void)schedule_order_drains(picture, engine->moving);
         r = schedule_plan(picture, &engine->plan);
         if (r >= 0)
                 r = engine_plan_moves(engine, picture);
+        if (r >= 0 && picture->drain_moves && schedule_order_drains(picture, engine->moving))
+                engine->dirty = engine->stops_data = true;
         if (r >= 0)
                 r = engine_tend_volumes(engine, picture);
         if (r >= 0)
@@ -506,6 +510,8 @@ Usec engine_next(const Engine *engine) {
                 next = min_of(next, engine->presence_next);
         if (engine->trials_next && engine_leads(engine, engine->now))
                 next = min_of(next, engine->trials_next);
+        if (engine->lease_index && engine->stops_data)
+                next = min_of(next, engine->now + WAIT_MSEC * USEC_PER_MSEC);
         if (engine->lease_index && engine->moving)
                 next = min_of(next, max_of(engine->moving_until, engine->now + WAIT_MSEC * USEC_PER_MSEC));
         if (engine->lease_index && engine->dirty && engine->hold_until > engine->now)

@@ -4,6 +4,8 @@
 
 #include "fleet/api/handlers.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/registry/recorder.h"
+#include "fleet/registry/runs.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
 #include "fleet/schedule/homes.h"
@@ -50,7 +52,24 @@ typedef struct Question {
         MachineFate fate;
         bool each; /* machine by itself */
         bool only_homeless;
+        const Registry *registry;
 } Question;
+
+/* A job that has finished is not missed. */
+static void write_outage(JsonWriter *json, const Registry *registry, const char *key, const StringList *names) {
+        json_field_array(json, key);
+        for (size_t i = 0; i < names->length; i++) {
+                const RegistryUnit *unit = registry_unit(registry, names->items[i]);
+
+                if (!unit || registry_is_done(registry, unit))
+                        continue;
+                json_begin_object(json);
+                json_field_string(json, "unit", unit->name);
+                json_field_string(json, "application", recorder_application_of(unit->text).text);
+                json_end_object(json);
+        }
+        json_end_array(json);
+}
 
 static int write_loss(JsonWriter *json, const Picture *settled, Picture *scratch, const StringList *machines, Question question) {
         _cleanup_forecast_ Forecast forecast = {0};
@@ -62,6 +81,8 @@ static int write_loss(JsonWriter *json, const Picture *settled, Picture *scratch
         json_begin_object(json);
         json_field_strings(json, "machines", machines);
         write_rows(json, &forecast, question.only_homeless);
+        write_outage(json, question.registry, "stopped", &forecast.stopped);
+        write_outage(json, question.registry, "needing", &forecast.needing);
         json_end_object(json);
         return 0;
 }
@@ -133,7 +154,7 @@ void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path) 
         }
         r = !picture ? -ENOMEM : any ? all_machines(picture, &machines) : machines_of_query(request, &machines);
         if (r >= 0)
-                r = write_losses(&json, picture, &machines, (Question){(MachineFate)fate, any, has_only > 0});
+                r = write_losses(&json, picture, &machines, (Question){(MachineFate)fate, any, has_only > 0, api->registry});
         if (r == -ENOENT)
                 fleet_fail(request, 404, "one of these machines is not in the cluster");
         else if (r < 0)

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
+#include "fleet/schedule/outage.h"
 #include "fleet/schedule/paths.h"
 #include "fleet/schedule/teams.h"
 
@@ -17,6 +18,8 @@ void forecast_deinit(Forecast *forecast) {
                 free(forecast->rows[i].reason);
         }
         free(forecast->rows);
+        string_list_deinit(&forecast->stopped);
+        string_list_deinit(&forecast->needing);
         *forecast = (Forecast){0};
 }
 
@@ -153,10 +156,19 @@ static int add_left(const Picture *after, const StringList *drained, Forecast *f
         return 0;
 }
 
+static int add_outage(const Picture *after, Forecast *forecast) {
+        _cleanup_outage_ Outage outage = {0};
+        int r = schedule_find_outage(after, false, &outage);
+
+        for (size_t i = 0; r >= 0 && i < outage.units.length; i++)
+                r = string_list_add(i < outage.n_stopped ? &forecast->stopped : &forecast->needing, picture_unit_name(outage.units.items[i]));
+        return r;
+}
+
 /* `plan` has led from one picture to the other. `drained` may be NULL. */
 static int compare_pictures(const Picture *before, const Picture *after, const Plan *plan, const StringList *drained, Forecast *ret) {
         _cleanup_forecast_ Forecast forecast = {0};
-        int r = drained ? add_left(after, drained, &forecast) : 0;
+        int r = drained ? add_left(after, drained, &forecast) ?: add_outage(after, &forecast) : 0;
 
         for (size_t i = 0; r >= 0 && i < after->units.length; i++)
                 r = compare_unit(before, after, after->units.items[i], plan, &forecast);

@@ -15,6 +15,7 @@ typedef struct Forecast {
         ForecastRow *rows; /* by name */
         size_t length, capacity;
         size_t homeless;
+        StringList stopped, needing; /* after a drain: see outage.h */
 } Forecast;
 
 void forecast_deinit(Forecast *forecast);

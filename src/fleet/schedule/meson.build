@@ -4,6 +4,7 @@ fleet_schedule_sources = files(
   'forecast.c',
   'homes.c',
   'move.c',
+  'outage.c',
   'paths.c',
   'picture-index.c',
   'picture-own.c',

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "fleet/schedule/picture-internal.h"
 #include "fleet/schedule/teams.h"
 
 bool schedule_may_overlap(const PictureUnit *unit) {
@@ -77,6 +78,22 @@ PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decisio
                 }
         }
         return oldest;
+}
+
+bool schedule_order_drains(Picture *picture, bool is_starting) {
+        Decision unused;
+        bool drains = false, moves;
+
+        for (size_t slot = 0; slot < picture->n_slots; slot++)
+                drains |= picture->slots[slot] && picture->slots[slot]->cordon == CORDON_DRAINING;
+        moves = drains && (is_starting || picture->moving > 0 || schedule_next_drained(picture, &unused));
+        if (moves == picture->drain_moves)
+                return false;
+        picture->drain_moves = moves;
+        for (size_t slot = 0; slot < picture->n_slots; slot++)
+                if (picture->slots[slot] && picture->slots[slot]->cordon == CORDON_DRAINING)
+                        picture_touch_machine(picture, picture->slots[slot]);
+        return true;
 }
 
 /* ---- rebalance ---- */

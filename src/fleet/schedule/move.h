@@ -19,6 +19,12 @@ int schedule_move_team(Picture *picture, PictureTeam *team, const PictureMachine
 /* The oldest unit on a machine that is being drained for which there is another; ret_decision says which. NULL: none. */
 PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decision);
 
+/*
+ * Sets picture->drain_moves. A unit that moves may need one with data, whether its file says so or not, so those are
+ * stopped last. `is_starting`: a unit that has moved without a hand-over does not run yet. Returns whether it has changed.
+ */
+bool schedule_order_drains(Picture *picture, bool is_starting);
+
 typedef struct Move {
         char *unit, *from, *to, *reason;
 } Move;

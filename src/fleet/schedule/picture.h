@@ -173,6 +173,7 @@ typedef struct Picture {
         Map names;               /* → PictureName */
         PictureUnits units;      /* all, in no order */
         size_t moving;           /* of these, that have a source */
+        bool drain_moves;        /* a drain still moves units, and so does not stop those with data yet. A copy has it false */
         PictureUnits globals;    /* by name */
         PictureUnits with_volumes; /* units with Volume= that are not global, wanted or not, in no order */
         Map homes;               /* of volumes, see homes.h */

@@ -116,6 +116,7 @@ static bool is_closed_to(const Picture *picture, const PictureUnit *unit, const 
 static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         const UnitRequirements *requirements = unit->requirements;
         bool staying = question == MAY_STAY, has_volumes = requirements->volumes.length > 0 && !requirements->global;
+        bool stops_data = machine->cordon == CORDON_DRAINING && !machine->only_reboots && !picture->drain_moves;
         ObstacleKind kind;
 
         if (staying && !machine->present && team_is_tied_to(picture, unit, machine) && !picture_has_volume_elsewhere(picture, unit, machine))
@@ -134,9 +135,9 @@ static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit
         kind = paths_obstacle(picture, unit, machine, staying, NULL);
         if (kind != OBSTACLE_KINDS)
                 return kind;
-        if (staying ? has_volumes && machine->cordon == CORDON_DRAINING && !machine->only_reboots : is_closed_to(picture, unit, machine))
+        if (staying ? has_volumes && stops_data : is_closed_to(picture, unit, machine))
                 return OBSTACLE_CORDONED;
-        if (staying && machine->cordon == CORDON_DRAINING && !machine->only_reboots && team_is_tied_to(picture, unit, machine))
+        if (staying && stops_data && team_is_tied_to(picture, unit, machine))
                 return OBSTACLE_CORDONED;
         if (!staying && picture_ban(unit, machine))
                 return OBSTACLE_FAILED;
