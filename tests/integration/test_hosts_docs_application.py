@@ -1,22 +1,14 @@
 """The first application does what its page says; pages.py tells how it is read. The other tests deploy from a laptop to the same hosts."""
 import json
-import sys
 from collections.abc import Iterator
 
 import pytest
 from hosts import Host, Hosts, wait_until
-from pages import Command, HostsReader
-from stores import BUILD, ROOT
+from pages import HostsReader
+from reboots import ReaderWithImages
 from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, needs_ssh, prepare_ssh
 
-sys.path.insert(0, str(ROOT / "tools"))
-
-import demo_images  # pylint: disable=wrong-import-position,wrong-import-order
-
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
-# The hosts have no way out, so these stand in for Docker Hub's images.
-IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
-          demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"), ("WORKDIR /data",)))
 SHOP = """
 services:
   db:
@@ -45,23 +37,10 @@ volumes:
 RUNNING = {"db": "running", "migrate": "done", "web": "running", "report": "waiting"}
 
 
-class ReaderWithImages(HostsReader):
-    """Only m2 gets the images, so the build on m1 has to fetch its base from there."""
-
-    def type(self, command: Command) -> None:
-        super().type(command)
-        for image in IMAGES if command.machine == "m2" and "cluster join" in command.text else ():
-            with demo_images.archive_of(image, BUILD).open("rb") as archive:
-                self.hosts[1].run(*image.import_command(), stdin=archive, check=True)
-
-
 @pytest.fixture(scope="module", name="reader")
 def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
-    demo_images.make(IMAGES, BUILD)
     with Hosts(tmp_path_factory.mktemp("application"), 3) as hosts:
         made = ReaderWithImages(hosts)
-        for host in hosts:
-            host.write("/usr/local/sbin/apt", "#!/bin/sh\n", 0o755)  # the hosts have the files of the packages already
         hosts.power_on()
         yield made
 

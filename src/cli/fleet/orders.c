@@ -4,6 +4,7 @@
 #include "app/deploy/supply.h"
 #include "base/json.h"
 #include "cli/fleet/drain-data.h"
+#include "cli/fleet/drain-outage.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/volumes.h"
 #include "fleetclient/names.h"
@@ -53,12 +54,17 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
         return code;
 }
 
-static int set_state(FleetGroup *group, const char *id, const char *state) {
+static int put_machine(FleetGroup *group, const char *id, const char *body) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
-        _cleanup_free_ char *body = str_printf("{\"state\":\"%s\"}", state);
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
         return target && body ? fleet_request(group, "PUT", target, body, &answer) : CLI_FAILED;
+}
+
+static int set_state(FleetGroup *group, const char *id, const char *state) {
+        _cleanup_free_ char *body = str_printf("{\"state\":\"%s\"}", state);
+
+        return put_machine(group, id, body);
 }
 
 static const char machine_hint[] = "MACHINE is a name, an address or the start of an ID.";
@@ -110,12 +116,12 @@ static void print_progress(const char *id, json_t *before, json_t *now) {
 }
 
 /* Units that will move, or be stopped where they are. */
-static size_t count_homes(json_t *left) {
+static size_t count_homes(json_t *left, bool for_reboot) {
         json_t *unit;
         size_t i, count = 0;
 
         json_array_foreach(left, i, unit)
-                count += json_is_true(json_object_get(unit, "home")) || json_is_true(json_object_get(unit, "tied"));
+                count += json_is_true(json_object_get(unit, "home")) || (!for_reboot && json_is_true(json_object_get(unit, "tied")));
         return count;
 }
 
@@ -130,6 +136,15 @@ static int complain_homeless(FleetGroup *group, const char *id, json_t *left) {
         return CLI_FAILED;
 }
 
+static void print_staying(const char *id, json_t *left) {
+        json_t *unit;
+        size_t i;
+
+        json_array_foreach(left, i, unit)
+                printf("Unit %s runs on %s until the reboot: %s\n", json_text(unit, "unit"), fleet_machine_label(id).text,
+                       json_flag(unit, "tied") ? "its data is there" : json_text(unit, "why"));
+}
+
 static int get_machine(FleetGroup *group, const char *id, JsonAnswer *ret) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
         int code = target ? fleet_request(group, "GET", target, NULL, ret) : CLI_FAILED;
@@ -142,7 +157,7 @@ static int get_machine(FleetGroup *group, const char *id, JsonAnswer *ret) {
 }
 
 /* Until nothing is left, or nothing that has another home, and what has moved has ended here. `units`: what it had at first. */
-static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
+static int wait_drained(FleetGroup *group, const char *id, json_t *units, bool for_reboot) {
         json_t *before = json_incref(units);
         int code = 0;
 
@@ -158,59 +173,47 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
                 print_progress(id, before, left);
                 json_decref(before);
                 before = json_incref(left);
-                again = count_homes(left) > 0 || json_array_size(ending) > 0;
+                again = count_homes(left, for_reboot) > 0 || json_array_size(ending) > 0;
                 if (again && !str_equals(json_text(answer.json, "state"), "draining")) {
                         fleet_complain(group, "draining %s was cancelled: the machine was uncordoned", id);
                         code = CLI_FAILED;
                 } else if (again) {
                         (void)usleep(LOOK_MSEC * 1000);
+                } else if (for_reboot) {
+                        print_staying(id, left);
                 } else if (json_array_size(left) > 0) {
                         code = complain_homeless(group, id, left);
                 }
         }
         json_decref(before);
         if (code == 0)
-                printf("Machine %s is drained\n", fleet_machine_label(id).text);
+                printf(for_reboot ? "Machine %s is ready for its reboot\n" : "Machine %s is drained\n", fleet_machine_label(id).text);
         return code;
 }
 
 /* Notes its units first, under its ID: they may move before the next look. */
-static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringList *told) {
+static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringList *told, bool for_reboot) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = get_machine(group, id, &answer);
 
         (void)json_object_set(units, id, json_object_get(answer.json, "left"));
-        return code ?: fleet_warn_of_listed(group, json_object_get(units, id), told) ?: set_state(group, id, "draining");
+        code = code ?: fleet_warn_of_listed(group, json_object_get(units, id), told);
+        if (code != 0)
+                return code;
+        return for_reboot ? put_machine(group, id, "{\"rebooting\":true,\"byHand\":true}") : set_state(group, id, "draining");
 }
 
-/* A release that cannot preview a drain has no applications either. */
-static int supply_drain(FleetGroup *group, const StringList *ids) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        FleetRequest request = {.method = "GET", .takes_refusals = true};
-
-        for (size_t i = 0; i < ids->length; i++)
-                (void)buffer_printf(&target, "%smachine=%s", i ? "&" : "/faering/v1/whatif/drain?", ids->items[i]);
-        request.target = buffer_string(&target);
-        if (fleet_check(group, fleet_client_send(&group->client, &request, &answer, &group->error)) != 0)
-                return CLI_FAILED;
-        if (answer.status >= 500)
-                return fleet_complain_answer(group, &answer);
-        return app_supply_moves(&group->client, fleet_ui(group),
-                                json_object_get(json_array_get(json_object_get(answer.json, "losses"), 0), "units"));
-}
-
-static int drain_units(FleetGroup *group, const StringList *ids, bool no_block) {
+static int drain_units(FleetGroup *group, const StringList *ids, bool no_block, bool for_reboot) {
         _cleanup_string_list_ StringList told = {0};
         json_auto_t *units = json_object();
-        int code = supply_drain(group, ids), result = CLI_OK;
+        int code = drain_prepare(group, ids, for_reboot), result = CLI_OK;
 
         for (size_t i = 0; code == 0 && i < ids->length; i++)
-                code = begin_drain(group, ids->items[i], units, &told);
+                code = begin_drain(group, ids->items[i], units, &told, for_reboot);
         if (code != 0 || no_block)
                 return code;
         for (size_t i = 0; i < ids->length; i++)
-                result = wait_drained(group, ids->items[i], json_object_get(units, ids->items[i])) == CLI_OK ? result : CLI_FAILED;
+                result = wait_drained(group, ids->items[i], json_object_get(units, ids->items[i]), for_reboot) == CLI_OK ? result : CLI_FAILED;
         return result;
 }
 
@@ -241,7 +244,7 @@ static int drain_with_data(FleetGroup *group, const StringList *ids, char *targe
                                          "end the cordon with \"faering machine uncordon %s\"", fleet_machine_label(ids->items[0]).text);
         }
         code = drain_copy_volumes(group, ids);
-        code = drain_units(group, ids, false) ?: code;
+        code = drain_units(group, ids, false, false) ?: code;
         return drain_print_left(group, ids) ?: code;
 }
 
@@ -249,9 +252,10 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_free_ char *target = NULL;
-        bool no_block = false, with_data = false, dry = false;
+        bool no_block = false, with_data = false, for_reboot = false, dry = false;
         const Option options[] = {
                 {"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the units to move", &no_block, NULL},
+                {"for-reboot", 0, OPTION_SWITCH, NULL, NULL, "leave the units that cannot move running until the machine reboots", &for_reboot, NULL},
                 {"with-data", 0, OPTION_SWITCH, NULL, NULL, "move the volumes too, so that the machine can be retired", &with_data, NULL},
                 {"to", 0, OPTION_STRING, "MACHINE", NULL, "where --with-data moves them (default: the voter with the most free space)",
                  &target, NULL},
@@ -268,6 +272,10 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
         if (with_data ? no_block : target != NULL)
                 return fleet_refuse(group, with_data ? "--with-data moves one volume after the other, and so cannot be used with --no-block"
                                                      : "--to names the machine for the volumes, and needs --with-data");
+        if (for_reboot && with_data)
+                return fleet_refuse(group, "--for-reboot leaves the data where it is, and so cannot be used with --with-data");
+        if (dry && for_reboot)
+                return dry_run_refuse(group, "--for-reboot", "the same units move as without it, so leave it out");
         if (dry && with_data)
                 return dry_run_refuse(group, "--with-data", "each volume's machine is chosen only when the one before it has moved");
         if (dry)
@@ -276,7 +284,7 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
                 return drain_with_data(group, &ids, target);
         for (size_t i = 1; code == 0 && i < ids.length; i++) /* or the first machine's units could move to these */
                 code = cordon_if_active(group, ids.items[i]);
-        return code ?: drain_units(group, &ids, no_block);
+        return code ?: drain_units(group, &ids, no_block, for_reboot);
 }
 
 /* ---- rebalance ---- */

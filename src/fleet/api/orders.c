@@ -189,7 +189,7 @@ static void describe_cordon(Orders *orders, const char *id, PictureCordon cordon
         (void)json_array_append_new(orders->events, recorder_draft(orders->api->registry, EVENT_CLASS_CHANGES, &event, "was %s", event.action));
 }
 
-/* People set "state". A machine's update agent sets "rebooting", so it never removes a cordon of theirs. */
+/* People set "state". A machine's update agent sets "rebooting", so it never removes a cordon of theirs. "drain --for-reboot" sets that, too. */
 static void put_cordon(FleetApi *api, HttpRequest *request, const PictureMachine *machine) {
         Slice text = http_request_body(request);
         json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
@@ -211,7 +211,8 @@ static void put_cordon(FleetApi *api, HttpRequest *request, const PictureMachine
         if (state && known && (cordon != known->cordon || (cordon == CORDON_NONE && known->rebooting)))
                 describe_cordon(orders, machine->id, cordon, NULL);
         else if (!state && known && json_is_true(rebooting) && !known->rebooting)
-                describe_cordon(orders, machine->id, CORDON_DRAINING, "it is about to reboot for an update");
+                describe_cordon(orders, machine->id, CORDON_DRAINING,
+                                json_is_true(json_object_get(body, "byHand")) ? "it is about to reboot" : "it is about to reboot for an update");
         else if (!state && known && json_is_false(rebooting) && known->rebooting && known->cordon == CORDON_NONE)
                 describe_cordon(orders, machine->id, CORDON_NONE, "its turn to reboot is over");
         if (state)

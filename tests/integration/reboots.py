@@ -1,0 +1,98 @@
+"""The published application of the tutorial, and a visitor who times its outages; for the test and the benchmark of reboots."""
+import http.client
+import json
+import re
+import socket
+import ssl
+import sys
+import threading
+import time
+
+from hosts import Host, Hosts, wait_until
+from pages import Command, HostsReader, blocks
+from stores import BUILD, ROOT
+
+sys.path.insert(0, str(ROOT / "tools"))
+
+import demo_images  # pylint: disable=wrong-import-position,wrong-import-order
+
+# The hosts have no way out, so these stand in for Docker Hub's images.
+IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
+          demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"), ("WORKDIR /data",)))
+NAME = "visits.test"
+PAUSE_SECONDS = 0.05
+TIMEOUT_SECONDS = 1
+
+
+class ReaderWithImages(HostsReader):
+    """Only m2 gets the images, so the build on m1 has to fetch its base from there."""
+
+    def __init__(self, hosts: Hosts):
+        super().__init__(hosts)
+        demo_images.make(IMAGES, BUILD)
+        for host in hosts:
+            host.write("/usr/local/sbin/apt", "#!/bin/sh\n", 0o755)  # the hosts have the files of the packages already
+
+    def type(self, command: Command) -> None:
+        super().type(command)
+        for image in IMAGES if command.machine == "m2" and "cluster join" in command.text else ():
+            with demo_images.archive_of(image, BUILD).open("rb") as archive:
+                self.hosts[1].run(*image.import_command(), stdin=archive, check=True)
+
+    def publish_tutorial(self) -> None:
+        found = list(blocks("first-application"))
+        self.follow_blocks(found[:[block.section for block in found].index("Lose a machine")])
+
+
+def instances(host: Host) -> list[dict]:
+    rows: list[dict] = json.loads(host.ok("faering", "app", "ps", "visits", "--json"))
+    return rows
+
+
+def wait_until_well(host: Host) -> None:
+    wait_until("all is well", lambda: host.run("faering", "status", "--check").returncode == 0 and
+               {row["state"] for row in instances(host)} == {"running"})
+
+
+class Visitor:
+    """A context in which somebody asks the entrance of `host` for the page, twenty times a second. It ends after a page with a count."""
+
+    def __init__(self, hosts: Hosts, host: Host):
+        self.hosts, self.host = hosts, host
+        self.outage = 0.0  # seconds that were spent on requests without a count
+        self.has_page = False
+        self.ends = threading.Event()
+        self.thread = threading.Thread(target=self.visit)
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+
+    def gets_page(self) -> bool:
+        try:
+            with socket.create_connection((self.host.address, 443), TIMEOUT_SECONDS) as plain, self.tls.wrap_socket(plain, server_hostname=NAME) as link:
+                link.sendall(f"GET / HTTP/1.1\r\nHost: {NAME}\r\nConnection: close\r\n\r\n".encode())
+                with http.client.HTTPResponse(link) as response:
+                    response.begin()
+                    return bool(re.search(rb"visitor \d", response.read()))
+        except (OSError, http.client.HTTPException):
+            return False
+
+    def visit(self) -> None:
+        with self.hosts.network():
+            while not self.ends.is_set():
+                begun = time.monotonic()
+                self.has_page = self.gets_page()
+                self.ends.wait(PAUSE_SECONDS)
+                self.outage += 0 if self.has_page else time.monotonic() - begun
+
+    def __enter__(self) -> "Visitor":
+        with self.hosts.network():
+            wait_until("the page is served", self.gets_page)
+        self.thread.start()
+        return self
+
+    def __exit__(self, failure: type | None, *_: object) -> None:
+        try:
+            wait_until("the page is served again", lambda: failure or self.has_page)
+        finally:
+            self.ends.set()
+            self.thread.join()

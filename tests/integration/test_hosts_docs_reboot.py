@@ -1,0 +1,51 @@
+"""The manual's reboot, typed on each kind of machine that the tutorial's application has."""
+import dataclasses
+from collections.abc import Iterator
+
+import pytest
+from hosts import Hosts, needs_hosts
+from pages import blocks
+from reboots import ReaderWithImages, Visitor, instances, wait_until_well
+
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+
+
+@pytest.fixture(scope="module", name="reader")
+def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ReaderWithImages]:
+    with Hosts(tmp_path_factory.mktemp("reboot"), 3) as hosts:
+        made = ReaderWithImages(hosts)
+        hosts.power_on()
+        made.publish_tutorial()
+        yield made
+
+
+def commands_for(machine: str) -> list:
+    (block,) = [block for block in blocks("upgrade") if block.section == "Reboot a machine"]
+    return [dataclasses.replace(command, machine=machine, text=command.text.replace("m3", machine)) for command in block.commands()]
+
+
+def places(reader: ReaderWithImages, service: str) -> list[str]:
+    return [row["machine"] for row in instances(reader.hosts[2]) if row["service"] == service and row["state"] == "running"]
+
+
+def test_the_database_is_off_only_while_its_machine_is(reader: ReaderWithImages) -> None:
+    drain, reboot, uncordon = commands_for("m1")
+    drain.shown = ["Application visits will be off during the reboot. Stopped with its data: db. Depending on what is stopped: web.",
+                   "Unit visits-db@1.service runs on m1 until the reboot: its data is there", "Machine m1 is ready for its reboot", "…"]
+    with Visitor(reader.hosts, reader.hosts[2]) as visitor:
+        reader.type(drain)
+        assert places(reader, "db") == ["m1"] and visitor.outage == 0
+    with Visitor(reader.hosts, reader.hosts[2]):  # it ends only when the page counts again, and so before the uncordon
+        reader.type(reboot)
+    reader.type(uncordon)
+    wait_until_well(reader.hosts[2])
+
+
+def test_the_only_instance_of_the_page_moves_before_the_reboot(reader: ReaderWithImages) -> None:
+    reader.hosts[2].sh("faering app scale visits web=0; faering machine cordon m1 m3; faering app scale visits web=1; faering machine uncordon m1 m3")
+    assert places(reader, "web") == ["m2"]
+    with Visitor(reader.hosts, reader.hosts[2]) as visitor:
+        for command in commands_for("m2"):
+            reader.type(command)
+        wait_until_well(reader.hosts[2])
+    assert visitor.outage == 0 and places(reader, "web") != ["m2"]
