@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "fleet/copy/keep.h"
+#include "fleet/copy/pauses.h"
 #include "fleet/copy/transfer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
@@ -41,6 +42,15 @@ static void try_transfer(const char *text) {
         assert(again.step == transfer.step && str_equals(transfer_worker(&again), transfer_worker(&transfer)));
 }
 
+static void try_pauses(const char *text) {
+        const WallUsec now = (WallUsec)1 << 50;
+        json_auto_t *json = json_loads(text, 0, NULL);
+        const PauseLedger ledger = pause_ledger_read(json, now);
+        const PausePermit permit = pause_ledger_permit(&ledger, PAUSES_BUDGET, 0, now);
+
+        assert(permit.wait <= PAUSES_WINDOW && permit.bound <= PAUSES_BUDGET);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_free_ char *text = strndup(length ? (const char *)bytes : "", length);
 
@@ -48,5 +58,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 return 0;
         try_manifest(text);
         try_transfer(text);
+        try_pauses(text);
         return 0;
 }

@@ -4,6 +4,7 @@ Local machines share the kernel's cache, so what was written but not synced surv
 """
 import contextlib
 import itertools
+import json
 import os
 import shutil
 from collections.abc import Iterator
@@ -158,6 +159,30 @@ def test_a_copy_is_whole_or_absent(site: Site, writer: Writer, hold: tuple, vict
     assert writer.rows_in(first) == kept and all(writer.rows_in(copy) for copy in site.copies(writer.name))
     assert not list(site.path("m3", SHELF).glob(".part-*"))
     writer.check_one_writer()
+
+
+def test_a_copy_that_keeps_failing_stops_pausing_its_unit(site: Site) -> None:
+    def pauses() -> list[int]:
+        note = site.sh("m2", "etcdctl --endpoints unix:///run/faering/store/client.sock get /_coreos.com/fleet/machines/$(cat /etc/machine-id)/jobs/pauses")
+        return [pause["msec"] for pause in json.loads(note)["noisy"]["pauses"]]
+
+    def wait_delayed() -> None:
+        wait_for("status says so", lambda: site.machines.run("m1", "faering", "status").stdout,
+                 lambda said: "a pause of 16 s is too short" in " ".join(said.split()) and "next attempt is delayed" in " ".join(said.split()), AWAY_SECONDS)
+
+    site.seed("m2", "noisy")
+    noise = f"ExecStart=/bin/sh -c 'cd {place_of('noisy')}; while :; do head -c 900000 /dev/urandom >next; mv next noise; sleep 0.01; done'"
+    with Stall(site, "m2", SEND, "paused") as stall, site.unit("noisy", "Volume=noisy", "CopyEvery=1min", "CopyPause=16s", service=noise):
+        stall.wait()
+        wait_delayed()  # a second pause of 16 s would not fit
+        (length,) = pauses()
+        site.pull_plug("m2")
+        site.power_on("m2")
+        site.wait_settled("noisy")
+        wait_delayed()
+        assert pauses() == [length] and not site.copies("noisy")
+        site.copy("noisy")  # a person's order is not held back, and its success ends the delay
+        wait_for("the problem is over", lambda: not site.volume("noisy")["copyProblem"])
 
 
 @pytest.mark.parametrize("hold, victim, missed", cases(MOVE, ("m2", "m3"), {"finishing-m3-brief"}))

@@ -2,16 +2,19 @@
  * Each round compares the jobs that the mirror asks for with those that run, as the agent does with units. Two jobs
  * never work on one volume at once, and a job that is no longer asked for is ended first.
  *
- * Nothing is remembered over a restart of the daemon. Every job can be repeated from its beginning.
+ * Nothing but the pauses of failed copies is remembered over a restart of the daemon. Every job can be repeated from its beginning.
  */
 #include "fleet/copy/service/copying.h"
 
 #include "base/json.h"
 #include "fleet/copy/service/copying-jobs.h"
+#include "fleet/copy/service/copying-pauses.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 
 #define THINNING_KEY "thinning"
+#define DELAYED "; the next attempt is delayed, because retries may pause the units for only 30 s in ten minutes"
+#define SHORTENED " (this was a retry, whose pause had less time than CopyPause= allows)"
 
 enum {
         SCHEDULED_AT_ONCE = 2,
@@ -42,6 +45,9 @@ typedef struct Task {
         CopierJob *running;
         bool cancelled, paused, ended;
         bool lost_holder; /* the attempt is being ended because of that */
+        bool is_delayed;  /* the next attempt waits for its pause to be permitted */
+        AttemptPause pause;
+        WallUsec pause_ended;
         JobState state;
         unsigned failures;
         Usec not_before, due_since, reported;
@@ -55,6 +61,7 @@ struct Copying {
         const CopyingEvents *events;
         void *userdata;
         List tasks;
+        json_t *book; /* see copying-pauses.h; NULL before the first round */
         Usec now, next, look_next, thin_next;
         bool dirty, closed;
         bool thin;        /* copies may have become unneeded */
@@ -74,12 +81,19 @@ static void wake_at(Copying *copying, Usec at) {
 /* ---- tasks ---- */
 
 static void tell_pause(Task *task, bool paused) {
+        const WallUsec now = task->copying->copier->wall(task->copying->copier);
         const json_t *unit;
         size_t i;
 
         if (task->paused == paused)
                 return;
         task->paused = paused;
+        if (paused)
+                pause_book_begin(task->copying->book, task->job, &task->pause, now);
+        else
+                task->pause_ended = now;
+        if (task->pause.is_booked)
+                wake(task->copying);
         json_array_foreach (json_object_get(task->job, "affected"), i, unit)
                 task->copying->events->pauses(task->copying->userdata, json_string_value(unit), paused);
 }
@@ -124,11 +138,12 @@ static void compose_report(Task *task) {
         json_decref(take_ptr(task->report));
         if (!task->asked && !*problem)
                 return;
-        task->report = json_pack("{sI,ss,ss,ss,sI,sI,ss,ss}", "asked", (json_int_t)task->asked, "state",
-                                 job_state_names[task->asked ? task->state : JOB_FAILED], "problem", problem, "doing",
-                                 json_text(task->news, "doing"), "bytes", (json_int_t)json_amount(task->news, "bytes"),
-                                 "total", (json_int_t)json_amount(task->news, "total"), "copy",
-                                 json_text(task->news, "copy"), "holder", json_text(task->news, "holder"));
+        task->report = json_pack("{sI,ss,ss+,ss,sI,sI,ss,ss}", "asked", (json_int_t)task->asked, "state",
+                                 job_state_names[task->asked ? task->state : JOB_FAILED], "problem", problem,
+                                 task->is_delayed ? DELAYED : "", "doing", json_text(task->news, "doing"), "bytes",
+                                 (json_int_t)json_amount(task->news, "bytes"), "total",
+                                 (json_int_t)json_amount(task->news, "total"), "copy", json_text(task->news, "copy"),
+                                 "holder", json_text(task->news, "holder"));
         task->reported = task->copying->now;
 }
 
@@ -155,6 +170,12 @@ static void on_ended(void *userdata, bool succeeded) {
                                                                    "temporary", true));
         else if (!*json_text(task->news, "problem"))
                 (void)json_object_set_new(task->news, "problem", json_string("out of memory"));
+        if (!succeeded && task->pause.begun && task->pause.is_shortened)
+                (void)json_object_set_new(task->news, "problem",
+                                          json_sprintf("%s" SHORTENED, json_text(task->news, "problem")));
+        if (task->pause.begun)
+                pause_book_end(task->copying->book, task->job, &task->pause, task->pause_ended,
+                               json_text(task->news, "problem"));
         task->copying->look_next = 0;
         wake(task->copying);
 }
@@ -268,6 +289,31 @@ static void try_job(Task *task, json_t *job) {
         on_ended(task, false);
 }
 
+/* For a job that makes a copy. A person's order gets its first attempt in any case. Off-site saving repeats by itself. */
+static void try_copy(Task *task, json_t *job, const JobView *view) {
+        const Usec bound = json_amount(job, "pauseMsec") * USEC_PER_MSEC;
+        const bool is_free = task->asked && task->failures == 0 &&
+                             !str_equals(json_text(job, "reason"), copy_reason_names[COPY_EXPORT]);
+        const PausePermit permit = is_free ? (PausePermit){.bound = bound}
+                                           : pause_book_permit(task->copying->book, job, task->every, view->now);
+        const bool was_delayed = task->is_delayed;
+
+        task->is_delayed = permit.wait > 0;
+        if (task->is_delayed) {
+                json_decref(task->news);
+                task->news = json_pack("{ss}", "problem", pause_book_problem(task->copying->book, job));
+                task->state = task->asked ? JOB_FAILED : task->state;
+                wake_at(task->copying, task->copying->now + permit.wait);
+        }
+        if (task->is_delayed || was_delayed)
+                compose_report(task);
+        if (task->is_delayed || !may_try(task) ||
+            json_object_set_new(job, "pauseMsec", json_integer((json_int_t)(permit.bound / USEC_PER_MSEC))) < 0)
+                return;
+        task->pause = (AttemptPause){.bound = permit.bound, .is_shortened = permit.bound < bound};
+        try_job(task, job);
+}
+
 /* ---- what is wanted ---- */
 
 /* A machine that was cut off hears of a recovery while its units still run. */
@@ -295,8 +341,12 @@ static void tend_transfer(Copying *copying, const JobView *view, const RegistryT
         /* A move that fails while its units are stopped lets them run again. */
         task->persists = transfer->record.kind != TRANSFER_COPY &&
                          !(transfer->record.kind == TRANSFER_MOVE && transfer->record.step == STEP_FINISHING);
-        if (may_try(task) && !waits_for_units(copying, &transfer->record))
-                try_job(task, job);
+        if (may_try(task) && !waits_for_units(copying, &transfer->record)) {
+                if (json_object_get(job, "pauseMsec"))
+                        try_copy(task, job, view);
+                else
+                        try_job(task, job);
+        }
         if (!task->running)
                 return;
         if (task->report && task->reported + PROGRESS_SEC * USEC_PER_SEC > copying->now)
@@ -339,13 +389,15 @@ static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup
         if (left > 0) { /* also after a copy that somebody has asked for */
                 json_decref(take_ptr(task->report));
                 task->failures = 0;
+                task->is_delayed = false;
                 wake_at(copying, copying->now + left);
                 return;
         }
-        if (!may_try(task) || is_warming_up(task, view, group))
+        if (may_try(task) && is_warming_up(task, view, group))
                 return;
         job = job_for_schedule(view, group);
-        try_job(task, job);
+        if (job)
+                try_copy(task, job, view);
 }
 
 static void tend_schedules(Copying *copying, const JobView *view) {
@@ -471,6 +523,8 @@ static void publish_all(Copying *copying, json_t *copies) {
                 if (task->wanted && task->report && json_object_set(reports, task->key, task->report) < 0)
                         return;
         }
+        if (json_object_size(copying->book) > 0 && json_object_set(reports, PAUSE_BOOK_KEY, copying->book) < 0)
+                return;
         (void)publish(copying, REGISTRY_JOBS, registry_jobs(copying->registry), reports);
 }
 
@@ -485,7 +539,11 @@ static bool is_registered(const Copying *copying) {
 
 static void do_round(Copying *copying, const Picture *picture, json_t *copies) {
         const JobView view = {copying->registry, picture, copying->machine, copying->copier->wall(copying->copier)};
+        const RegistryNote *kept = registry_note(registry_jobs(copying->registry), copying->machine, PAUSE_BOOK_KEY);
 
+        if (!copying->book)
+                copying->book = kept && json_is_object(kept->json) ? json_deep_copy(kept->json) : json_object();
+        pause_book_tidy(copying->book, &view);
         list_foreach (&copying->tasks, node) {
                 Task *task = container_of(node, Task, link);
 
@@ -578,6 +636,8 @@ void copying_close(Copying *copying) {
 
 Copying *copying_free(Copying *copying) {
         copying_close(copying);
+        if (copying)
+                json_decref(copying->book);
         free(copying);
         return NULL;
 }
