@@ -138,6 +138,12 @@ def test_data_is_adopted_and_the_user_chooses_among_several(fleet: Fleet, tmp_pa
     assert "will run there: c.service" in order(one, "adopt", "twice", one.id)  # a move by hand
     wait_runs(fleet, "c.service", one)
 
+    files(three, "twice").mkdir(parents=True)
+    wait_for("it has looked", lambda: three.id in listed(one)["twice"]["emptyOn"])
+    refused = volume(one, "adopt", "twice", three.id)
+    assert "has none of the files of volume twice" in refused.stderr and "faering volume move twice" in refused.stderr
+    assert refused.returncode == 1 and listed(one)["twice"]["machine"] == one.id
+
 
 @pytest.mark.variant
 def test_new_volumes_heed_conflicts_and_peers(fleet: Fleet, tmp_path: Path) -> None:

@@ -71,6 +71,7 @@ int volume_verb_adopt(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         const char *name;
+        bool is_empty;
         int code;
 
         if (!order_begin(group, call, &order))
@@ -84,16 +85,26 @@ int volume_verb_adopt(void *group, VerbCall *call) {
                 printf("Volume %s is already on %s\n", name, call->arguments.items[1]);
                 return CLI_OK;
         }
-        (void)buffer_printf(&facts, "What %s has now of volume %s becomes the volume's data.", call->arguments.items[1],
-                            name);
-        name_users(order.volume, "will run there", &facts);
+        is_empty = json_has_text(json_object_get(order.volume, "emptyOn"), ids.items[0]);
+        (void)buffer_printf(&facts,
+                            is_empty ? "%s has none of the files of volume %s, so the volume will be empty."
+                                     : "What %s has now of volume %s becomes the volume's data.",
+                            call->arguments.items[1], name);
+        name_users(order.volume, is_empty ? "will run there without their data" : "will run there", &facts);
+        if (is_empty && str_equals(json_text(order.volume, "state"), "ready"))
+                (void)buffer_printf(&facts, "\nTo take the files along, use \"faering volume move %s %s\" instead.",
+                                    name, call->arguments.items[1]);
+        else if (is_empty && json_is_object(json_object_get(order.volume, "copy")))
+                (void)buffer_printf(&facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
+                                    name);
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
         if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);
         code = fleet_ask_user(group, &facts, order.yes)
                        ?: fleet_order_volume(group, "adopt", order.volume, ids.items[0]);
         if (code == 0)
-                printf("Volume %s is on %s\n", name, call->arguments.items[1]);
+                printf("Volume %s is on %s%s\n", name, call->arguments.items[1],
+                       is_empty ? ", and is empty: that machine has none of its files" : "");
         return code;
 }
 

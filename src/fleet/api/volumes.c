@@ -44,6 +44,16 @@ static void write_data_on(JsonWriter *json, const VolumeCase *volume) {
         json_end_array(json);
 }
 
+/* Those that have answered, and have no file of it. */
+static void write_empty_on(JsonWriter *json, const VolumeCase *volume) {
+        json_field_array(json, "emptyOn");
+        for (size_t i = 0; i < volume->n_witnesses; i++)
+                if (volume_witness_is_heard(&volume->witnesses[i]) &&
+                    volume->witnesses[i].found.content == VOLUME_EMPTY)
+                        json_write_string(json, slice_from(volume->witnesses[i].id));
+        json_end_array(json);
+}
+
 static int write_volume(JsonWriter *json, const Registry *registry, const Picture *picture, const char *name) {
         const RegistryVolume *known = registry_volume(registry, name);
         _cleanup_volume_case_ VolumeCase volume = {0};
@@ -68,6 +78,7 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
         volume_describe_unheard(&volume, &text);
         write_text(json, "unasked", &text);
         write_data_on(json, &volume);
+        write_empty_on(json, &volume);
         if (write_users(json, picture, name) < 0 || fleet_write_copies(json, registry, picture, name) < 0)
                 return -ENOMEM;
         json_end_object(json);
