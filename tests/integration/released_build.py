@@ -9,15 +9,19 @@ from stores import BUILD, ROOT
 RELEASE = "1e49889"
 
 
-@pytest.fixture(scope="module", name="released")
-def released_fixture() -> Path:
+def build_release(commit: str) -> Path:
     """Its build folder, which is kept."""
-    source = BUILD / f"whole-{RELEASE}"
-    with (BUILD / f"whole-{RELEASE}.lock").open("w") as lock:
+    source = BUILD / f"whole-{commit}"
+    with (BUILD / f"whole-{commit}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another worker may be building it
         if not (source / "b/build.ninja").exists():
             source.mkdir(exist_ok=True)
-            subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
+            subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {commit} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
                            cwd=source, check=True)
         subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
     return source / "b"
+
+
+@pytest.fixture(scope="module", name="released")
+def released_fixture() -> Path:
+    return build_release(RELEASE)

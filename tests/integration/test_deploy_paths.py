@@ -10,6 +10,7 @@ import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from released_build import build_release
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 SFTP_SERVER = "/usr/lib/openssh/sftp-server"
@@ -140,3 +141,42 @@ def test_a_share_is_recognised_and_one_that_hangs_stops_nothing(pair: Machines) 
         finally:
             pair.sh("m2", f"kill -CONT {server}")
             pair.sh("m1", "faering fleet destroy tied.service")
+
+
+def boot_fleet(pair: Machines, name: str, release: bool) -> None:
+    """With the fleet of 0.3.0, or with the tested one."""
+    drop_in = "/etc/systemd/system/faering-fleet.service.d/release.conf"
+    pair.write(name, drop_in, "[Service]\nExecStart=\nExecStart=/var/release/faering-fleet\n" if release else "")
+    pair.pull_plug(name)
+    pair.up(name)
+    wait_for("it is back", lambda: pair.sh(name, "fleetctl list-machines --no-legend").count("\n") == 2)
+
+
+@pytest.mark.full
+def test_paths_over_an_upgrade_from_0_3_0_and_a_fall_back(tmp_path_factory: pytest.TempPathFactory) -> None:
+    release = build_release("2f994627")
+    with Machines(tmp_path_factory.mktemp("release"), 2) as pair:
+        for name in prepare(pair).names:
+            pair.sh(name, "mkdir /var/release")
+            for program in ("cli/faering", "fleet/faering-fleet", "supervisor/embedded/shim/faering-unit-shim", "copier/faering-copy"):
+                shutil.copy(release / "src" / program, f"/proc/{pair.status()[name]['pid']}/root/var/release")
+        pair.sh("m1", "mkdir -p /srv/films /srv/conf /srv/music; touch /srv/films/a /srv/conf/a.yml /srv/music/a")
+        old = Application(pair, "old", {"web": service(volumes=["/srv/films:/films:ro", "/srv/conf/a.yml:/a.yml:ro"])})
+        old.command()
+        pair.sh("m1", f"cd {old.folder}; /var/release/faering deploy --yes --copy-every 1h")
+        starts = old.starts()
+        assert "unchanged" in old.deploy() and old.starts() == starts
+        old.services["web"]["environment"] = {"MODE": "new"}
+        old.deploy()
+        assert {name: (row["users"], row["copyEverySec"]) for name, row in volumes(pair).items()} == {
+            path: (["old-web@1.service"], 3600) for path in ("/srv/films", "/srv/conf")}
+
+        new = Application(pair, "new", {"web": service(volumes=["/srv/music:/music:ro"])})
+        new.deploy()
+        for name in pair.names:  # first beside a newer engine, then under an older one
+            boot_fleet(pair, name, release=True)
+            wait_for("all else works", lambda: runs_on(old) == ["m1"], seconds=60)
+            wait_for("it waits", lambda: not new.places() and not runs_on(new), seconds=60)
+            assert "new.web" not in pair.sh("m1", "docker ps") + pair.sh("m2", "docker ps")
+        boot_fleet(pair, "m1", release=False)
+        wait_for("it runs again", lambda: runs_on(new) == ["m1"], seconds=60)
