@@ -120,10 +120,11 @@ static int list_running(StringList *running, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_(globfree) glob_t files = {0};
         Slice rest, line, name;
+        const int found = glob(FLEET_UNITS "*", 0, NULL, &files);
         int r = 0;
 
-        if (glob(FLEET_UNITS "*", 0, NULL, &files) != 0)
-                return 0;
+        if (found != 0)
+                return found == GLOB_NOMATCH ? 0 : error_set(error, -EIO, "cannot list the units in " FLEET_UNITS);
         for (size_t i = 0; r >= 0 && i < files.gl_pathc; i++)
                 r = string_list_add(&names, files.gl_pathv[i] + strlen(FLEET_UNITS));
         if (r >= 0)

@@ -252,3 +252,19 @@ def test_a_volume_stays_while_its_home_is_away(pair: Machines) -> None:
     assert pair.init("m2", "POST", "units/faering-fleet.service/stop")[0] == 200
     wait_for("it is away", lambda: volumes(pair)["away_rows"] == "away")
     assert "which is away" in refusal(pair.run("m1", "faering", "volume", "remove", "--yes", "away_rows"))
+
+
+@pytest.mark.variant
+def test_an_engine_that_is_away_is_not_one_without_the_volume_or_the_bridge(pair: Machines) -> None:
+    pair.sh("m2", "docker volume create heirloom; docker network create handmade")
+    keeper = Application(pair, "heir", {"db": service(volumes=["heirloom:/rows"])}, volumes={"heirloom": {"external": True}})
+    joiner = Application(pair, "joiner", {"web": service(**{"x-faering": {"machines": "m2"}})}, networks={"default": {"name": "handmade", "external": True}})
+    with keeper, joiner:
+        joiner.deploy()
+        assert pair.init("m2", "POST", "units/faering-containers.service/stop")[0] == 200
+        try:
+            assert "engine of m2 cannot be asked for the external volume heirloom" in refusal(keeper.try_deploy())
+            assert "engine of m2 cannot be asked for the network handmade" in refusal(joiner.try_deploy())
+        finally:
+            pair.init("m2", "POST", "units/faering-containers.service/start")
+        wait_for("the engine is back", lambda: pair.sh("m2", "docker info"))

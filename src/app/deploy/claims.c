@@ -8,6 +8,7 @@
 #include "app/deploy/paths.h"
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "fleetclient/names.h"
 
 static bool is_named_after(const char *name, const char *app) {
         return str_starts_with(name, app) && name[strlen(app)] == '_';
@@ -84,6 +85,7 @@ static int number_networks(App *app, const Version *version, const json_t *other
 static int check_external(App *app, const char *name) {
         _cleanup_string_list_ StringList machines = {0};
         json_auto_t *all = NULL;
+        const char *silent = NULL;
         int code = app_get_volumes(app, &all);
 
         if (code != 0 || fleet_find_volume(all, name))
@@ -96,7 +98,14 @@ static int check_external(App *app, const char *name) {
                 if (engine && docker_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
                     answer.status == 200)
                         return 0;
+                if (answer.status != 404)
+                        silent = machines.items[i];
         }
+        if (silent)
+                return ui_fail(app->ui,
+                               "the container engine of %s cannot be asked for the external volume %s, and no other "
+                               "machine has it. Nothing was changed: try again when that engine runs",
+                               fleet_machine_label(silent).text, name);
         if (code == 0)
                 ui_complain(
                         app->ui,

@@ -50,20 +50,49 @@ int neighbours_read(App *app, const Heads *heads) {
         return 0;
 }
 
+static bool is_in_bridge(const App *app, const char *network) {
+        version_foreach (app->state.current, service)
+                if (string_list_contains(&service->bridges, network))
+                        return true;
+        return false;
+}
+
+/* An engine that is silent may have the bridge, and services that are in it must not be taken out for that. */
+static int note_silence(App *app, const char *network, const char *machine) {
+        if (json_object_get(app->on_bridge, network))
+                return 0;
+        if (is_in_bridge(app, network) && !*app->state.current->bound)
+                return ui_fail(app->ui,
+                               "the container engine of %s cannot be asked for the network %s. Nothing was changed: "
+                               "try again when that engine runs",
+                               fleet_machine_label(machine).text, network);
+        ui_complain(app->ui,
+                    "warning: the container engine of %s cannot be asked for the network %s. If it has a bridge of "
+                    "that name, deploy again when it runs",
+                    fleet_machine_label(machine).text, network);
+        return 0;
+}
+
 /* "docker network create" or Compose has made such a bridge, for containers that the cluster does not know. */
 static int note_foreign_bridges(App *app, const json_t *names) {
         _cleanup_string_list_ StringList machines = {0};
-        const int code = json_array_size(names) > 0 ? app_list_machines(app, &machines) : 0;
+        _cleanup_pairs_ Pairs silent = {0}; /* network → a machine that has not answered */
 
+        if (json_array_size(names) > 0 && app_list_machines(app, &machines) != 0)
+                return UI_FAILED;
         for (size_t i = 0; i < machines.length; i++) {
                 _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
 
-                for (size_t k = 0; engine && k < json_array_size(names); k++) {
+                for (size_t k = 0; k < json_array_size(names); k++) {
                         _cleanup_json_answer_ JsonAnswer answer = {0};
                         const char *name = json_item(names, k);
 
-                        if (docker_ask_about(engine, "GET", "networks", name, "", NULL, &answer) == 0 &&
-                            str_equals(json_text(answer.json, "Name"), name) &&
+                        if (engine)
+                                (void)docker_ask_about(engine, "GET", "networks", name, "", NULL, &answer);
+                        if (answer.status != 200 && answer.status != 404 &&
+                            pairs_set(&silent, name, machines.items[i]) < 0)
+                                return app_out_of_memory(app);
+                        if (str_equals(json_text(answer.json, "Name"), name) &&
                             str_equals(json_text(answer.json, "Driver"), "bridge") &&
                             !*docker_label(answer.json, APPLICATION_LABEL) &&
                             note(app->on_bridge, name, "the containers of",
@@ -71,7 +100,10 @@ static int note_foreign_bridges(App *app, const json_t *names) {
                                 return app_out_of_memory(app);
                 }
         }
-        return code;
+        for (size_t i = 0; i < silent.keys.length; i++)
+                if (note_silence(app, silent.keys.items[i], silent.values.items[i]) != 0)
+                        return UI_FAILED;
+        return 0;
 }
 
 int neighbours_add_project(App *app, const ComposeProject *project) {

@@ -40,8 +40,13 @@ static void name_conflicts(App *app, const Version *before) {
                 engine = engine ?: app_engine_try(app, machine);
                 if (!engine ||
                     docker_ask_about(engine, "GET", "containers", app_container_name(app->name, service->name, 1).text,
-                                     "/json", NULL, &answer) != 0)
+                                     "/json", NULL, &answer) != 0) {
+                        ui_complain(app->ui,
+                                    "warning: the container engine of %s cannot be asked whether files of %s have "
+                                    "changed on both sides",
+                                    machine, service->name);
                         return;
+                }
                 rest = slice_from(docker_label(answer.json, APP_CONFLICTS_LABEL));
                 while (slice_split(&rest, '\n', &path) && path.length > 0) {
                         const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
