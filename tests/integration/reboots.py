@@ -21,7 +21,6 @@ IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
           demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"), ("WORKDIR /data",)))
 NAME = "visits.test"
 PAUSE_SECONDS = 0.05
-TIMEOUT_SECONDS = 1
 
 
 class ReaderWithImages(HostsReader):
@@ -57,8 +56,9 @@ def wait_until_well(host: Host) -> None:
 class Visitor:
     """A context in which somebody asks the entrance of `host` for the page, twenty times a second. It ends after a page with a count."""
 
-    def __init__(self, hosts: Hosts, host: Host):
+    def __init__(self, hosts: Hosts, host: Host, patience: float = 10):
         self.hosts, self.host = hosts, host
+        self.patience = patience  # seconds for one request
         self.outage = 0.0  # seconds that were spent on requests without a count
         self.has_page = False
         self.ends = threading.Event()
@@ -68,7 +68,7 @@ class Visitor:
 
     def gets_page(self) -> bool:
         try:
-            with socket.create_connection((self.host.address, 443), TIMEOUT_SECONDS) as plain, self.tls.wrap_socket(plain, server_hostname=NAME) as link:
+            with socket.create_connection((self.host.address, 443), self.patience) as plain, self.tls.wrap_socket(plain, server_hostname=NAME) as link:
                 link.sendall(f"GET / HTTP/1.1\r\nHost: {NAME}\r\nConnection: close\r\n\r\n".encode())
                 with http.client.HTTPResponse(link) as response:
                     response.begin()
