@@ -78,11 +78,18 @@ static bool is_in_group(const App *app, const Instance *instance) {
         return service && service_shares_machine(service);
 }
 
+/* Any other starts on its next machine before it stops, and so has its image in time. */
+static bool stops_first(const App *app, const Instance *instance) {
+        const Service *service = application_service(&app->state, instance->service.text);
+
+        return service && (service_shares_machine(service) || service->writes_data || service->volumes.length > 0);
+}
+
 /* A move of volumes names only their users, and the rest of their group goes along. */
 static int supply_for_move(const App *app, const json_t *move, StringList *done) {
         const Instance *moved = app_unit(app, json_text(move, "unit"));
 
-        if (!moved->exists || !*json_text(move, "to") || json_flag(move, "homeless"))
+        if (!moved->exists || !*json_text(move, "to") || json_flag(move, "homeless") || !stops_first(app, moved))
                 return 0;
         instances_foreach (&app->state.instances, instance) {
                 const bool goes_along = json_flag(move, "withGroup") && str_equals(instance->machine, moved->machine) &&
