@@ -91,6 +91,16 @@ def test_a_unit_that_is_destroyed_while_the_engine_is_away_takes_its_container_a
         assert not containers(three, home, "gone")
 
 
+def test_a_drain_says_that_it_waits_for_a_container_that_runs_on(three: Machines) -> None:
+    with Application(three, "stuck", {"db": service(stop_grace_period="1s", volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
+        app.deploy()
+        home = app.home()
+        with without_engine(three, home, ["faering", "machine", "drain", home], f"to end its last container on {home}"):
+            three.sh(home, "pgrep -f '[s]leep 86400'")
+        assert containers(three, home, "stuck") == ["stuck.db.1 exited"]
+        three.sh("m1", f"faering machine uncordon {home}")
+
+
 def test_a_machine_whose_engine_is_away_can_be_drained(three: Machines) -> None:
     with Application(three, "flee", {"main": service()}) as app:
         app.deploy()

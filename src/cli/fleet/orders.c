@@ -9,7 +9,7 @@
 #include "cli/fleet/volumes.h"
 #include "fleetclient/names.h"
 
-enum { LOOK_MSEC = 100 };
+enum { LOOK_MSEC = 100, TELL_LOOKS = 30 };
 
 /* ---- machines ---- */
 
@@ -159,6 +159,8 @@ static int get_machine(FleetGroup *group, const char *id, JsonAnswer *ret) {
 /* Until nothing is left, or nothing that has another home, and what has moved has ended here. `units`: what it had at first. */
 static int wait_drained(FleetGroup *group, const char *id, json_t *units, bool for_reboot) {
         json_t *before = json_incref(units);
+        unsigned endings = 0; /* looks in a row that have found a unit which is still stopping */
+        bool has_told = false;
         int code = 0;
 
         for (bool again = true; again && code == 0;) {
@@ -173,6 +175,9 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units, bool f
                 print_progress(id, before, left);
                 json_decref(before);
                 before = json_incref(left);
+                endings = json_array_size(ending) > 0 ? endings + 1 : 0;
+                if (!has_told && endings % TELL_LOOKS == TELL_LOOKS - 1)
+                        has_told = fleet_tell_if_engine_is_awaited(group, json_item(ending, 0));
                 again = count_homes(left, for_reboot) > 0 || json_array_size(ending) > 0;
                 if (again && !str_equals(json_text(answer.json, "state"), "draining")) {
                         fleet_complain(group, "draining %s was cancelled: the machine was uncordoned", id);
