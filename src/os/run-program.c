@@ -10,13 +10,15 @@
 
 #define SEARCH_PATH "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 
+enum { WATCH_MSEC = 100 };
+
 typedef struct Run {
         Process process;
         uv_loop_t loop;
-        uv_timer_t timer, ticker;
+        uv_timer_t timer, ticker, watcher;
         const RunProgram *program;
         int exec_r, code, status;
-        bool timed_out;
+        bool timed_out, is_stopped;
 } Run;
 
 static void on_executed(Process *process, int r, ProcessStep step) {
@@ -27,6 +29,7 @@ static void on_executed(Process *process, int r, ProcessStep step) {
 static void close_timers(Run *run) {
         uv_close((uv_handle_t *)&run->timer, NULL);
         uv_close((uv_handle_t *)&run->ticker, NULL);
+        uv_close((uv_handle_t *)&run->watcher, NULL);
 }
 
 static void on_exited(Process *process, int code, int status) {
@@ -53,6 +56,16 @@ static void on_tick(uv_timer_t *timer) {
         const Run *run = timer->data;
 
         run->program->tick(run->program->userdata);
+}
+
+static void on_watch(uv_timer_t *timer) {
+        Run *run = timer->data;
+
+        if (!run->program->must_stop())
+                return;
+        run->is_stopped = true;
+        (void)uv_timer_stop(timer);
+        (void)process_kill(&run->process, run->program->stop_signal ?: SIGKILL);
 }
 
 static int find_program(const char *name, char **ret) {
@@ -101,6 +114,8 @@ static void take_output(int fd, char text[static RUN_PROGRAM_OUTPUT_MAX]) {
 static int judge(const Run *run, const char *name, const char *said, Error *error) {
         if (run->exec_r < 0)
                 return error_set_errno(error, run->exec_r, "cannot run %s", name);
+        if (run->is_stopped)
+                return error_set(error, -ECANCELED, "%s was stopped", name);
         if (run->timed_out)
                 return error_set(error, -ETIMEDOUT, "%s took longer than %u seconds and was killed", name,
                                  run->program->seconds);
@@ -131,10 +146,13 @@ static int run_to_end(Run *run, const char *path, const int fds[3], Error *error
                 return r;
         (void)uv_timer_init(&run->loop, &run->timer);
         (void)uv_timer_init(&run->loop, &run->ticker);
-        run->timer.data = run->ticker.data = run;
+        (void)uv_timer_init(&run->loop, &run->watcher);
+        run->timer.data = run->ticker.data = run->watcher.data = run;
         (void)uv_timer_start(&run->timer, on_time, (uint64_t)program->seconds * 1000, 0);
         if (program->tick)
                 (void)uv_timer_start(&run->ticker, on_tick, tick_msec, tick_msec);
+        if (program->must_stop)
+                (void)uv_timer_start(&run->watcher, on_watch, WATCH_MSEC, WATCH_MSEC);
         r = process_spawn(&run->process, &run->loop, NULL, &options, &events, run, error);
         if (r < 0)
                 close_timers(run);
@@ -163,6 +181,7 @@ static int run(const RunProgram *program, int out, int err, Error *error) {
         if (r < 0)
                 return r;
         take_output(err, said);
+        (void)error_set(program->warnings, 0, "%s", said);
         return judge(&one, argv[0], said, error);
 }
 

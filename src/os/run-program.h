@@ -37,6 +37,9 @@ typedef struct RunProgram {
         void (*tick)(void *userdata);
         void *userdata;
         unsigned tick_seconds;
+        /* Is asked ten times a second. After a yes the program gets `stop_signal`, and the result is -ECANCELED. May be NULL. */
+        bool (*must_stop)(void);
+        Error *warnings; /* gets what it wrote to its standard error, even if it succeeds. May be NULL */
 } RunProgram;
 
 /* Returns as run_program() does. With `to`, the output is appended to that instead of going to `out`, up to its limit. */
