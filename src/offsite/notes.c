@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cluster/rules/keys.h"
 #include "fleetclient/copies.h"
+#include "offsite/restic-words.h"
 #include "offsite/settings.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900 };
@@ -118,7 +119,7 @@ int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, in
 typedef struct Judging {
         const json_t *notes, *request;
         int64_t now, every;
-        json_t *problems;
+        json_t *problems, *remarks;
         bool lacks_memory;
 } Judging;
 
@@ -129,23 +130,47 @@ static void add_problem(Judging *judging, const char *subject, json_t *text, jso
                                                                    subject, "text", text, "next", next)) < 0;
 }
 
+/* A problem that is not one of saving has a `part`, by which notifications tell them apart. */
+static void add_problem_of(Judging *judging, const char *part, json_t *text, const char *next) {
+        json_t *problem = json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", "offsite", "subject", "", "part", part, "text",
+                                    text, "next", next);
+
+        judging->lacks_memory |= json_array_append_new(judging->problems, problem) < 0;
+}
+
+/* Takes `text`. */
+static void add_remark(Judging *judging, json_t *text) {
+        judging->lacks_memory |= json_array_append_new(judging->remarks, text) < 0;
+}
+
 static CopiesText span_since(const Judging *judging, int64_t time) {
         return copies_span((uint64_t)max_of(judging->now - time, (int64_t)0));
+}
+
+static bool is_overdue(const Judging *judging, int64_t since, int64_t every) {
+        return judging->now - since > every + max_of(every / 2, (int64_t)GRACE_SEC);
 }
 
 /* `what` is "the cluster's backup", or "the copies on m2". */
 static void judge_note(Judging *judging, const json_t *note, const char *what, const char *machine, bool is_busy) {
         const int64_t time = is_current(judging->request, note) ? number(note, "time") : 0;
         const int64_t since = time ?: number(judging->request, "since");
+        const char *failure = is_current(judging->request, note) ? json_text(note, "failure") : "";
 
-        if (is_current(judging->request, note) && *json_text(note, "failure")) {
+        /* Another computer that prunes has the repository for itself. */
+        if (restic_says_locked(failure) && !is_overdue(judging, since, judging->every)) {
+                add_remark(judging,
+                           json_sprintf("The off-site run for %s waits, because the repository is locked.", what));
+                return;
+        }
+        if (*failure) {
                 add_problem(judging, json_text(note, "machine"),
                             json_sprintf("The last off-site run for %s has failed on %s: %s.", what,
-                                         json_text(note, "machine"), json_text(note, "failure")),
+                                         json_text(note, "machine"), failure),
                             json_string("Correct that. \"faering offsite run\" tries again at once."));
                 return;
         }
-        if (judging->now - since <= judging->every + max_of(judging->every / 2, (int64_t)GRACE_SEC))
+        if (!is_overdue(judging, since, judging->every))
                 return;
         add_problem(judging, machine,
                     json_sprintf("The off-site run for %s is overdue: none has %s for %s, and one is due every %s.",
@@ -191,10 +216,22 @@ static void judge_machines(Judging *judging, const json_t *cluster) {
         }
 }
 
+static void judge_pruning(Judging *judging, const json_t *cluster) {
+        if (*json_text(cluster, "pruneFailure"))
+                add_problem_of(
+                        judging, "prune",
+                        json_sprintf("Old off-site snapshots are not removed: %s.", json_text(cluster, "pruneFailure")),
+                        "Saving goes on, but the repository grows. \"faering offsite run\" tries again at once.");
+        else if (json_flag(cluster, "refused"))
+                add_remark(judging,
+                           json_string("The off-site repository is append-only. It grows until another computer "
+                                       "runs \"faering offsite prune\"."));
+}
+
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks) {
         const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
         const json_t *cluster = json_object_get(notes, "cluster");
-        Judging judging = {notes, request, now, number(settings, "every"), problems, false};
+        Judging judging = {notes, request, now, number(settings, "every"), problems, remarks, false};
         _cleanup_buffer_ Buffer uncopied = BUFFER_INIT;
         const size_t before = json_array_size(problems);
 
@@ -216,14 +253,11 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         cluster = is_current(request, cluster) ? cluster : NULL;
         judge_machines(&judging, cluster);
         if (json_array_size(problems) == before && number(cluster, "time") > 0)
-                judging.lacks_memory |=
-                        json_array_append_new(remarks,
-                                              json_sprintf("The last off-site run was %s ago.",
-                                                           span_since(&judging, number(cluster, "time")).text)) < 0;
+                add_remark(&judging, json_sprintf("The last off-site run was %s ago.",
+                                                  span_since(&judging, number(cluster, "time")).text));
         copies_join(json_object_get(cluster, "uncopied"), &uncopied);
         if (buffer_length(&uncopied) > 0)
-                judging.lacks_memory |=
-                        json_array_append_new(remarks, json_sprintf("Not saved off-site, for lack of a copy: %s.",
-                                                                    text_of(&uncopied))) < 0;
+                add_remark(&judging, json_sprintf("Not saved off-site, for lack of a copy: %s.", text_of(&uncopied)));
+        judge_pruning(&judging, cluster);
         return judging.lacks_memory ? -ENOMEM : 0;
 }

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "offsite/restic-words.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 #include "os/file.h"
@@ -19,6 +20,7 @@ enum {
         LIST_SEC = 3600,
         WORK_SEC = 7 * 24 * 3600,
         OUTPUT_MAX = 256 << 20,
+        FORGET_MAX = 5000, /* snapshots at a time, for the length of the command line */
 };
 
 static int add_all(StringList *list, const char *const *words) {
@@ -47,7 +49,8 @@ static RunProgram program_of(const Restic *restic, const StringList *argv, unsig
                             .stop_signal = SIGINT,
                             .tick = restic->tick,
                             .userdata = restic->userdata,
-                            .tick_seconds = RESTIC_TICK_SEC};
+                            .tick_seconds = RESTIC_TICK_SEC,
+                            .warnings = output.warnings};
 }
 
 /* This path still works after an upgrade has replaced the program. */
@@ -202,13 +205,53 @@ int restic_save(const Restic *restic, const json_t *snapshot, const char *direct
         return restic_run(restic, (const char *const *)arguments.items, directory, (ResticOutput){0}, error);
 }
 
-int restic_forget(const Restic *restic, const StringList *ids, bool prune, Error *error) {
+/* From version 0.17 on, "forget" succeeds although it has removed nothing. So only the list of snapshots can tell. */
+static int forget_some(const Restic *restic, char *const *ids, size_t count, Error *error) {
+        _cleanup_buffer_ Buffer left = BUFFER_INIT_LIMIT(OUTPUT_MAX);
         _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_free_ char *redacted = NULL;
+        Error warnings = ERROR_NONE;
+        int r = add_all(&arguments, (const char *const[]){"forget", "--quiet", NULL});
 
-        if (add_all(&arguments, (const char *const[]){"forget", "--quiet", prune ? "--prune" : NULL, NULL}) < 0 ||
-            string_list_add_all(&arguments, ids) < 0)
-                return -ENOMEM;
-        return restic_run(restic, (const char *const *)arguments.items, NULL, (ResticOutput){0}, error);
+        for (size_t i = 0; r == 0 && i < count; i++)
+                r = string_list_add(&arguments, ids[i]);
+        if (r < 0)
+                return r;
+        r = restic_run(restic, (const char *const *)arguments.items, NULL, (ResticOutput){.warnings = &warnings},
+                       error);
+        if (restic_says_refused(warnings.text))
+                return RESTIC_REFUSED;
+        if (r < 0)
+                return r;
+        r = run_within(restic, (const char *const[]){"--no-lock", "list", "snapshots", NULL}, NULL, LIST_SEC,
+                       (ResticOutput){.buffer = &left}, error);
+        if (r < 0)
+                return r;
+        redacted = offsite_redact(restic->variables, warnings.text);
+        for (size_t i = 0; i < count; i++)
+                if (strstr(text_of(&left), ids[i]))
+                        return error_set(error, -EIO, "restic has left the snapshot %.8s: %s", ids[i], redacted ?: "");
+        return 0;
+}
+
+int restic_forget(const Restic *restic, const StringList *ids, Error *error) {
+        for (size_t done = 0; done < ids->length; done += FORGET_MAX) {
+                const int r =
+                        forget_some(restic, ids->items + done, min_of(ids->length - done, (size_t)FORGET_MAX), error);
+
+                if (r != 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* "forget --prune" would go on to delete the data of snapshots that it could not remove. */
+int restic_prune(const Restic *restic, const StringList *ids, Error *error) {
+        const int r = restic_forget(restic, ids, error);
+
+        if (r != 0)
+                return r;
+        return restic_run(restic, (const char *const[]){"prune", "--quiet", NULL}, NULL, (ResticOutput){0}, error);
 }
 
 int restic_restore(const Restic *restic, const char *id, const char *directory, Error *error) {

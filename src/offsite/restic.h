@@ -25,6 +25,7 @@ typedef struct Restic {
 typedef struct ResticOutput {
         Buffer *buffer;
         const int *fd;
+        Error *warnings; /* gets its standard error, which may have secrets */
 } ResticOutput;
 
 /* `arguments` ends with NULL. `directory` may be NULL; restic starts there, and may write to it only for "restore". */
@@ -44,7 +45,13 @@ int restic_snapshots(const Restic *restic, const char *cluster, json_t **ret, Er
 int restic_save(const Restic *restic, const json_t *snapshot, const char *directory, const char *const *more,
                 Error *error);
 
-int restic_forget(const Restic *restic, const StringList *ids, bool prune, Error *error);
+enum { RESTIC_REFUSED = 1 };
+
+/* Removes snapshots, but not their data. RESTIC_REFUSED: the server forbids that, as an append-only one does. */
+int restic_forget(const Restic *restic, const StringList *ids, Error *error);
+
+/* Removes the snapshots, of which there may be none, and then all data that no snapshot needs. Returns as restic_forget() does. */
+int restic_prune(const Restic *restic, const StringList *ids, Error *error);
 
 /* Restores a snapshot into the directory, and reads the files again to verify them. */
 int restic_restore(const Restic *restic, const char *id, const char *directory, Error *error);

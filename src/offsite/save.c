@@ -16,7 +16,8 @@
 #define WORK OFFSITE_DIRECTORY "/work"
 
 /* Has the ID of a copy while restic saves that. */
-#define UNFINISHED OFFSITE_DIRECTORY "/unfinished"
+#define UNFINISHED_NAME "unfinished"
+#define UNFINISHED OFFSITE_DIRECTORY "/" UNFINISHED_NAME
 
 json_t *offsite_copy_of(const json_t *volume) {
         json_t *copy;
@@ -30,6 +31,22 @@ json_t *offsite_copy_of(const json_t *volume) {
 }
 
 /* ---- snapshots that lack files ---- */
+
+/* Tells every reader of the repository that these snapshots do not count. */
+static int mark_incomplete(Offsite *offsite, const StringList *ids, Error *error) {
+        for (size_t i = 0; i < ids->length; i++) {
+                json_auto_t *mark =
+                        json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"), "kind",
+                                  "mark", "at", (json_int_t)offsite_now(), "of", ids->items[i]);
+                const int r = mark ? restic_save(&offsite->restic, mark, OFFSITE_DIRECTORY,
+                                                 (const char *const[]){"--force", UNFINISHED_NAME, NULL}, error)
+                                   : -ENOMEM;
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
 
 /* restic keeps a snapshot although it could not read all files. That must not count as a saved one. */
 static int forget_unfinished(Offsite *offsite, Error *error) {
@@ -50,7 +67,9 @@ static int forget_unfinished(Offsite *offsite, Error *error) {
                     str_equals(json_text(snapshot, "copy"), text_of(&mark)) &&
                     string_list_add(&ids, json_text(snapshot, "id")) < 0)
                         return -ENOMEM;
-        r = ids.length > 0 ? restic_forget(&offsite->restic, &ids, false, error) : 0;
+        r = restic_forget(&offsite->restic, &ids, error);
+        if (r == RESTIC_REFUSED)
+                r = mark_incomplete(offsite, &ids, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot remove the incomplete snapshot of the copy %s", text_of(&mark));
         return file_remove_tree(UNFINISHED, error);

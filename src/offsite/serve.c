@@ -23,8 +23,7 @@ enum {
         AWAY_SEC = 10,                  /* the pause while the store does not answer */
         SLEEP_MAX_SEC = 600,            /* the clock may be set meanwhile */
         PRUNE_EVERY_SEC = 24 * 3600,
-        PRUNE_WAIT_SEC = 600,
-        PRUNE_MAX = 5000, /* snapshots at a time, for the length of the command line */
+        IDLE_WAIT_SEC = 600,
         NOTE_SEC = 7 * 24 * 3600,
         HELD_MAX = 2,
 };
@@ -97,7 +96,7 @@ static json_t *begin_note(const Server *server, const json_t *last) {
         return take_ptr(note);
 }
 
-static int note_failure(const Server *server, json_t *note, int r, const Error *error) {
+static int note_error(const Server *server, json_t *note, const char *key, int r, const Error *error) {
         _cleanup_free_ char *text = strdup(r == -ENOMEM ? "out of memory" : *error->text ? error->text : strerror(-r));
 
         if (!text)
@@ -108,7 +107,7 @@ static int note_failure(const Server *server, json_t *note, int r, const Error *
         if (str_ends_with(text, "."))
                 text[strlen(text) - 1] = '\0';
         ui_complain(server->offsite.ui, "%s", text);
-        return json_object_set_new(note, "failure", json_string(text)) < 0 ? -ENOMEM : 0;
+        return json_object_set_new(note, key, json_string(text)) < 0 ? -ENOMEM : 0;
 }
 
 /* fleet may be away for a moment, as after an upgrade. That becomes a failure only if it outlasts a pause. */
@@ -116,7 +115,7 @@ static int note_result(const Server *server, json_t *note, int r, const Error *e
         if (fleet_error_may_pass(r) && !server->has_waited)
                 return r;
         if (r < 0)
-                return note_failure(server, note, r, error);
+                return note_error(server, note, "failure", r, error);
         return json_object_set(note, "time", json_object_get(note, "began")) < 0 ? -ENOMEM : 0;
 }
 
@@ -136,9 +135,8 @@ static int run_copies(Server *server, Error *error) {
         return r ?: service_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
 }
 
-/* -EBUSY: machines still save, so the next run tries again. */
-static int prune_when_idle(Server *server, const StringList *ids, Error *error) {
-        const Usec end = clock_monotonic() + PRUNE_WAIT_SEC * USEC_PER_SEC;
+static int wait_until_idle(Server *server, Error *error) {
+        const Usec end = clock_monotonic() + IDLE_WAIT_SEC * USEC_PER_SEC;
         Offsite *offsite = &server->offsite;
         Usec renewed = clock_monotonic();
 
@@ -148,43 +146,67 @@ static int prune_when_idle(Server *server, const StringList *ids, Error *error) 
                 if (r < 0)
                         return r;
                 if (json_object_size(json_object_get(offsite->notes, "busy")) == 0)
-                        return restic_forget(&offsite->restic, ids, true, error);
+                        return 0;
                 system_sleep(offsite->system, USEC_PER_SEC);
                 if (clock_monotonic() > renewed + RESTIC_TICK_SEC * USEC_PER_SEC) {
                         renew(server);
                         renewed = clock_monotonic();
                 }
         }
-        return -EBUSY;
+        return error_set(error, -EBUSY, "other machines were still saving after %d minutes", IDLE_WAIT_SEC / 60);
 }
 
+/* Keeps the other machines out of the repository until release(). -EBUSY: they still use it. */
+static int hold_repository(Server *server, Error *error) {
+        int r = hold(server, OFFSITE_PRUNING_KEY, error);
+
+        if (r < 0)
+                return r == -EEXIST ? error_set(error, -EBUSY, "another voter has the repository for itself") : r;
+        r = wait_until_idle(server, error);
+        if (r < 0)
+                release(server);
+        return r;
+}
+
+/* Sets "pruned" and "refused" in the note. After a failure it prunes even if no snapshot is left to remove. */
 static int prune(Server *server, json_t *note, Error *error) {
         Offsite *offsite = &server->offsite;
         _cleanup_string_list_ StringList ids = {0};
         json_auto_t *snapshots = NULL;
-        const int64_t now = offsite_now();
-        int r;
+        const json_int_t now = offsite_now();
+        int r = restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), &snapshots, error)
+                        ?: snapshots_expired(snapshots, now, json_int(offsite->settings, "keep"), &ids);
 
-        if (llabs(now - json_int(note, "pruned")) < PRUNE_EVERY_SEC)
-                return 0;
-        r = restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), &snapshots, error)
-                    ?: snapshots_expired(snapshots, now, json_int(offsite->settings, "keep"), &ids);
-        if (r < 0 || ids.length == 0)
-                return r;
-        while (ids.length > PRUNE_MAX) {
-                ids.length--;
-                free(take_ptr(ids.items[ids.length]));
-        }
-        r = hold(server, OFFSITE_PRUNING_KEY, error);
         if (r < 0)
-                return r == -EEXIST ? 0 : r;
-        r = prune_when_idle(server, &ids, error);
+                return r;
+        if (ids.length == 0 && !json_object_get(note, "pruneFailure"))
+                return 0;
+        r = hold_repository(server, error);
+        if (r < 0)
+                return r;
+        r = restic_prune(&offsite->restic, &ids, error);
         release(server);
         if (r < 0)
-                return r == -EBUSY ? 0
-                                   : error_prefix(error, r, "the backup is saved, but old snapshots are not removed");
-        ui_say(offsite->ui, "Removed %zu old snapshot%s\n", ids.length, ids.length == 1 ? "" : "s");
-        return json_object_set_new(note, "pruned", json_integer(now)) < 0 ? -ENOMEM : 0;
+                return r;
+        ui_say(offsite->ui, "%s %zu old snapshot%s\n",
+               r == RESTIC_REFUSED ? "The repository refuses to remove" : "Removed", ids.length,
+               ids.length == 1 ? "" : "s");
+        return json_object_update_new(note, json_pack("{s:I, s:b}", "pruned", now, "refused", r == RESTIC_REFUSED)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+/* Its failure is noted apart from that of saving. While machines still save, it is left to the next run. */
+static int prune_if_due(Server *server, json_t *note) {
+        Error failure = ERROR_NONE;
+        int r;
+
+        if (llabs(offsite_now() - json_int(note, "pruned")) < PRUNE_EVERY_SEC)
+                return 0;
+        r = prune(server, note, &failure);
+        if (r == 0)
+                (void)json_object_del(note, "pruneFailure");
+        return r == 0 || r == -EBUSY ? 0 : note_error(server, note, "pruneFailure", r, &failure);
 }
 
 static int64_t due(const Server *server, const json_t *note) {
@@ -211,7 +233,10 @@ static int run_cluster(Server *server, Error *error) {
         if (!note)
                 return -ENOMEM;
         r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
-        r = note_result(server, note, r ?: prune(server, note, &failure), &failure);
+        r = note_result(server, note, r, &failure);
+        if (r < 0)
+                return r;
+        r = json_object_get(note, "failure") ? 0 : prune_if_due(server, note);
         return r ?: service_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
 }
 

@@ -39,7 +39,7 @@ static int add_tag(StringList *arguments, const char *key, const char *value) {
 }
 
 int snapshot_describe(const json_t *snapshot, StringList *arguments) {
-        static const char *const keys[] = {"kind", "copy", "images"};
+        static const char *const keys[] = {"kind", "copy", "images", "of"};
         const json_t *value;
         const char *name;
 
@@ -79,7 +79,7 @@ static int read_tag(const char *tag, json_t *snapshot) {
                 r = json_object_set_new(json_object_get(snapshot, "volumes"), buffer_string(&value), json_true());
         else if (slice_equals(key, slice_from("at")) && str_parse_u64(buffer_text(&value), UINT32_MAX, &at) == 0)
                 r = json_object_set_new(snapshot, "at", json_integer((json_int_t)at));
-        else if (slice_find_word(slice_from("kind copy images"), ' ', key) >= 0)
+        else if (slice_find_word(slice_from("kind copy images of"), ' ', key) >= 0)
                 r = json_object_setn_new(snapshot, key.data, key.length, json_string(buffer_string(&value)));
         return r < 0 ? -ENOMEM : 0;
 }
@@ -93,7 +93,16 @@ static bool is_complete(const json_t *snapshot) {
         if (str_equals(kind, "copy"))
                 return snapshot_copy_is_valid(json_text(snapshot, "copy")) &&
                        json_object_size(json_object_get(snapshot, "volumes")) > 0;
-        return str_equals(kind, "backup") || (str_equals(kind, "images") && *json_text(snapshot, "images"));
+        return str_equals(kind, "backup") || (str_equals(kind, "images") && *json_text(snapshot, "images")) ||
+               (str_equals(kind, "mark") && *json_text(snapshot, "of"));
+}
+
+/* The copy that a mark names, or NULL. */
+static json_t *find_marked(const json_t *snapshots, const json_t *mark) {
+        json_t *snapshot =
+                str_equals(json_text(mark, "kind"), "mark") ? json_find(snapshots, "id", json_text(mark, "of")) : NULL;
+
+        return json_object_size(json_object_get(snapshot, "volumes")) > 0 ? snapshot : NULL;
 }
 
 int snapshots_parse(Slice text, json_t **ret, Error *error) {
@@ -119,6 +128,13 @@ int snapshots_parse(Slice text, json_t **ret, Error *error) {
                 while (time_of(json_array_get(snapshots, place)) > time_of(snapshot))
                         place++;
                 if (json_array_insert(snapshots, place, snapshot) < 0)
+                        return -ENOMEM;
+        }
+        json_array_foreach (snapshots, i, entry) {
+                json_t *marked = find_marked(snapshots, entry);
+
+                (void)json_object_del(marked, "copy");
+                if (marked && json_object_set_new(marked, "kind", json_string("incomplete")) < 0)
                         return -ENOMEM;
         }
         *ret = take_ptr(snapshots);
@@ -204,9 +220,24 @@ int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, String
                     keep_one(&keeping, snapshots_find(snapshots, "images", json_text(snapshot, "images"), INT64_MAX)) <
                             0)
                         return -ENOMEM;
+        /* A mark outlasts its snapshot, since a removal can end halfway. */
         json_array_foreach (snapshots, i, snapshot)
-                if (!json_object_get(kept, json_text(snapshot, "id")) &&
+                if (!json_object_get(kept, json_text(snapshot, "id")) && !find_marked(snapshots, snapshot) &&
                     string_list_add(ids, json_text(snapshot, "id")) < 0)
                         return -ENOMEM;
         return 0;
+}
+
+void snapshots_spare(const json_t *snapshots, int64_t since, StringList *ids) {
+        size_t length = 0;
+
+        for (size_t i = 0; i < ids->length; i++) {
+                char *id = take_ptr(ids->items[i]);
+
+                if (time_of(json_find(snapshots, "id", id)) > since)
+                        free(id);
+                else
+                        ids->items[length++] = id;
+        }
+        ids->length = length;
 }

@@ -5,6 +5,9 @@
  * A snapshot is an object with "id", "cluster", "kind" ("backup", "images" or "copy") and "at", in seconds since 1970. A
  * copy also has "copy", its ID, and "volumes", an object whose keys are their names. The other kinds may have "images",
  * the digest of a set of images.
+ *
+ * An append-only repository keeps even a snapshot that lacks files. One of the kind "mark" then names it in "of", and
+ * snapshots_parse() gives it the kind "incomplete", and no "copy".
  */
 #include <jansson.h>
 
@@ -33,6 +36,9 @@ json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *na
  * the last of each hour for a day, and the last of each day for `keep` seconds. Images stay with their backups. -ENOMEM.
  */
 int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids);
+
+/* Takes the snapshots after the time `since` out of `ids`. */
+void snapshots_spare(const json_t *snapshots, int64_t since, StringList *ids);
 
 /* Whether the ID of a copy is fit to be the name of a directory. */
 bool snapshot_copy_is_valid(const char *id);

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "offsite/notes.h"
+#include "offsite/restic-words.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 
@@ -163,6 +164,53 @@ static void test_images_stay_as_long_as_a_backup_needs_them(void **state) {
         expect_expired(listed, NOW, "0 1");
 }
 
+static void test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+
+        (void)state;
+        save(listed, "copy", NOW - 9, "db", NULL);
+        save(listed, "copy", NOW - 5, "db", NULL);
+        save(listed, "mark", NOW - 4, "", NULL);
+        assert_int_equal(
+                json_array_append_new(json_object_get(json_array_get(listed, 2), "tags"), json_sprintf("of=%064d", 1)),
+                0);
+        snapshots = parse(listed);
+        assert_int_equal(json_int(snapshots_find(snapshots, "copy", "db", INT64_MAX), "at"), NOW - 9);
+        assert_int_equal(json_int(json_find(snapshots, "copy", "1-a"), "at"), NOW - 9);
+        expect_expired(listed, NOW, "1");
+        assert_int_equal(json_array_remove(listed, 1), 0);
+        expect_expired(listed, NOW, "2");
+}
+
+static void test_added_snapshots_do_not_push_out_those_that_are_spared(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+        _cleanup_string_list_ StringList ids = {0};
+
+        (void)state;
+        save(listed, "backup", NOW - 9 * DAY, "", NULL);
+        for (int i = 5; i > 0; i--)
+                save(listed, "backup", NOW - 2 * DAY - i, "", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(snapshots_expired(snapshots, NOW, 7 * (int64_t)DAY, &ids), 0);
+        assert_int_equal(ids.length, 3);
+        snapshots_spare(snapshots, NOW - 7 * DAY, &ids);
+        assert_int_equal(ids.length, 1);
+        assert_int_equal(strtol(ids.items[0], NULL, 10), 0);
+}
+
+static void test_only_a_forbidden_removal_means_append_only(void **state) {
+        (void)state;
+        assert_true(restic_says_refused("Remove(<snapshot/ea2f77b0d2>) returned error, retrying after 552ms: blob not "
+                                        "removed, server response: 403 Forbidden (403)"));
+        assert_true(restic_says_refused(
+                "Remove(<snapshot/318d06f3f9>) failed: unexpected HTTP response (403): 403 Forbidden"));
+        assert_true(restic_says_refused("Remove(<snapshot/318d06f3f9>) failed: client.RemoveObject: Access Denied."));
+        assert_false(restic_says_refused(
+                "Remove(<snapshot/318d06f403>) failed: remove /a/snapshots/403: permission denied"));
+        assert_false(
+                restic_says_refused("Save(<lock/318d06f3f9>) failed: unexpected HTTP response (403): 403 Forbidden"));
+}
+
 /* ---- notes ---- */
 
 static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
@@ -201,6 +249,12 @@ static void test_what_needs_attention(void **state) {
                 {GOOD ",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
                 {GOOD ",\"holders\":{\"id2\":\"m2\"}}", NULL, "for the copies on m2 is overdue", 1},
                 {GOOD ",\"holders\":{\"id2\":\"m2\"}}", GOOD "}", "The last off-site run", 0},
+                {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
+                {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
+                {GOOD ",\"pruneFailure\":\"stuck\",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 2},
+                {GOOD ",\"refused\":true,\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"failure\":\"repository is already locked\"}", NULL, "waits, because", 0},
+                {"{\"settings\":\"s\",\"time\":1,\"failure\":\"repository is already locked\"}", NULL, "has failed", 1},
                 {GOOD "}", GOOD ",\"failure\":\"denied\"}", "denied", 1},
                 {GOOD "}", "{\"settings\":\"s\",\"began\":1,\"failure\":\"of a removed machine\"}", "The last", 0},
                 {GOOD ",\"untrusted\":{\"w1\":[\"db\"]}}", NULL, "copies of db are not saved off-site: they are on w1",
@@ -233,6 +287,9 @@ int main(void) {
                 cmocka_unit_test(test_hours_are_kept_for_a_day_and_days_for_the_set_time),
                 cmocka_unit_test(test_a_copy_stays_for_each_of_its_volumes),
                 cmocka_unit_test(test_images_stay_as_long_as_a_backup_needs_them),
+                cmocka_unit_test(test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark),
+                cmocka_unit_test(test_added_snapshots_do_not_push_out_those_that_are_spared),
+                cmocka_unit_test(test_only_a_forbidden_removal_means_append_only),
                 cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
                 cmocka_unit_test(test_what_needs_attention),
         };

@@ -1,4 +1,5 @@
 cli_sources += files(
+  'prune.c',
   'read.c',
   'set.c',
   'show.c',

@@ -12,7 +12,7 @@
 #include "context/saved.h"
 #include "offsite/settings.h"
 
-enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };
+enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY };
 
 /* restic removes its lock in the repository after SIGINT. */
 #define UNIT_TEXT                                                                                                      \
@@ -209,8 +209,8 @@ int offsite_verb_set(void *group, VerbCall *call) {
         if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every))
                 return fleet_refuse(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h",
                                     setting.every);
-        if (!service_read_span(setting.keep, DAY, KEEP_MAX, &keep))
-                return fleet_refuse(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
+        if (!service_read_span(setting.keep, OFFSITE_KEEP_MIN, OFFSITE_KEEP_MAX, &keep))
+                return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, setting.keep);
         return ui_check(fleet_ui(group), set(&setting, call->arguments.items[0], every, keep, &error), &error);
 }
 

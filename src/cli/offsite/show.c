@@ -174,6 +174,17 @@ static int wait_for_machines(Offsite *offsite, Error *error) {
         }
 }
 
+/* A run that found the repository locked needs no attention yet, but it has not saved either. */
+static bool has_failed(const json_t *notes) {
+        const json_t *cluster = json_object_get(notes, "cluster"), *name;
+        const char *id;
+
+        json_object_foreach (json_object_get(cluster, "holders"), id, name)
+                if (*json_text(json_object_get(json_object_get(notes, "machines"), id), "failure"))
+                        return true;
+        return *json_text(cluster, "failure");
+}
+
 static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
 
@@ -194,7 +205,11 @@ static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         (void)json_object_del(offsite->notes, "turn");
         (void)json_object_del(offsite->notes, "busy");
         r = print_machines(offsite) ?: print_verdict(offsite);
-        return r > 0 ? -EREMOTE : r;
+        if (r < 0)
+                return r;
+        if (r > 0 || has_failed(offsite->notes))
+                return error_set(error, -EREMOTE, r > 0 ? "something needs attention" : "not everything is saved");
+        return 0;
 }
 
 int offsite_verb_run(void *group, VerbCall *call) {

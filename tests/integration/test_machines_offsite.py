@@ -1,0 +1,95 @@
+"""Off-site saving to real REST, sftp and S3 servers, with the restic of this computer and that of Debian 13."""
+from collections.abc import Iterator
+
+import pytest
+from applications import prepare
+from fleets import wait_for
+from machines import Machines
+from repositories import FILES, PASSWORD, RESTIC, Site, saving
+
+pytestmark = pytest.mark.full
+
+PHOTOS = "/srv/photos"
+FILL = f"""mkdir -p {PHOTOS}/old/empty; cd {PHOTOS}; head -c 2M /dev/urandom >one; ln one twin; ln -s /etc/passwd link; ln -P link twin-link; mkfifo pipe
+truncate -s 1M sparse; echo text >'old/a, b*'; chown 70:71 one; chmod 2750 one
+python3 -c "import os, socket; os.setxattr('one', 'user.a', b'1'); socket.socket(socket.AF_UNIX).bind('socket')" """
+
+
+@pytest.fixture(scope="module", name="machines")
+def machines_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("offsite"), 1) as machines:
+        prepare(machines)
+        machines.write("m1", "/root/photos.service", f"[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume={PHOTOS}\nCopyEvery=1d\n")
+        machines.sh("m1", f"{FILL}; faering fleet start /root/photos.service")
+        wait_for("a copy is made", lambda: "schedule" in machines.sh("m1", f"faering volume copies {PHOTOS}"))
+        yield machines
+
+
+def add_old_backups(site: Site) -> None:
+    """The repository then has snapshots to remove."""
+    (cluster,) = {one["cluster"] for one in site.snapshots("backup")}
+    site.sh(f"for at in 1000 2000 3000 4000; do {RESTIC} backup -q --host {cluster} --tag faering,kind=backup,at=$at phrase; done")
+    site.offsite("set", "offsite.env")  # the cluster forgets when it has last pruned
+
+
+# ---- append-only repositories and pruning ----
+
+@pytest.mark.parametrize("server, debian", [("append-only", 13), ("rclone-append-only", 12)])
+def test_an_append_only_repository_gives_no_alarm_and_is_pruned_from_elsewhere(machines: Machines, server: str, debian: int) -> None:
+    with saving(machines, server, debian) as site:
+        add_old_backups(site)
+        assert "is append-only" in site.offsite("run") and "is append-only" in site.sh("faering status")
+        assert site.problems() == [] and site.snapshots("backup")[-1]["at"] == 1000
+
+        recent = [one for one in site.snapshots("backup") if one["at"] > 4000]
+        machines.write("m1", "/root/admin.env", f"RESTIC_REPOSITORY={FILES}\nRESTIC_PASSWORD={PASSWORD}\n")
+        assert "--keep" in site.offsite("prune", "--env-file", "admin.env", code=2)
+        assert "--yes" in site.offsite("prune", "--env-file", "admin.env", "--keep", "7d", code=1)
+        if debian == 13:
+            assert "refuses" in site.offsite("prune", "--env-file", "offsite.env", "--keep", "7d", "--yes", code=1)
+        assert "Pruned" in site.offsite("prune", "--env-file", "admin.env", "--keep", "7d", "--yes")
+        left = site.snapshots("backup")
+        assert left[:len(recent)] == recent and left[-1]["at"] > 1000
+        site.offsite("run")
+        site.sh(f"{RESTIC} check --read-data")
+
+
+def test_an_incomplete_snapshot_that_cannot_be_removed_is_never_restored(machines: Machines) -> None:
+    with saving(machines, "append-only", 13) as site:
+        (whole,) = site.snapshots("copy")
+        site.sh(f"faering volume copy {PHOTOS}")
+        # That is how restic ends when it could not read a file.
+        with site.wrapped('case "$*" in *kind=copy*) /root/restic "$@" --exclude one; exit 3; esac'):
+            assert "cannot save the copy" in site.offsite("run", code=1)
+        assert site.snapshots("copy") == [whole] and len(site.snapshots("incomplete")) == 1
+        site.offsite("run")
+        assert len(site.snapshots("copy")) == 2
+        assert "/data/:srv:photos/one" in site.sh(f"{RESTIC} ls {site.snapshots('copy')[0]['id']}")
+
+
+def test_a_failed_prune_and_a_failed_save_are_told_apart(machines: Machines) -> None:
+    with saving(machines, "rest", 13) as site:
+        with site.wrapped('test "$2" != prune || { echo stuck >&2; exit 1; }'):
+            add_old_backups(site)
+            assert "The last off-site run was" in site.offsite("run", code=1)
+        assert site.problems() == ["Old off-site snapshots are not removed: restic failed with 1: stuck."]
+        with site.wrapped('test "$2" != backup || { echo no room >&2; exit 1; }'):
+            site.offsite("run", code=1)
+        saving_problem, pruning_problem = site.problems()
+        assert "no room" in saving_problem and "stuck" in pruning_problem
+        site.offsite("run")
+        assert site.problems() == []
+
+
+def test_a_run_waits_while_another_computer_has_the_repository(machines: Machines) -> None:
+    with saving(machines, "rest", 13) as site:
+        # It takes the lock, and stalls at the first index, which is a pipe.
+        index = f"{FILES}/index/{'0' * 64}"
+        site.sh(f"mkfifo {index}; {RESTIC} check >/dev/null 2>&1 </dev/null & echo $! >other.pid")
+        try:
+            wait_for("it has the lock", lambda: site.sh(f"ls {FILES}/locks | grep -v tmp"))
+            assert "waits, because the repository is locked" in site.offsite("run", code=1)
+            assert site.problems() == []
+        finally:
+            site.sh(f"kill -KILL $(cat other.pid); rm {index}")
+        site.offsite("run")
