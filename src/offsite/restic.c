@@ -254,6 +254,22 @@ int restic_prune(const Restic *restic, const StringList *ids, Error *error) {
         return restic_run(restic, (const char *const[]){"prune", "--quiet", NULL}, NULL, (ResticOutput){0}, error);
 }
 
+int restic_measure(const Restic *restic, const char *id, ResticSize *ret, Error *error) {
+        const char *const words[] = {"stats", "--no-lock", "--quiet", "--json", id, NULL};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT_LIMIT(OUTPUT_MAX);
+        json_auto_t *figures = NULL;
+        const int r = restic_run(restic, words, NULL, (ResticOutput){.buffer = &text}, error);
+
+        if (r < 0)
+                return r;
+        figures = json_loads(text_of(&text), 0, NULL);
+        /* restic passes over a snapshot that it cannot load. */
+        if (json_amount(figures, "total_file_count") == 0)
+                return error_set(error, -EBADMSG, "restic finds no files in the snapshot %.8s", id);
+        *ret = (ResticSize){json_amount(figures, "total_size"), json_amount(figures, "total_file_count")};
+        return 0;
+}
+
 int restic_restore(const Restic *restic, const char *id, const char *directory, Error *error) {
         _cleanup_buffer_ Buffer help = BUFFER_INIT_LIMIT(OUTPUT_MAX);
         const int r = restic_run(restic, (const char *const[]){"restore", "--help", NULL}, NULL,

@@ -53,5 +53,13 @@ int restic_forget(const Restic *restic, const StringList *ids, Error *error);
 /* Removes the snapshots, of which there may be none, and then all data that no snapshot needs. Returns as restic_forget() does. */
 int restic_prune(const Restic *restic, const StringList *ids, Error *error);
 
+/* What a restore of a snapshot writes. */
+typedef struct ResticSize {
+        uint64_t bytes, files;
+} ResticSize;
+
+/* Reads all directories of the snapshot, and fails if one is damaged. */
+int restic_measure(const Restic *restic, const char *id, ResticSize *ret, Error *error);
+
 /* Restores a snapshot into the directory, and reads the files again to verify them. */
 int restic_restore(const Restic *restic, const char *id, const char *directory, Error *error);

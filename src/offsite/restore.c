@@ -178,10 +178,15 @@ static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snap
         return 0;
 }
 
-/* Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest. */
+/*
+ * Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest, but its
+ * "dump" may end without an error at a directory that it cannot read.
+ */
 static int read_through(const OffsiteReading *reading, const json_t *snapshot, Error *error) {
         const char *const words[] = {"dump", "--no-lock", "--quiet", json_text(snapshot, "id"), "/", NULL};
-        const int r = restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
+        ResticSize size;
+        const int r = restic_measure(&reading->offsite.restic, json_text(snapshot, "id"), &size, error)
+                              ?: restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
 
         if (r < 0)
                 return error_prefix(error, r,

@@ -1,4 +1,5 @@
 """Off-site saving to real REST, sftp and S3 servers, with the restic of this computer and that of Debian 13."""
+import json
 from collections.abc import Iterator
 
 import pytest
@@ -93,3 +94,22 @@ def test_a_run_waits_while_another_computer_has_the_repository(machines: Machine
         finally:
             site.sh(f"kill -KILL $(cat other.pid); rm {index}")
         site.offsite("run")
+
+
+def flip_bit(site: Site, blob: str) -> str:
+    """Damages the blob in the repository, or mends it again. Returns the name of its pack."""
+    indexes = [json.loads(site.sh(f"{RESTIC} --no-lock cat index {name}")) for name in site.sh(f"ls {FILES}/index").split()]
+    ((name, offset),) = {(pack["id"], one["offset"]) for index in indexes for pack in index["packs"] for one in pack["blobs"] if one["id"] == blob}
+    site.sh(f"""python3 -c "file = open('{FILES}/data/{name[:2]}/{name}', 'r+b'); file.seek({offset}); old = file.read(1)[0]
+file.seek({offset}); file.write(bytes([old ^ 1]))" """)
+    return name
+
+
+@pytest.mark.parametrize("debian", [12, 13])
+def test_a_restore_notices_a_directory_that_cannot_be_read(machines: Machines, debian: int) -> None:
+    with saving(machines, "rest", debian) as site:
+        tree = json.loads(site.sh(f"{RESTIC} cat snapshot {site.snapshots('copy')[0]['id']}"))["tree"]
+        for name in ("data", ":srv:photos", "old"):
+            (tree,) = [node["subtree"] for node in json.loads(site.sh(f"{RESTIC} cat blob {tree}"))["nodes"] if node["name"] == name]
+        flip_bit(site, tree)
+        assert "cannot be read from the repository" in site.offsite("restore", PHOTOS, code=1)
