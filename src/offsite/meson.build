@@ -5,6 +5,7 @@ offsite_sources = files(
   'restic.c',
   'restore.c',
   'save.c',
+  'schedule.c',
   'serve.c',
   'settings.c',
   'snapshots.c',

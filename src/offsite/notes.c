@@ -9,6 +9,7 @@
 #include "cluster/rules/keys.h"
 #include "fleetclient/copies.h"
 #include "offsite/restic-words.h"
+#include "offsite/schedule.h"
 #include "offsite/settings.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900 };
@@ -112,6 +113,12 @@ int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, in
         if (!offsite_has_answered(request, note) || number(note, "began") > now + every)
                 return now;
         return number(note, "began") + pause;
+}
+
+int64_t offsite_proof_time(const json_t *notes) {
+        const json_t *request = json_object_get(notes, "request"), *cluster = json_object_get(notes, "cluster");
+
+        return is_current(request, cluster) ? number(json_object_get(cluster, "check"), "time") : 0;
 }
 
 /* ---- judging ---- */
@@ -228,6 +235,40 @@ static void judge_pruning(Judging *judging, const json_t *cluster) {
                                        "runs \"faering offsite prune\"."));
 }
 
+/* Damage counts also if the settings have changed since it was found. */
+static void judge_damage(Judging *judging) {
+        const json_t *check = json_object_get(json_object_get(judging->notes, "cluster"), "check");
+
+        if (*json_text(check, "damage"))
+                add_problem_of(judging, "check",
+                               json_sprintf("The off-site repository is damaged: %s.", json_text(check, "damage")),
+                               "docs/offsite.md says how to repair it. \"faering offsite check\" then checks again.");
+}
+
+/* A note without "check" is of a release that made none. */
+static void judge_proof(Judging *judging, const json_t *check) {
+        const int64_t every = offsite_check_every(json_object_get(judging->notes, "settings"));
+        const int64_t time = offsite_proof_time(judging->notes), since = time ?: number(check, "since");
+
+        if (!check)
+                return;
+        if (time == 0)
+                add_remark(judging, json_string("There is no off-site proof yet."));
+        else
+                add_remark(judging, json_sprintf("The last off-site proof was %s ago: a check of the repository.",
+                                                 span_since(judging, time).text));
+        if (*json_text(check, "failure"))
+                add_remark(judging,
+                           json_sprintf("The last off-site check could not run: %s.", json_text(check, "failure")));
+        if (is_overdue(judging, since, every) && !*json_text(check, "damage"))
+                add_problem_of(
+                        judging, "proof",
+                        json_sprintf(
+                                "The off-site proof is overdue: no check has passed for %s, and one is due every %s.",
+                                span_since(judging, since).text, offsite_interval(every).text),
+                        "\"faering offsite check\" tries one now, and says what keeps it from passing.");
+}
+
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks) {
         const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
         const json_t *cluster = json_object_get(notes, "cluster");
@@ -258,6 +299,8 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         copies_join(json_object_get(cluster, "uncopied"), &uncopied);
         if (buffer_length(&uncopied) > 0)
                 add_remark(&judging, json_sprintf("Not saved off-site, for lack of a copy: %s.", text_of(&uncopied)));
+        judge_damage(&judging);
+        judge_proof(&judging, json_object_get(cluster, "check"));
         judge_pruning(&judging, cluster);
         return judging.lacks_memory ? -ENOMEM : 0;
 }

@@ -47,5 +47,8 @@ bool offsite_has_answered(const json_t *request, const json_t *note);
 /* When the next run is due, in seconds since 1970. `note` may be NULL. */
 int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, int64_t now);
 
+/* When the repository of the present settings has last passed a proof, in seconds since 1970. 0: never. */
+int64_t offsite_proof_time(const json_t *notes);
+
 /* Appends what needs attention to `problems`, as docs/status.md has them, and other sentences to `remarks`. -ENOMEM. */
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks);

@@ -37,15 +37,18 @@ int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, E
         return 0;
 }
 
-int offsite_request_run(Offsite *offsite, Error *error) {
+int offsite_request_run(Offsite *offsite, const char *proof, Error *error) {
         const json_t *before = json_object_get(offsite->notes, "request");
         const char *id = json_text(json_object_get(offsite->notes, "settings"), "id");
-        const json_int_t since =
-                str_equals(json_text(before, "settings"), id) ? json_int(before, "since") : offsite_now();
         const json_int_t number = max_of(json_int(before, "request") + 1, (json_int_t)clock_wall());
+        json_auto_t *request = str_equals(json_text(before, "settings"), id)
+                                       ? json_deep_copy(before)
+                                       : json_pack("{s:s, s:I}", "settings", id, "since", (json_int_t)offsite_now());
 
-        return service_put(offsite->system, OFFSITE_REQUEST_KEY,
-                           json_pack("{s:s, s:I, s:I}", "settings", id, "request", number, "since", since), 0, error)
+        if (json_object_set_new(request, "request", json_integer(number)) < 0 ||
+            (proof && json_object_set_new(request, proof, json_integer(number)) < 0))
+                return -ENOMEM;
+        return service_put(offsite->system, OFFSITE_REQUEST_KEY, take_ptr(request), 0, error)
                        ?: offsite_read_notes(offsite, READ_QUORUM, true, error);
 }
 

@@ -47,8 +47,8 @@ int offsite_load_settings(Offsite *offsite, const char *env_file, const char *im
 /* Makes offsite->restic of offsite->settings. */
 void offsite_prepare_restic(Offsite *offsite);
 
-/* Asks all machines for a run, and reads the notes again. */
-int offsite_request_run(Offsite *offsite, Error *error);
+/* Asks all machines for a run, and reads the notes again. `proof` is what shall follow the run: "check", or NULL. */
+int offsite_request_run(Offsite *offsite, const char *proof, Error *error);
 
 static inline int64_t offsite_now(void) {
         return clock_wall() / (WallUsec)USEC_PER_SEC;

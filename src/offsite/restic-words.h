@@ -12,3 +12,9 @@ static inline bool restic_says_refused(const char *text) {
 static inline bool restic_says_locked(const char *text) {
         return strstr(text, "repository is already locked");
 }
+
+/* It has run, and has objected to what it found. Later versions have other exit codes for locks, passwords and signals. */
+static inline bool restic_says_errors(const char *text) {
+        return strstr(text, "failed with 1:") && !strstr(text, "unable to create lock") && !restic_says_locked(text) &&
+               !strstr(text, "no space left");
+}

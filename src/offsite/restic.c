@@ -11,6 +11,7 @@
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/run-program.h"
 
 #define CACHE OFFSITE_DIRECTORY "/cache"
@@ -162,6 +163,11 @@ int restic_run(const Restic *restic, const char *const *arguments, const char *d
         return run_within(restic, arguments, directory, WORK_SEC, output, error);
 }
 
+static int try_to_open(const Restic *restic, Error *error) {
+        return run_within(restic, (const char *const[]){"--no-lock", "cat", "config", NULL}, NULL, OPEN_SEC,
+                          (ResticOutput){0}, error);
+}
+
 /* Version 0.14 has one exit code for all failures. "init" refuses a repository that exists, so trying it does no harm. */
 int restic_provide_repository(const Restic *restic, Error *error) {
         Error first = ERROR_NONE;
@@ -169,8 +175,7 @@ int restic_provide_repository(const Restic *restic, Error *error) {
 
         if (r < 0) /* the pull of the image may take its time */
                 return r;
-        r = run_within(restic, (const char *const[]){"--no-lock", "cat", "config", NULL}, NULL, OPEN_SEC,
-                       (ResticOutput){0}, &first);
+        r = try_to_open(restic, &first);
         if (r == 0)
                 return 0;
         /* Before version 0.17, restic has one exit code for all failures, so its words must do. */
@@ -252,6 +257,40 @@ int restic_prune(const Restic *restic, const StringList *ids, Error *error) {
         if (r != 0)
                 return r;
         return restic_run(restic, (const char *const[]){"prune", "--quiet", NULL}, NULL, (ResticOutput){0}, error);
+}
+
+int restic_blame(const Restic *restic, int r, const Error *error) {
+        Error ignored = ERROR_NONE;
+
+        return r == -EIO && restic_says_errors(error->text) && try_to_open(restic, &ignored) == 0 ? OFFSITE_DAMAGED : r;
+}
+
+/* A check has a new cache of its own, and leaves that behind if it is killed. */
+static int remove_check_caches(Error *error) {
+        _cleanup_string_list_ StringList names = {0};
+        int r = folder_list(CACHE, "", &names, error);
+
+        for (size_t i = 0; r == 0 && i < names.length; i++) {
+                _cleanup_free_ char *path = str_printf(CACHE "/%s", names.items[i]);
+
+                if (str_starts_with(names.items[i], "restic-check-cache-"))
+                        r = path ? file_remove_tree(path, error) : -ENOMEM;
+        }
+        return r;
+}
+
+int restic_check(const Restic *restic, CheckPart part, bool locks, Error *error) {
+        _cleanup_free_ char *subset = str_printf("--read-data-subset=%u/%u", part.number, part.count);
+        int r = subset ? remove_check_caches(error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = try_to_open(restic, error);
+        if (r < 0)
+                return r;
+        r = restic_run(restic, (const char *const[]){"check", "--quiet", subset, locks ? NULL : "--no-lock", NULL},
+                       NULL, (ResticOutput){0}, error);
+        return restic_blame(restic, r, error);
 }
 
 int restic_measure(const Restic *restic, const char *id, ResticSize *ret, Error *error) {

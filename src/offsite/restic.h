@@ -1,10 +1,12 @@
 #pragma once
 /* Runs restic: the installed program, or else a container. Errors come with `error`, which has no secret. */
+#include <errno.h>
 #include <jansson.h>
 
 #include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
+#include "offsite/schedule.h"
 
 /* Only root can enter it. It has restic's cache, and files on their way to or from the repository. */
 #define OFFSITE_DIRECTORY "/var/lib/faering/offsite"
@@ -52,6 +54,15 @@ int restic_forget(const Restic *restic, const StringList *ids, Error *error);
 
 /* Removes the snapshots, of which there may be none, and then all data that no snapshot needs. Returns as restic_forget() does. */
 int restic_prune(const Restic *restic, const StringList *ids, Error *error);
+
+/* The repository was reached, and does not have what it should. Other errors say nothing about its data. */
+#define OFFSITE_DAMAGED (-EUCLEAN)
+
+/* For a restic that has failed with `r` and `error` while it read. Returns OFFSITE_DAMAGED if that is the reason, or else `r`. */
+int restic_blame(const Restic *restic, int r, const Error *error);
+
+/* Checks the structure, and reads a part of the data. Without `locks`, a prune at the same time can look like damage. */
+int restic_check(const Restic *restic, CheckPart part, bool locks, Error *error);
 
 /* What a restore of a snapshot writes. */
 typedef struct ResticSize {

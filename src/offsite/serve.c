@@ -81,12 +81,22 @@ static void renew(void *userdata) {
 
 /* ---- notes ---- */
 
+/* New settings may name another repository, so no proof outlasts them. Damage does, and the place among the parts. */
+static json_t *inherit_note(const json_t *last) {
+        json_t *check = json_deep_copy(json_object_get(last, "check"));
+
+        (void)json_object_del(check, "since");
+        (void)json_object_del(check, "ended");
+        (void)json_object_del(check, "time");
+        return json_pack("{s:o*}", "check", check);
+}
+
 /* A note for the run that begins now. It keeps what the last one with these settings knew. */
 static json_t *begin_note(const Server *server, const json_t *last) {
         const json_t *request = json_object_get(server->offsite.notes, "request");
         json_auto_t *note = str_equals(json_text(last, "settings"), json_text(request, "settings"))
                                     ? json_deep_copy(last)
-                                    : json_object();
+                                    : inherit_note(last);
 
         (void)json_object_del(note, "failure");
         if (json_object_update_new(note, json_pack("{s:s, s:I, s:I, s:s}", "settings", json_text(request, "settings"),
@@ -117,6 +127,15 @@ static int note_result(const Server *server, json_t *note, int r, const Error *e
         if (r < 0)
                 return note_error(server, note, "failure", r, error);
         return json_object_set(note, "time", json_object_get(note, "began")) < 0 ? -ENOMEM : 0;
+}
+
+/* Only a pass ends the damage. An attempt that could not run leaves it as it was. */
+static int note_proof(const Server *server, json_t *proof, int r, const Error *error) {
+        (void)json_object_del(proof, "failure");
+        if (r < 0)
+                return note_error(server, proof, r == OFFSITE_DAMAGED ? "damage" : "failure", r, error);
+        (void)json_object_del(proof, "damage");
+        return json_object_set_new(proof, "time", json_integer(offsite_now())) < 0 ? -ENOMEM : 0;
 }
 
 /* ---- the two parts of a run ---- */
@@ -220,6 +239,15 @@ static bool is_wanted(const Server *server) {
                           json_text(server->offsite.settings, "id"));
 }
 
+/* Checks begin with the first run of a release that makes them. */
+static int begin_checks(json_t *note) {
+        json_auto_t *first = json_pack("{s:{s:I}}", "check", "since", (json_int_t)offsite_now());
+
+        if (json_object_get(json_object_get(note, "check"), "since"))
+                return 0;
+        return json_object_update_recursive(note, first) < 0 ? -ENOMEM : 0;
+}
+
 static int run_cluster(Server *server, Error *error) {
         Offsite *offsite = &server->offsite;
         json_auto_t *note = NULL;
@@ -230,7 +258,7 @@ static int run_cluster(Server *server, Error *error) {
         if (r < 0 || !is_wanted(server) || due(server, json_object_get(offsite->notes, "cluster")) > offsite_now())
                 return r;
         note = begin_note(server, json_object_get(offsite->notes, "cluster"));
-        if (!note)
+        if (!note || begin_checks(note) < 0)
                 return -ENOMEM;
         r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
         r = note_result(server, note, r, &failure);
@@ -238,6 +266,66 @@ static int run_cluster(Server *server, Error *error) {
                 return r;
         r = json_object_get(note, "failure") ? 0 : prune_if_due(server, note);
         return r ?: service_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
+}
+
+/* ---- checks ---- */
+
+/* INT64_MAX: a run has to come first. */
+static int64_t check_due(const Server *server) {
+        const json_t *request = json_object_get(server->offsite.notes, "request");
+        const json_t *note = json_object_get(server->offsite.notes, "cluster"), *check = json_object_get(note, "check");
+
+        if (!offsite_has_answered(request, note) || !json_is_object(check))
+                return INT64_MAX;
+        return offsite_check_due(server->offsite.settings, request, check, offsite_now());
+}
+
+/*
+ * restic's check would take the repository for itself, for as long as it reads. It does well without, beside machines that
+ * save, because it lists the snapshots before it loads the index. Only another computer's prune can mislead it then, so
+ * new damage counts once a check with the lock has found it, too.
+ */
+static int check_part(Server *server, CheckPart part, bool was_damaged, Error *error) {
+        const Restic *restic = &server->offsite.restic;
+        int r = restic_check(restic, part, false, error);
+
+        if (r != OFFSITE_DAMAGED || was_damaged)
+                return r;
+        r = hold_repository(server, error);
+        if (r == 0) {
+                r = restic_check(restic, part, true, error);
+                release(server);
+        }
+        if (r < 0 && r != OFFSITE_DAMAGED)
+                return error_prefix(error, r, "it found errors, and could not be repeated with a lock");
+        return r;
+}
+
+static int run_check(Server *server, Error *error) {
+        Offsite *offsite = &server->offsite;
+        json_auto_t *note = NULL;
+        Error failure = ERROR_NONE;
+        json_int_t request;
+        CheckPart part;
+        json_t *check;
+        int r = offsite_read_notes(offsite, READ_QUORUM, false, error);
+
+        if (r < 0 || !is_wanted(server) || check_due(server) > offsite_now())
+                return r;
+        note = json_incref(json_object_get(offsite->notes, "cluster"));
+        check = json_object_get(note, "check");
+        request = json_int(json_object_get(offsite->notes, "request"), "request");
+        part = offsite_check_part(offsite->settings, check);
+        r = check_part(server, part, *json_text(check, "damage"), &failure);
+        if (r == 0)
+                ui_say(offsite->ui, "Checked the repository, and read part %u of %u of its data\n", part.number,
+                       part.count);
+        if (note_proof(server, check, r, &failure) < 0 ||
+            json_object_update_new(check, json_pack("{s:I, s:I, s:i, s:i}", "request", request, "ended",
+                                                    (json_int_t)offsite_now(), "part", (int)part.number, "parts",
+                                                    (int)part.count)) < 0)
+                return -ENOMEM;
+        return service_put(offsite->system, OFFSITE_CLUSTER_KEY, take_ptr(note), 0, error);
 }
 
 /* ---- the loop ---- */
@@ -263,19 +351,25 @@ static bool is_voter(const Server *server) {
 static int step(Server *server, int64_t *ret_pause, Error *error) {
         const int r = offsite_read_notes(&server->offsite, READ_QUORUM, false, error);
         const json_t *notes = server->offsite.notes;
-        int64_t copies, cluster;
+        int64_t copies, cluster = SLEEP_MAX_SEC, check = SLEEP_MAX_SEC;
 
         *ret_pause = SLEEP_MAX_SEC;
         if (r < 0 || !is_wanted(server))
                 return r;
         copies = due(server, json_object_get(json_object_get(notes, "machines"), server->id)) - offsite_now();
-        cluster = is_voter(server) ? due(server, json_object_get(notes, "cluster")) - offsite_now() : SLEEP_MAX_SEC;
+        if (is_voter(server)) {
+                cluster = due(server, json_object_get(notes, "cluster")) - offsite_now();
+                check = check_due(server) - offsite_now();
+        }
         *ret_pause = 0;
         if (copies <= 0 && !json_object_get(notes, "pruning"))
                 return run_holding(server, server->busy_key.text, run_copies, error);
         if (cluster <= 0 && !json_object_get(notes, "turn"))
                 return run_holding(server, OFFSITE_TURN_KEY, run_cluster, error);
+        if (check <= 0 && !json_object_get(notes, "turn"))
+                return run_holding(server, OFFSITE_TURN_KEY, run_check, error);
         *ret_pause = min_of(copies > 0 ? copies : HOLD_SEC, cluster > 0 ? cluster : HOLD_SEC);
+        *ret_pause = min_of(*ret_pause, check > 0 ? check : HOLD_SEC);
         return 0;
 }
 

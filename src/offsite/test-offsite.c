@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "offsite/notes.h"
 #include "offsite/restic-words.h"
+#include "offsite/schedule.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 
@@ -235,6 +236,34 @@ static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
         }
 }
 
+static void test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed(void **state) {
+        static const struct {
+                const char *check;
+                CheckPart next;
+                int64_t due;
+        } cases[] = {
+                {"{}", {1, 3}, 5000},
+                {"{\"ended\":4000,\"request\":2,\"part\":1,\"parts\":3}", {2, 3}, 4000 + DAY},
+                {"{\"ended\":4000,\"request\":1,\"part\":2,\"parts\":3}", {3, 3}, 5000},
+                {"{\"ended\":999999,\"request\":2,\"part\":3,\"parts\":3}", {1, 3}, 5000},
+                {"{\"ended\":4000,\"request\":2,\"part\":2,\"parts\":3,\"failure\":\"x\"}", {2, 3}, 4000 + HOUR},
+                {"{\"ended\":4000,\"request\":2,\"part\":7,\"parts\":9,\"damage\":\"x\"}", {7, 9}, 4000 + DAY},
+                {"{\"part\":2,\"parts\":9}", {1, 3}, 5000},
+                {"{\"part\":4,\"parts\":3,\"damage\":\"x\"}", {1, 3}, 5000},
+        };
+        json_auto_t *settings = json_pack("{s:i}", "checkParts", 3), *request = json_pack("{s:i}", "check", 2);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *check = json_loads(cases[i].check, 0, NULL);
+                const CheckPart next = offsite_check_part(settings, check);
+
+                assert_int_equal(next.number, cases[i].next.number);
+                assert_int_equal(next.count, cases[i].next.count);
+                assert_int_equal(offsite_check_due(settings, request, check, 5000), cases[i].due);
+        }
+}
+
 #define GOOD "{\"settings\":\"s\",\"machine\":\"m1\",\"time\":9000,\"began\":9000"
 #define M2_KEY OFFSITE_MACHINE_KEYS "/id2/" OFFSITE_NOTE_NAME
 
@@ -249,6 +278,12 @@ static void test_what_needs_attention(void **state) {
                 {GOOD ",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
                 {GOOD ",\"holders\":{\"id2\":\"m2\"}}", NULL, "for the copies on m2 is overdue", 1},
                 {GOOD ",\"holders\":{\"id2\":\"m2\"}}", GOOD "}", "The last off-site run", 0},
+                {GOOD ",\"check\":{\"since\":9000}}", NULL, "no off-site proof yet", 0},
+                {GOOD ",\"check\":{\"since\":1,\"time\":9400}}", NULL, "proof was 10 min ago", 0},
+                {GOOD ",\"check\":{\"time\":9400,\"failure\":\"away\"}}", NULL, "could not run: away", 0},
+                {GOOD ",\"check\":{\"since\":1,\"ended\":9999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"time\":9400,\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 1},
+                {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
                 {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
                 {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
                 {GOOD ",\"pruneFailure\":\"stuck\",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 2},
@@ -266,7 +301,9 @@ static void test_what_needs_attention(void **state) {
                 json_auto_t *notes = json_object(), *verdict = json_pack("[[], []]");
                 _cleanup_free_ char *text = NULL;
 
-                assert_int_equal(offsite_notes_add(notes, OFFSITE_SETTINGS_KEY, "{\"format\":1,\"every\":3600}"), 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_SETTINGS_KEY,
+                                                   "{\"format\":1,\"every\":3600,\"checkEvery\":3600}"),
+                                 0);
                 assert_int_equal(offsite_notes_add(notes, OFFSITE_REQUEST_KEY, "{\"settings\":\"s\",\"since\":1}"), 0);
                 assert_true(!cases[i].cluster || offsite_notes_add(notes, OFFSITE_CLUSTER_KEY, cases[i].cluster) == 0);
                 assert_true(!cases[i].m2 || offsite_notes_add(notes, M2_KEY, cases[i].m2) == 0);
@@ -291,6 +328,7 @@ int main(void) {
                 cmocka_unit_test(test_added_snapshots_do_not_push_out_those_that_are_spared),
                 cmocka_unit_test(test_only_a_forbidden_removal_means_append_only),
                 cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
+                cmocka_unit_test(test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed),
                 cmocka_unit_test(test_what_needs_attention),
         };
 

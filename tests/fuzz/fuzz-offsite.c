@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "offsite/notes.h"
+#include "offsite/schedule.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 
@@ -26,12 +27,19 @@ static void check_notes(const char *value) {
         static const char *const keys[] = {OFFSITE_SETTINGS_KEY, OFFSITE_REQUEST_KEY, OFFSITE_CLUSTER_KEY,
                                            OFFSITE_MACHINE_KEYS "/id/" OFFSITE_NOTE_NAME};
         json_auto_t *notes = json_object(), *problems = json_array(), *remarks = json_array();
+        const json_t *settings, *check;
+        CheckPart part;
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 assert(offsite_notes_add(notes, keys[i], value) == 0);
         assert(offsite_notes_add(notes, value, value) == 0);
         assert(offsite_judge(notes, NOW, problems, remarks) == 0);
         (void)offsite_due(json_object_get(notes, "request"), json_object_get(notes, "cluster"), KEEP, NOW);
+        settings = json_object_get(notes, "settings");
+        check = json_object_get(json_object_get(notes, "cluster"), "check");
+        (void)offsite_check_due(settings, json_object_get(notes, "request"), check, NOW);
+        part = offsite_check_part(settings, check);
+        assert(part.number >= 1 && part.number <= part.count && part.count <= OFFSITE_PARTS_MAX);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {

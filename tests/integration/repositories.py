@@ -65,10 +65,6 @@ class Site:
         self.sh("setsid sh -e server >server.log 2>&1 </dev/null &")
         wait_for("the server listens", self.is_served)
 
-    def stop_server(self) -> None:
-        self.sh("kill $(cat server.pid)")
-        wait_for("the server has ended", lambda: not self.is_served())
-
     def is_served(self) -> bool:
         return bool(self.sh(f"ss -Hltn 'sport = :{PORT}'"))
 

@@ -6,7 +6,7 @@ import pytest
 from applications import prepare
 from fleets import wait_for
 from machines import Machines
-from repositories import FILES, PASSWORD, RESTIC, Site, saving
+from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
 
 pytestmark = pytest.mark.full
 
@@ -113,3 +113,56 @@ def test_a_restore_notices_a_directory_that_cannot_be_read(machines: Machines, d
             (tree,) = [node["subtree"] for node in json.loads(site.sh(f"{RESTIC} cat blob {tree}"))["nodes"] if node["name"] == name]
         flip_bit(site, tree)
         assert "cannot be read from the repository" in site.offsite("restore", PHOTOS, code=1)
+
+
+# ---- proofs ----
+
+def blob_of(site: Site, name: str) -> str:
+    """That of a small file."""
+    return site.sh(f"sha256sum '{PHOTOS}/{name}'").split()[0]
+
+
+def restart_service(site: Site) -> None:
+    before = site.sh("pgrep -f '[o]ffsite run --serve'")
+    site.sh(f"kill -KILL {before}")
+    wait_for("the service runs again", lambda: site.sh("pgrep -f '[o]ffsite run --serve'") != before)
+
+
+@pytest.mark.parametrize("server, debian", [("append-only", 13), ("sftp", 12), ("s3", 13)])
+def test_checks_come_to_each_part_and_damage_lasts_until_it_is_repaired(machines: Machines, server: str, debian: int) -> None:
+    with saving(machines, server, debian, "--check-parts", "2") as site:
+        assert "The last off-site proof was" in site.sh("faering status") and site.show()["cluster"]["check"]["part"] == 1
+        restart_service(site)
+        assert "part 2 of 2" in site.offsite("check")
+
+        blob = blob_of(site, "old/a, b*")
+        if int(flip_bit(site, blob)[:2], 16) % 2:
+            assert "part 1 of 2" in site.offsite("check")
+        proven = site.show()["provenAt"]
+        assert "is damaged" in site.offsite("check", code=1) and site.show()["provenAt"] == proven
+        site.offsite("set", "offsite.env", "--check-parts", "3")
+        assert "is damaged" in site.problems()[0] and "is damaged" in site.offsite("run", code=1)
+
+        flip_bit(site, blob)
+        assert "of 2" in site.offsite("check") and site.problems() == []
+
+
+def test_a_check_that_cannot_run_is_neither_damage_nor_a_proof(machines: Machines) -> None:
+    with saving(machines, "sftp", 12) as site:
+        proven = site.show()["provenAt"]
+        with site.wrapped('test "$2" != check || kill $(cat /root/server.pid)'):
+            assert "could not run" in site.offsite("check", code=1)
+        assert site.show()["provenAt"] == proven and site.problems() == []
+        site.start_server()
+        # So it goes when another computer prunes meanwhile.
+        with site.wrapped('case "$*" in *check*--no-lock) echo pack is missing >&2; exit 1; esac'):
+            assert "part 2 of 30" in site.offsite("check")
+
+
+def test_checks_run_on_their_schedule(machines: Machines) -> None:
+    with saving(machines, "rest", 13, "--check-every", "1min") as site:
+        for bad in (("--check-parts", "0"), ("--check-parts", "257"), ("--check-every", "5")):
+            assert "expected" in site.offsite("set", "offsite.env", *bad, code=2)
+        first = site.show()
+        wait_for("the next check has passed", lambda: site.show()["cluster"]["check"]["part"] == 2, seconds=SECONDS)
+        assert site.show()["provenAt"] >= first["provenAt"] + 60 and site.show()["cluster"]["time"] == first["cluster"]["time"]

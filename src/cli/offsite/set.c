@@ -37,15 +37,19 @@ static int remove_bundles(FleetClient *fleet, const json_t *settings, Error *err
 
 typedef struct Setting {
         Offsite offsite;
-        char *every, *keep, *image, *passphrase_file;
-        Buffer passphrase; /* empty: the sealed one stays */
-        bool is_paused;    /* after a restore; only "run" ends that */
+        char *every, *keep, *image, *passphrase_file, *check_every, *check_parts;
+        json_int_t check_seconds; /* 0: as before */
+        uint64_t parts;           /* likewise */
+        Buffer passphrase;        /* empty: the sealed one stays */
+        bool is_paused;           /* after a restore; only "run" ends that */
 } Setting;
 
 static void setting_deinit(Setting *setting) {
         offsite_deinit(&setting->offsite);
         free(setting->every);
         free(setting->keep);
+        free(setting->check_every);
+        free(setting->check_parts);
         free(setting->image);
         free(setting->passphrase_file);
         passphrase_deinit(&setting->passphrase);
@@ -104,7 +108,7 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
         r = service_put(offsite->system, OFFSITE_SETTINGS_KEY, json_incref(record), 0, error);
         if (r < 0)
                 return r;
-        return (setting->is_paused ? 0 : offsite_request_run(offsite, error))
+        return (setting->is_paused ? 0 : offsite_request_run(offsite, NULL, error))
                        ?: remove_bundles(offsite->fleet, record, error);
 }
 
@@ -174,8 +178,10 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return -ENOMEM;
         printf("%s the repository %s.\n", r > 0 ? "Created" : "Opened", repository);
         warn_of_own_disk(offsite);
-        record = json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster", cluster,
-                           "every", every, "keep", keep, "image", json_text(offsite->settings, "image"));
+        record = json_pack("{s:i, s:s, s:s, s:I, s:I, s:s, s:I, s:I}", "format", OFFSITE_FORMAT, "id", id, "cluster",
+                           cluster, "every", every, "keep", keep, "image", json_text(offsite->settings, "image"),
+                           "checkEvery", setting->check_seconds ?: offsite_check_every(before), "checkParts",
+                           (json_int_t)setting->parts ?: offsite_check_parts(before));
         r = store_settings(setting, record, error);
         if (r < 0)
                 return r;
@@ -195,6 +201,10 @@ int offsite_verb_set(void *group, VerbCall *call) {
                  NULL},
                 {"keep", 0, OPTION_STRING, "TIME", NULL,
                  "keep a snapshot of each day for this long (default: as before, or 30d)", &setting.keep, NULL},
+                {"check-every", 0, OPTION_STRING, "TIME", NULL,
+                 "check the repository this often (default: as before, or 1d)", &setting.check_every, NULL},
+                {"check-parts", 0, OPTION_STRING, "N", NULL,
+                 "each check reads one of N parts of the data (default: as before, or 30)", &setting.check_parts, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
                  "read the passphrase for the cluster's backup from the first line of FILE instead of the terminal",
                  &setting.passphrase_file, NULL},
@@ -211,6 +221,14 @@ int offsite_verb_set(void *group, VerbCall *call) {
                                     setting.every);
         if (!service_read_span(setting.keep, OFFSITE_KEEP_MIN, OFFSITE_KEEP_MAX, &keep))
                 return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, setting.keep);
+        if (!service_read_span(setting.check_every, MINUTE, EVERY_MAX, &setting.check_seconds))
+                return fleet_refuse(group, "--check-every \"%s\": expected a time from 1min to 31d, such as 7d",
+                                    setting.check_every);
+        if (setting.check_parts &&
+            (str_parse_u64(slice_from(setting.check_parts), OFFSITE_PARTS_MAX, &setting.parts) < 0 ||
+             setting.parts == 0))
+                return fleet_refuse(group, "--check-parts \"%s\": expected a number from 1 to %d", setting.check_parts,
+                                    OFFSITE_PARTS_MAX);
         return ui_check(fleet_ui(group), set(&setting, call->arguments.items[0], every, keep, &error), &error);
 }
 

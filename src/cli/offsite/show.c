@@ -1,15 +1,12 @@
-/* "faering offsite show" and "run": what the machines have noted in the store. */
+/* "faering offsite show": what the machines have noted in the store. */
 #include <errno.h>
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/confirm.h"
 #include "cli/listing.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
 #include "offsite/settings.h"
-
-enum { SILENCE_SEC = 90, LOOK_MSEC = 250 };
 
 /* Prints what needs attention, and returns how much that is. */
 static int print_verdict(const Offsite *offsite) {
@@ -26,8 +23,6 @@ static int print_verdict(const Offsite *offsite) {
                 (void)fprintf(stderr, "%s %s\n", json_text(item, "text"), json_text(item, "next"));
         return (int)json_array_size(problems);
 }
-
-/* ---- show ---- */
 
 static int add_row(const Offsite *offsite, Table *table, const json_t *note, const char *what, bool is_busy) {
         const bool is_current =
@@ -75,6 +70,10 @@ static int print_machines(const Offsite *offsite) {
         return 0;
 }
 
+int offsite_print_state(const Offsite *offsite) {
+        return print_machines(offsite) ?: print_verdict(offsite);
+}
+
 /* Only those who may open bundles learn where the repository is. */
 static char *name_repository(Offsite *offsite) {
         if (!json_object_get(offsite->notes, "settings") || offsite_load_settings(offsite, NULL, NULL, NULL) < 0)
@@ -84,18 +83,21 @@ static char *name_repository(Offsite *offsite) {
 
 static int print_json(const Offsite *offsite, const char *repository) {
         const json_t *settings = json_object_get(offsite->notes, "settings");
-        json_auto_t *problems = json_array(), *remarks = json_array();
+        const json_int_t proven = offsite_proof_time(offsite->notes);
+        json_auto_t *problems = json_array(), *remarks = json_array(), *all = NULL;
 
         if (offsite_judge(offsite->notes, offsite_now(), problems, remarks) < 0)
                 return -ENOMEM;
-        return cli_print_json_new(json_pack("{s:b, s:s?, s:O?, s:O?, s:O?, s:O?, s:O}", "on", settings != NULL,
-                                            "repository", repository, "everySec", json_object_get(settings, "every"),
-                                            "keepSec", json_object_get(settings, "keep"), "cluster",
-                                            json_object_get(offsite->notes, "cluster"), "machines",
-                                            json_object_get(offsite->notes, "machines"), "problems", problems),
-                                  JSON_COMPACT) == CLI_OK
-                       ? 0
-                       : -ENOMEM;
+        all = json_pack("{s:b, s:s?, s:O?, s:O?, s:O?, s:O?, s:O, s:o?}", "on", settings != NULL, "repository",
+                        repository, "everySec", json_object_get(settings, "every"), "keepSec",
+                        json_object_get(settings, "keep"), "cluster", json_object_get(offsite->notes, "cluster"),
+                        "machines", json_object_get(offsite->notes, "machines"), "problems", problems, "provenAt",
+                        proven > 0 ? json_integer(proven) : NULL);
+        if (settings && json_object_update_new(all, json_pack("{s:I, s:i}", "checkEverySec",
+                                                              (json_int_t)offsite_check_every(settings), "checkParts",
+                                                              (int)offsite_check_parts(settings))) < 0)
+                return -ENOMEM;
+        return all && cli_print_json(all, JSON_COMPACT) == CLI_OK ? 0 : -ENOMEM;
 }
 
 static int show(Offsite *offsite, bool as_json, Error *error) {
@@ -116,7 +118,10 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
         printf("The cluster saves to %s every %s, and keeps a snapshot of each day for %s.\n",
                repository ?: "its repository", offsite_interval(json_int(settings, "every")).text,
                offsite_interval(json_int(settings, "keep")).text);
-        return print_machines(offsite) ?: min_of(print_verdict(offsite), 0);
+        if (json_object_get(json_object_get(offsite->notes, "cluster"), "check"))
+                printf("A check every %s reads the next of %u parts of the data.\n",
+                       offsite_interval(offsite_check_every(settings)).text, offsite_check_parts(settings));
+        return min_of(offsite_print_state(offsite), 0);
 }
 
 int offsite_verb_show(void *group, VerbCall *call) {
@@ -128,106 +133,4 @@ int offsite_verb_show(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         return ui_check(fleet_ui(group), show(&offsite, as_json, &error), &error);
-}
-
-/* ---- run ---- */
-
-/* Who has yet to answer the request, or NULL. The voter's note names the machines that hold copies. */
-static const char *find_awaited(const json_t *notes, const json_t *request, bool *ret_is_at_work) {
-        const json_t *cluster = json_object_get(notes, "cluster"), *name;
-        const char *id;
-
-        *ret_is_at_work = json_object_get(notes, "turn") || json_object_size(json_object_get(notes, "busy")) > 0;
-        if (!offsite_has_answered(request, cluster))
-                return "a voter";
-        json_object_foreach (json_object_get(cluster, "holders"), id, name)
-                if (!offsite_has_answered(request, json_object_get(json_object_get(notes, "machines"), id)))
-                        return json_string_value(name) ?: id;
-        return NULL;
-}
-
-static int wait_for_machines(Offsite *offsite, Error *error) {
-        json_auto_t *request = json_incref(json_object_get(offsite->notes, "request"));
-        Usec heard = clock_monotonic();
-
-        for (;;) {
-                bool is_at_work;
-                const char *awaited = find_awaited(offsite->notes, request, &is_at_work);
-                int r;
-
-                if (!awaited)
-                        return 0;
-                if (!str_equals(json_text(json_object_get(offsite->notes, "settings"), "id"),
-                                json_text(request, "settings")))
-                        return error_set(error, -ECANCELED, "somebody has changed the settings meanwhile");
-                if (is_at_work)
-                        heard = clock_monotonic();
-                if (clock_monotonic() > heard + SILENCE_SEC * USEC_PER_SEC)
-                        return error_set(error, -ETIMEDOUT,
-                                         "waited %d s in vain for %s to begin; \"faering fleet status " OFFSITE_UNIT
-                                         "\" says why",
-                                         SILENCE_SEC, awaited);
-                system_sleep(offsite->system, LOOK_MSEC * USEC_PER_MSEC);
-                r = offsite_read_notes(offsite, READ_LOCAL, true, error);
-                if (r < 0)
-                        return r;
-        }
-}
-
-/* A run that found the repository locked needs no attention yet, but it has not saved either. */
-static bool has_failed(const json_t *notes) {
-        const json_t *cluster = json_object_get(notes, "cluster"), *name;
-        const char *id;
-
-        json_object_foreach (json_object_get(cluster, "holders"), id, name)
-                if (*json_text(json_object_get(json_object_get(notes, "machines"), id), "failure"))
-                        return true;
-        return *json_text(cluster, "failure");
-}
-
-static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
-        int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
-
-        if (r < 0)
-                return r;
-        if (!json_object_get(offsite->notes, "request"))
-                r = cli_confirm(
-                        "This cluster was restored from a backup. From now on it saves to the repository in the "
-                        "place of the original, which must no longer run.",
-                        yes, error);
-        r = r ?: offsite_request_run(offsite, error);
-        if (r < 0 || no_block)
-                return r;
-        r = wait_for_machines(offsite, error);
-        if (r < 0)
-                return r;
-        /* A machine notes its result a moment before it ceases to be busy, and the results are what was asked for. */
-        (void)json_object_del(offsite->notes, "turn");
-        (void)json_object_del(offsite->notes, "busy");
-        r = print_machines(offsite) ?: print_verdict(offsite);
-        if (r < 0)
-                return r;
-        if (r > 0 || has_failed(offsite->notes))
-                return error_set(error, -EREMOTE, r > 0 ? "something needs attention" : "not everything is saved");
-        return 0;
-}
-
-int offsite_verb_run(void *group, VerbCall *call) {
-        _cleanup_free_ char *directory = NULL;
-        bool yes = false, no_block = false;
-        const Option options[] = {
-                {"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the result", &no_block, NULL},
-                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
-                {"serve", 0, OPTION_STRING, "DIR", NULL, NULL, &directory, NULL}, /* what the unit runs */
-                {0},
-        };
-        _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
-        Error error = ERROR_NONE;
-
-        if (!verb_read(call, options))
-                return call->exit_code;
-        return ui_check(fleet_ui(group),
-                        directory ? offsite_serve(offsite.fleet, offsite.ui, directory, &error)
-                                  : run(&offsite, yes, no_block, &error),
-                        &error);
 }

@@ -20,6 +20,10 @@ static inline Offsite offsite_of_group(FleetGroup *group) {
 
 enum { OFFSITE_KEEP_MIN = 24 * 3600, OFFSITE_KEEP_MAX = 50 * 366 * OFFSITE_KEEP_MIN };
 
+/* Prints what the machines have noted, and what needs attention. Returns how much that is, or -ENOMEM. */
+int offsite_print_state(const Offsite *offsite);
+
+VerbRun offsite_verb_check;
 VerbRun offsite_verb_fetch;
 VerbRun offsite_verb_list;
 VerbRun offsite_verb_off;
