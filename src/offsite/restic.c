@@ -17,6 +17,7 @@
 #define CACHE OFFSITE_DIRECTORY "/cache"
 
 enum {
+        GLANCE_SEC = 20,
         OPEN_SEC = 120, /* later versions try an unreachable backend for a quarter of an hour */
         LIST_SEC = 3600,
         WORK_SEC = 7 * 24 * 3600,
@@ -163,8 +164,8 @@ int restic_run(const Restic *restic, const char *const *arguments, const char *d
         return run_within(restic, arguments, directory, WORK_SEC, output, error);
 }
 
-static int try_to_open(const Restic *restic, Error *error) {
-        return run_within(restic, (const char *const[]){"--no-lock", "cat", "config", NULL}, NULL, OPEN_SEC,
+static int try_to_open(const Restic *restic, unsigned seconds, Error *error) {
+        return run_within(restic, (const char *const[]){"--no-lock", "cat", "config", NULL}, NULL, seconds,
                           (ResticOutput){0}, error);
 }
 
@@ -175,16 +176,19 @@ int restic_provide_repository(const Restic *restic, Error *error) {
 
         if (r < 0) /* the pull of the image may take its time */
                 return r;
-        r = try_to_open(restic, &first);
+        r = try_to_open(restic, GLANCE_SEC, &first);
         if (r == 0)
                 return 0;
-        /* Before version 0.17, restic has one exit code for all failures, so its words must do. */
-        if (r != -EIO || strstr(first.text, "wrong password"))
+        /* Later versions keep asking for a bucket that does not exist, or with a wrong key. "init" deals with both at once. */
+        if ((r != -EIO && r != -ETIMEDOUT) || strstr(first.text, "wrong password"))
                 return error_set(error, r, "cannot open the repository: %s", first.text);
         r = run_within(restic, (const char *const[]){"init", NULL}, NULL, OPEN_SEC, (ResticOutput){0}, error);
-        if (r == -EIO && strstr(error->text, "already"))
-                return error_set(error, r, "cannot open the repository: %s", first.text);
-        return r < 0 ? error_prefix(error, r, "cannot open or create the repository") : 1;
+        if (r == 0)
+                return 1;
+        if (r != -EIO || !strstr(error->text, "already"))
+                return error_prefix(error, r, "cannot open or create the repository");
+        r = try_to_open(restic, OPEN_SEC, error);
+        return r < 0 ? error_prefix(error, r, "cannot open the repository") : 0;
 }
 
 int restic_snapshots(const Restic *restic, const char *cluster, json_t **ret, Error *error) {
@@ -262,7 +266,9 @@ int restic_prune(const Restic *restic, const StringList *ids, Error *error) {
 int restic_blame(const Restic *restic, int r, const Error *error) {
         Error ignored = ERROR_NONE;
 
-        return r == -EIO && restic_says_errors(error->text) && try_to_open(restic, &ignored) == 0 ? OFFSITE_DAMAGED : r;
+        return r == -EIO && restic_says_errors(error->text) && try_to_open(restic, OPEN_SEC, &ignored) == 0
+                       ? OFFSITE_DAMAGED
+                       : r;
 }
 
 /* A check has a new cache of its own, and leaves that behind if it is killed. */
@@ -285,7 +291,7 @@ int restic_check(const Restic *restic, CheckPart part, bool locks, Error *error)
 
         if (r < 0)
                 return r;
-        r = try_to_open(restic, error);
+        r = try_to_open(restic, OPEN_SEC, error);
         if (r < 0)
                 return r;
         r = restic_run(restic, (const char *const[]){"check", "--quiet", subset, locks ? NULL : "--no-lock", NULL},
