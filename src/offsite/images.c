@@ -23,8 +23,16 @@ static int add_images(FleetClient *fleet, const char *name, const Head *head, St
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
-static int list_images(FleetClient *fleet, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
+int offsite_digest_images(StringList *tags, char ret[static APP_DIGEST_TEXT]) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        string_list_sort(tags);
+        for (size_t i = 0; i < tags->length; i++)
+                (void)buffer_printf(&text, "%s\n", tags->items[i]);
+        return buffer_failed(&text) ?: app_digest(buffer_text(&text), ret);
+}
+
+static int list_images(FleetClient *fleet, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
         _cleanup_heads_ Heads heads = {0};
         int r = app_load_heads(fleet, &heads, error);
 
@@ -35,10 +43,7 @@ static int list_images(FleetClient *fleet, StringList *images, char digest[stati
                 if (r < 0)
                         return r;
         }
-        string_list_sort(images);
-        for (size_t i = 0; i < images->length; i++)
-                (void)buffer_printf(&text, "%s\n", images->items[i]);
-        return buffer_failed(&text) ?: app_digest(buffer_text(&text), digest);
+        return offsite_digest_images(images, digest);
 }
 
 /* Fetches the image from another machine unless this one has it. */

@@ -1,4 +1,5 @@
 offsite_sources = files(
+  'images-archive.c',
   'images.c',
   'notes.c',
   'offsite.c',
@@ -6,11 +7,13 @@ offsite_sources = files(
   'restore.c',
   'save.c',
   'schedule.c',
+  'scratch.c',
   'serve.c',
   'settings.c',
   'snapshots.c',
+  'verify.c',
 )
-offsite_dependencies = [app_deploy_dep]
+offsite_dependencies = [app_deploy_dep, fleet_agent_dep]
 liboffsite = static_library('offsite', offsite_sources, include_directories: source_root, dependencies: offsite_dependencies)
 offsite_dep = declare_dependency(link_with: liboffsite, dependencies: offsite_dependencies)
 

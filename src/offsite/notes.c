@@ -28,8 +28,10 @@ static int add_to(json_t *notes, const char *member, Slice key, json_t *value) {
 }
 
 int offsite_notes_add(json_t *notes, const char *path, const char *value) {
-        static const char *const members[][2] = {
-                {OFFSITE_SETTINGS_KEY, "settings"}, {OFFSITE_REQUEST_KEY, "request"}, {OFFSITE_CLUSTER_KEY, "cluster"}};
+        static const char *const members[][2] = {{OFFSITE_SETTINGS_KEY, "settings"},
+                                                 {OFFSITE_REQUEST_KEY, "request"},
+                                                 {OFFSITE_CLUSTER_KEY, "cluster"},
+                                                 {OFFSITE_VERIFIED_KEY, "verified"}};
         json_auto_t *json = json_loads(value, 0, NULL) ?: json_object();
         Slice id;
 
@@ -115,10 +117,17 @@ int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, in
         return number(note, "began") + pause;
 }
 
+static int64_t verified_time(const json_t *notes) {
+        const json_t *verified = json_object_get(notes, "verified");
+
+        return is_current(json_object_get(notes, "request"), verified) ? number(verified, "time") : 0;
+}
+
 int64_t offsite_proof_time(const json_t *notes) {
         const json_t *request = json_object_get(notes, "request"), *cluster = json_object_get(notes, "cluster");
 
-        return is_current(request, cluster) ? number(json_object_get(cluster, "check"), "time") : 0;
+        return max_of(is_current(request, cluster) ? number(json_object_get(cluster, "check"), "time") : 0,
+                      verified_time(notes));
 }
 
 /* ---- judging ---- */
@@ -235,10 +244,26 @@ static void judge_pruning(Judging *judging, const json_t *cluster) {
                                        "runs \"faering offsite prune\"."));
 }
 
+/* The note of a machine that has gone stays for a while. A later trial of all data overrules it. */
+static void judge_trial(Judging *judging, const json_t *note) {
+        const json_t *verify = json_object_get(note, "verify");
+
+        if (*json_text(verify, "damage") &&
+            number(verify, "request") > number(json_object_get(judging->notes, "verified"), "request"))
+                add_problem_of(judging, "verify",
+                               json_sprintf("A trial restore from the off-site repository has failed: %s.",
+                                            json_text(verify, "damage")),
+                               "docs/offsite.md says how to repair it. \"faering offsite verify\" then tries again.");
+}
+
 /* Damage counts also if the settings have changed since it was found. */
 static void judge_damage(Judging *judging) {
-        const json_t *check = json_object_get(json_object_get(judging->notes, "cluster"), "check");
+        const json_t *check = json_object_get(json_object_get(judging->notes, "cluster"), "check"), *note;
+        const char *id;
 
+        judge_trial(judging, json_object_get(judging->notes, "cluster"));
+        json_object_foreach (json_object_get(judging->notes, "machines"), id, note)
+                judge_trial(judging, note);
         if (*json_text(check, "damage"))
                 add_problem_of(judging, "check",
                                json_sprintf("The off-site repository is damaged: %s.", json_text(check, "damage")),
@@ -255,8 +280,10 @@ static void judge_proof(Judging *judging, const json_t *check) {
         if (time == 0)
                 add_remark(judging, json_string("There is no off-site proof yet."));
         else
-                add_remark(judging, json_sprintf("The last off-site proof was %s ago: a check of the repository.",
-                                                 span_since(judging, time).text));
+                add_remark(judging,
+                           json_sprintf("The last off-site proof was %s ago: %s.", span_since(judging, time).text,
+                                        time == verified_time(judging->notes) ? "a trial restore"
+                                                                              : "a check of the repository"));
         if (*json_text(check, "failure"))
                 add_remark(judging,
                            json_sprintf("The last off-site check could not run: %s.", json_text(check, "failure")));
@@ -264,7 +291,7 @@ static void judge_proof(Judging *judging, const json_t *check) {
                 add_problem_of(
                         judging, "proof",
                         json_sprintf(
-                                "The off-site proof is overdue: no check has passed for %s, and one is due every %s.",
+                                "The off-site proof is overdue: none has passed for %s, and a check is due every %s.",
                                 span_since(judging, since).text, offsite_interval(every).text),
                         "\"faering offsite check\" tries one now, and says what keeps it from passing.");
 }
@@ -273,7 +300,7 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
         const json_t *cluster = json_object_get(notes, "cluster");
         Judging judging = {notes, request, now, number(settings, "every"), problems, remarks, false};
-        _cleanup_buffer_ Buffer uncopied = BUFFER_INIT;
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         const size_t before = json_array_size(problems);
 
         if (!settings)
@@ -296,9 +323,15 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         if (json_array_size(problems) == before && number(cluster, "time") > 0)
                 add_remark(&judging, json_sprintf("The last off-site run was %s ago.",
                                                   span_since(&judging, number(cluster, "time")).text));
-        copies_join(json_object_get(cluster, "uncopied"), &uncopied);
-        if (buffer_length(&uncopied) > 0)
-                add_remark(&judging, json_sprintf("Not saved off-site, for lack of a copy: %s.", text_of(&uncopied)));
+        copies_join(json_object_get(cluster, "uncopied"), &volumes);
+        if (buffer_length(&volumes) > 0)
+                add_remark(&judging, json_sprintf("Not saved off-site, for lack of a copy: %s.", text_of(&volumes)));
+        buffer_clear(&volumes);
+        copies_join(json_object_get(cluster, "away"), &volumes);
+        if (buffer_length(&volumes) > 0)
+                add_remark(&judging,
+                           json_sprintf("Not saved off-site, since the machine with the newest copy was away: %s.",
+                                        text_of(&volumes)));
         judge_damage(&judging);
         judge_proof(&judging, json_object_get(cluster, "check"));
         judge_pruning(&judging, cluster);

@@ -4,6 +4,7 @@
  * object, in which each member may be missing:
  *
  *     settings, request, cluster   the values of those keys
+ *     verified                     likewise
  *     turn, pruning                true while that key exists
  *     machines                     machine's ID → its note
  *     busy                         machine's ID → true
@@ -17,6 +18,7 @@
 #define OFFSITE_SETTINGS_KEY OFFSITE_KEYS "/settings"
 #define OFFSITE_REQUEST_KEY OFFSITE_KEYS "/state/request"
 #define OFFSITE_CLUSTER_KEY OFFSITE_KEYS "/state/cluster"
+#define OFFSITE_VERIFIED_KEY OFFSITE_KEYS "/state/verified"
 #define OFFSITE_TURN_KEY OFFSITE_KEYS "/state/turn"
 #define OFFSITE_PRUNING_KEY OFFSITE_KEYS "/state/pruning"
 

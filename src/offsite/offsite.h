@@ -3,6 +3,7 @@
  * Off-site saving: finished copies, built images and the cluster's backup in a restic repository (docs/offsite.md).
  * Functions return a negative errno with `error`.
  */
+#include "app/model/names.h"
 #include "base/ui.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
@@ -47,7 +48,7 @@ int offsite_load_settings(Offsite *offsite, const char *env_file, const char *im
 /* Makes offsite->restic of offsite->settings. */
 void offsite_prepare_restic(Offsite *offsite);
 
-/* Asks all machines for a run, and reads the notes again. `proof` is what shall follow the run: "check", or NULL. */
+/* Asks all machines for a run, and reads the notes again. `proof` is what shall follow the run: "check", "verify" or NULL. */
 int offsite_request_run(Offsite *offsite, const char *proof, Error *error);
 
 static inline int64_t offsite_now(void) {
@@ -59,10 +60,19 @@ static inline int64_t offsite_now(void) {
 /* The copy of the volume that belongs into the repository, or NULL. Borrowed from that entry of fleet's list. */
 json_t *offsite_copy_of(const json_t *volume);
 
-/* Saves the newest copies that the machine with that ID holds. Sets "volumes" in the note. */
-int offsite_save_copies(Offsite *offsite, const char *machine, json_t *note, Error *error);
+/* The copies of a run. Locks keep them from being deleted. */
+typedef struct OffsiteHeld {
+        json_t *copies; /* ID → its entry in fleet's list */
+        int *fds;
+        size_t count;
+} OffsiteHeld;
 
-/* Sets "holders", "untrusted" and "uncopied" in the note. */
+void offsite_held_deinit(OffsiteHeld *held);
+
+/* Saves the newest copies that the machine with that ID holds. Fills the zeroed `held`, and sets "volumes" in the note. */
+int offsite_save_copies(Offsite *offsite, const char *machine, OffsiteHeld *held, json_t *note, Error *error);
+
+/* Sets "holders", "untrusted", "uncopied" and "away" in the note. */
 int offsite_survey(Offsite *offsite, json_t *note, Error *error);
 
 /* Saves the built images and the cluster's backup. */
@@ -74,6 +84,20 @@ int offsite_save_cluster(Offsite *offsite, Error *error);
 int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
                         Error *error);
 int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char *directory, Error *error);
+
+/* Sorts the tags. -ENOMEM. */
+int offsite_digest_images(StringList *tags, char ret[static APP_DIGEST_TEXT]);
+
+/* ---- images-archive.c ---- */
+
+/* OFFSITE_DAMAGED: the archive is not whole, or its tags have another digest. `restic` is that of a trial. */
+int offsite_examine_images(const Restic *restic, const char *path, const char *digest, Error *error);
+
+/* ---- verify.c ---- */
+
+/* They restore what has just been saved, and compare it. OFFSITE_DAMAGED: it cannot be restored, or differs. */
+int offsite_verify_copies(Offsite *offsite, const OffsiteHeld *held, Error *error);
+int offsite_verify_cluster(Offsite *offsite, Error *error);
 
 /* ---- serve.c ---- */
 

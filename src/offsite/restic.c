@@ -52,6 +52,7 @@ static RunProgram program_of(const Restic *restic, const StringList *argv, unsig
                             .tick = restic->tick,
                             .userdata = restic->userdata,
                             .tick_seconds = RESTIC_TICK_SEC,
+                            .must_stop = restic->must_stop,
                             .warnings = output.warnings};
 }
 
@@ -73,6 +74,13 @@ static int run_faering(const Restic *restic, const char *const *arguments, const
 
 int restic_run_faering(const Restic *restic, const char *const *arguments, const char *input, Error *error) {
         return run_faering(restic, arguments, input, WORK_SEC, (ResticOutput){0}, error);
+}
+
+int restic_run_other(const Restic *restic, const char *const *argv, Buffer *output, Error *error) {
+        RunProgram program = program_of(restic, &(StringList){0}, WORK_SEC, (ResticOutput){0});
+
+        program.argv = argv;
+        return run_program_with(&program, output, error);
 }
 
 static int run_installed(const Restic *restic, const StringList *arguments, const char *directory, unsigned seconds,
@@ -130,8 +138,8 @@ static int run_in_container(const Restic *restic, const StringList *arguments, c
         r = run_faering(restic, (const char *const *)argv.items, buffer_string(&file), seconds, output, error);
         if (r == 0)
                 return 0;
-        if (restic->is_service) /* it outlives a client that was killed */
-                (void)restic_run_faering(restic,
+        if (restic->is_service) /* it outlives a client that was killed. Nothing must stop its removal */
+                (void)restic_run_faering(&(Restic){.tick = restic->tick, .userdata = restic->userdata},
                                          (const char *const[]){"containers", "rm", "--force", OFFSITE_CONTAINER, NULL},
                                          NULL, NULL);
         said = *error;
@@ -148,7 +156,8 @@ static int run_within(const Restic *restic, const char *const *words, const char
 
         if (r < 0)
                 return r;
-        if (string_list_add(&arguments, restic->is_service ? "--cache-dir=" CACHE : "--no-cache") < 0 ||
+        if (string_list_add(&arguments, restic->is_service && !restic->is_trial ? "--cache-dir=" CACHE : "--no-cache") <
+                    0 ||
             add_all(&arguments, words) < 0)
                 return -ENOMEM;
         r = (run_program_is_there("restic") ? run_installed : run_in_container)(restic, &arguments, directory, seconds,
@@ -299,8 +308,12 @@ int restic_check(const Restic *restic, CheckPart part, bool locks, Error *error)
         return restic_blame(restic, r, error);
 }
 
+static const char *lock_option(const Restic *restic) {
+        return restic->is_trial ? "--no-lock=false" : "--no-lock";
+}
+
 int restic_measure(const Restic *restic, const char *id, ResticSize *ret, Error *error) {
-        const char *const words[] = {"stats", "--no-lock", "--quiet", "--json", id, NULL};
+        const char *const words[] = {"stats", lock_option(restic), "--quiet", "--json", id, NULL};
         _cleanup_buffer_ Buffer text = BUFFER_INIT_LIMIT(OUTPUT_MAX);
         json_auto_t *figures = NULL;
         const int r = restic_run(restic, words, NULL, (ResticOutput){.buffer = &text}, error);
@@ -310,7 +323,7 @@ int restic_measure(const Restic *restic, const char *id, ResticSize *ret, Error 
         figures = json_loads(text_of(&text), 0, NULL);
         /* restic passes over a snapshot that it cannot load. */
         if (json_amount(figures, "total_file_count") == 0)
-                return error_set(error, -EBADMSG, "restic finds no files in the snapshot %.8s", id);
+                return error_set(error, OFFSITE_DAMAGED, "restic finds no files in the snapshot %.8s", id);
         *ret = (ResticSize){json_amount(figures, "total_size"), json_amount(figures, "total_file_count")};
         return 0;
 }
@@ -323,7 +336,8 @@ int restic_restore(const Restic *restic, const char *id, const char *directory, 
         if (r < 0)
                 return r;
         return restic_run(restic,
-                          (const char *const[]){"restore", "--quiet", "--no-lock", "--verify", "--target", directory,
-                                                id, strstr(text_of(&help), "--sparse") ? "--sparse" : NULL, NULL},
+                          (const char *const[]){"restore", "--quiet", lock_option(restic), "--verify", "--target",
+                                                directory, id, strstr(text_of(&help), "--sparse") ? "--sparse" : NULL,
+                                                NULL},
                           directory, (ResticOutput){0}, error);
 }

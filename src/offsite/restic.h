@@ -19,6 +19,8 @@ typedef struct Restic {
         const json_t *variables;
         const char *image;
         bool is_service;              /* it has a cache, and its container has a name */
+        bool is_trial;                /* it has no cache after all, and its lock keeps a prune away while it reads */
+        bool (*must_stop)(void);      /* see os/run-program.h; may be NULL */
         void (*tick)(void *userdata); /* is called every RESTIC_TICK_SEC while a program runs; may be NULL */
         void *userdata;
 } Restic;
@@ -36,6 +38,9 @@ int restic_run(const Restic *restic, const char *const *arguments, const char *d
 
 /* Runs "faering ARGUMENTS…" on this machine, with the same ticks. `input` may be NULL. */
 int restic_run_faering(const Restic *restic, const char *const *arguments, const char *input, Error *error);
+
+/* Runs a program of the system, with the same ticks. */
+int restic_run_other(const Restic *restic, const char *const *argv, Buffer *output, Error *error);
 
 /* Makes sure that the repository opens, and creates it if there is none. 1: it was created. */
 int restic_provide_repository(const Restic *restic, Error *error);

@@ -142,20 +142,15 @@ static int save_copy(Offsite *offsite, const json_t *snapshots, const json_t *co
         return file_remove_tree(UNFINISHED, error);
 }
 
-/* The descriptors of the copies that a run holds. */
-typedef struct Held {
-        int *fds;
-        size_t count;
-} Held;
-
-static void held_deinit(Held *held) {
+void offsite_held_deinit(OffsiteHeld *held) {
+        json_decref(held->copies);
         for (size_t i = 0; i < held->count; i++)
                 (void)close(held->fds[i]);
         free(held->fds);
 }
 
 /* Finds the machine's copies by their IDs. All are held at once, since newer ones replace them during a long upload. */
-static int hold_copies(Offsite *offsite, const char *machine, json_t *copies, Held *held, Error *error) {
+static int hold_copies(Offsite *offsite, const char *machine, OffsiteHeld *held, Error *error) {
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;
@@ -164,43 +159,44 @@ static int hold_copies(Offsite *offsite, const char *machine, json_t *copies, He
         if (r < 0)
                 return r;
         held->fds = calloc(json_array_size(json_object_get(all, "volumes")) + 1, sizeof(*held->fds));
-        if (!held->fds)
+        held->copies = json_object();
+        if (!held->fds || !held->copies)
                 return -ENOMEM;
         json_array_foreach (json_object_get(all, "volumes"), i, volume) {
                 json_t *copy = offsite_copy_of(volume);
                 int fd;
 
                 if (!copy || !str_equals(json_text(copy, "machine"), machine) ||
-                    json_object_get(copies, json_text(copy, "id")))
+                    json_object_get(held->copies, json_text(copy, "id")))
                         continue;
                 fd = hold_copy(json_text(copy, "id"), error);
                 if (fd < 0)
                         return fd;
                 held->fds[held->count++] = fd;
-                if (json_object_set(copies, json_text(copy, "id"), copy) < 0)
+                if (json_object_set(held->copies, json_text(copy, "id"), copy) < 0)
                         return -ENOMEM;
         }
         return 0;
 }
 
-int offsite_save_copies(Offsite *offsite, const char *machine, json_t *note, Error *error) {
-        json_auto_t *copies = json_object(), *saved = json_array(), *snapshots = NULL;
-        _cleanup_(held_deinit) Held held = {0};
+int offsite_save_copies(Offsite *offsite, const char *machine, OffsiteHeld *held, json_t *note, Error *error) {
+        /* After a difference no snapshot is a parent, since restic would take its content for each unchanged file. */
+        const bool rereads = *json_text(json_object_get(note, "verify"), "damage");
+        json_auto_t *saved = json_array(), *snapshots = NULL;
         const char *id, *name;
         json_t *copy, *value;
-        int r = json_object_set(note, "volumes", saved) < 0 ? -ENOMEM
-                                                            : hold_copies(offsite, machine, copies, &held, error);
+        int r = json_object_set(note, "volumes", saved) < 0 ? -ENOMEM : hold_copies(offsite, machine, held, error);
 
-        if (r < 0 || (held.count == 0 && access(UNFINISHED, F_OK) < 0))
+        if (r < 0 || (held->count == 0 && access(UNFINISHED, F_OK) < 0))
                 return r;
         r = open_repository(offsite, &snapshots, error);
         if (r < 0)
                 return r;
         /* One copy that cannot be read does not keep the others from the repository. */
-        json_object_foreach (copies, id, copy) {
+        json_object_foreach (held->copies, id, copy) {
                 const int result = json_find(snapshots, "copy", id)
                                            ? 0
-                                           : save_copy(offsite, snapshots, copy, r < 0 ? NULL : error);
+                                           : save_copy(offsite, rereads ? NULL : snapshots, copy, r < 0 ? NULL : error);
 
                 r = r ?: result;
                 if (result < 0 && forget_unfinished(offsite, NULL) < 0)
@@ -214,14 +210,28 @@ int offsite_save_copies(Offsite *offsite, const char *machine, json_t *note, Err
 
 /* ---- the cluster ---- */
 
+static bool newest_is_away(const json_t *volume) {
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy)
+                if (copies_is_regular(copy))
+                        return !json_flag(copy, "present");
+        return false;
+}
+
 static int survey_volume(const json_t *volume, const json_t *machines, json_t *note) {
         const json_t *copy = offsite_copy_of(volume);
         const char *id = json_text(copy, "machine"),
                    *holder = *json_text(copy, "hostname") ? json_text(copy, "hostname") : id;
         json_t *untrusted = json_object_get(note, "untrusted");
 
+        if (newest_is_away(volume) && app_list_add(json_object_get(note, "away"), json_text(volume, "name")) < 0)
+                return -ENOMEM;
         if (!copy)
-                return app_list_add(json_object_get(note, "uncopied"), json_text(volume, "name"));
+                return newest_is_away(volume)
+                               ? 0
+                               : app_list_add(json_object_get(note, "uncopied"), json_text(volume, "name"));
         if (json_flag(json_find(machines, "id", id), "secrets"))
                 return json_object_set_new(json_object_get(note, "holders"), id, json_string(holder)) < 0 ? -ENOMEM : 0;
         if (!json_object_get(untrusted, holder) && json_object_set_new(untrusted, holder, json_array()) < 0)
@@ -242,7 +252,8 @@ int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
         r = fleet_client_send(offsite->fleet, &machines, &answer, error);
         if (r < 0)
                 return r;
-        if (json_object_update_new(note, json_pack("{s:{}, s:{}, s:[]}", "holders", "untrusted", "uncopied")) < 0)
+        if (json_object_update_new(
+                    note, json_pack("{s:{}, s:{}, s:[], s:[]}", "holders", "untrusted", "uncopied", "away")) < 0)
                 return -ENOMEM;
         json_array_foreach (json_object_get(all, "volumes"), i, volume)
                 if (survey_volume(volume, json_object_get(answer.json, "machines"), note) < 0)

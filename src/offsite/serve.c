@@ -14,6 +14,7 @@
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "offsite/offsite.h"
+#include "offsite/scratch.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 #include "os/file.h"
@@ -88,7 +89,7 @@ static json_t *inherit_note(const json_t *last) {
         (void)json_object_del(check, "since");
         (void)json_object_del(check, "ended");
         (void)json_object_del(check, "time");
-        return json_pack("{s:o*}", "check", check);
+        return json_pack("{s:o*, s:O*}", "check", check, "verify", json_object_get(last, "verify"));
 }
 
 /* A note for the run that begins now. It keeps what the last one with these settings knew. */
@@ -140,17 +141,38 @@ static int note_proof(const Server *server, json_t *proof, int r, const Error *e
 
 /* ---- the two parts of a run ---- */
 
+/* Restores and compares, if that was asked for since the last time. `held` NULL: the voter's part. */
+static int verify_if_asked(Server *server, json_t *note, const OffsiteHeld *held) {
+        Offsite *offsite = &server->offsite;
+        const json_int_t asked = json_int(json_object_get(offsite->notes, "request"), "verify");
+        json_auto_t *answer = json_pack("{s:{s:I}}", "verify", "request", asked);
+        Error failure = ERROR_NONE;
+        int r;
+
+        if (asked <= json_int(json_object_get(note, "verify"), "request") || asked > json_int(note, "request"))
+                return 0;
+        if (json_object_update_recursive(note, answer) < 0)
+                return -ENOMEM;
+        if (json_object_get(note, "failure"))
+                r = error_set(&failure, -EIO, "saving has failed");
+        else
+                r = held ? offsite_verify_copies(offsite, held, &failure) : offsite_verify_cluster(offsite, &failure);
+        return note_proof(server, json_object_get(note, "verify"), r, &failure);
+}
+
 static int run_copies(Server *server, Error *error) {
         Offsite *offsite = &server->offsite;
         const json_int_t ttl = NOTE_SEC + 2 * json_int(offsite->settings, "every");
         json_auto_t *note =
                 begin_note(server, json_object_get(json_object_get(offsite->notes, "machines"), server->id));
+        _cleanup_(offsite_held_deinit) OffsiteHeld held = {0};
         Error failure = ERROR_NONE;
         int r = note ? offsite_read_notes(offsite, READ_QUORUM, false, error) : -ENOMEM;
 
         if (r < 0 || json_object_get(offsite->notes, "pruning"))
                 return r;
-        r = note_result(server, note, offsite_save_copies(offsite, server->id, note, &failure), &failure);
+        r = note_result(server, note, offsite_save_copies(offsite, server->id, &held, note, &failure), &failure)
+                    ?: verify_if_asked(server, note, &held);
         return r ?: service_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
 }
 
@@ -261,7 +283,7 @@ static int run_cluster(Server *server, Error *error) {
         if (!note || begin_checks(note) < 0)
                 return -ENOMEM;
         r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
-        r = note_result(server, note, r, &failure);
+        r = note_result(server, note, r, &failure) ?: verify_if_asked(server, note, NULL);
         if (r < 0)
                 return r;
         r = json_object_get(note, "failure") ? 0 : prune_if_due(server, note);
@@ -424,6 +446,7 @@ int offsite_serve(FleetClient *fleet, const Ui *ui, const char *directory, Error
                 offsite_deinit(&server.offsite);
                 return r;
         }
+        (void)ui_check(ui, scratch_clear(error), error);
         release_earlier(&server);
         for (;;) {
                 int64_t pause;

@@ -284,6 +284,9 @@ static void test_what_needs_attention(void **state) {
                 {GOOD ",\"check\":{\"since\":1,\"ended\":9999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
                 {GOOD ",\"check\":{\"time\":9400,\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 1},
                 {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":6,\"damage\":\"it differs\"}}", "has failed: it differs", 1},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":4,\"damage\":\"before a pass\"}}", "The last", 0},
+                {GOOD ",\"away\":[\"a\"]}", NULL, "was away: a", 0},
                 {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
                 {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
                 {GOOD ",\"pruneFailure\":\"stuck\",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 2},
@@ -305,6 +308,9 @@ static void test_what_needs_attention(void **state) {
                                                    "{\"format\":1,\"every\":3600,\"checkEvery\":3600}"),
                                  0);
                 assert_int_equal(offsite_notes_add(notes, OFFSITE_REQUEST_KEY, "{\"settings\":\"s\",\"since\":1}"), 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_VERIFIED_KEY,
+                                                   "{\"settings\":\"old\",\"request\":5,\"time\":9999}"),
+                                 0);
                 assert_true(!cases[i].cluster || offsite_notes_add(notes, OFFSITE_CLUSTER_KEY, cases[i].cluster) == 0);
                 assert_true(!cases[i].m2 || offsite_notes_add(notes, M2_KEY, cases[i].m2) == 0);
                 assert_int_equal(offsite_judge(notes, 10000, json_array_get(verdict, 0), json_array_get(verdict, 1)),

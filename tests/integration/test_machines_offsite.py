@@ -3,7 +3,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from applications import prepare
+from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
 from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
@@ -11,6 +11,8 @@ from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
 pytestmark = pytest.mark.full
 
 PHOTOS = "/srv/photos"
+COPIES = "/var/lib/faering/fleet/copies"
+SCRATCH = f"{COPIES}/.verify"
 FILL = f"""mkdir -p {PHOTOS}/old/empty; cd {PHOTOS}; head -c 2M /dev/urandom >one; ln one twin; ln -s /etc/passwd link; ln -P link twin-link; mkfifo pipe
 truncate -s 1M sparse; echo text >'old/a, b*'; chown 70:71 one; chmod 2750 one
 python3 -c "import os, socket; os.setxattr('one', 'user.a', b'1'); socket.socket(socket.AF_UNIX).bind('socket')" """
@@ -23,7 +25,9 @@ def machines_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machi
         machines.write("m1", "/root/photos.service", f"[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume={PHOTOS}\nCopyEvery=1d\n")
         machines.sh("m1", f"{FILL}; faering fleet start /root/photos.service")
         wait_for("a copy is made", lambda: "schedule" in machines.sh("m1", f"faering volume copies {PHOTOS}"))
-        yield machines
+        with Application(machines, "shop", {"web": service()}) as shop:
+            shop.deploy()
+            yield machines
 
 
 def add_old_backups(site: Site) -> None:
@@ -135,6 +139,8 @@ def test_checks_come_to_each_part_and_damage_lasts_until_it_is_repaired(machines
         restart_service(site)
         assert "part 2 of 2" in site.offsite("check")
 
+        assert "has passed" in site.offsite("verify") and "ago: a trial restore" in site.sh("faering status")
+
         blob = blob_of(site, "old/a, b*")
         if int(flip_bit(site, blob)[:2], 16) % 2:
             assert "part 1 of 2" in site.offsite("check")
@@ -143,8 +149,13 @@ def test_checks_come_to_each_part_and_damage_lasts_until_it_is_repaired(machines
         site.offsite("set", "offsite.env", "--check-parts", "3")
         assert "is damaged" in site.problems()[0] and "is damaged" in site.offsite("run", code=1)
 
+        assert "A trial restore from the off-site repository has failed" in site.offsite("verify", code=1)
+
         flip_bit(site, blob)
-        assert "of 2" in site.offsite("check") and site.problems() == []
+        assert "of 2 of the data" in site.offsite("check", code=1) and [text[:15] for text in site.problems()] == ["A trial restore"]
+        site.offsite("verify")
+        assert site.problems() == []
+        site.sh(f"test ! -e {SCRATCH}")
 
 
 def test_a_check_that_cannot_run_is_neither_damage_nor_a_proof(machines: Machines) -> None:
@@ -166,3 +177,60 @@ def test_checks_run_on_their_schedule(machines: Machines) -> None:
         first = site.show()
         wait_for("the next check has passed", lambda: site.show()["cluster"]["check"]["part"] == 2, seconds=SECONDS)
         assert site.show()["provenAt"] >= first["provenAt"] + 60 and site.show()["cluster"]["time"] == first["cluster"]["time"]
+
+
+def test_a_trial_restore_finds_each_difference_from_the_copy(machines: Machines) -> None:
+    with saving(machines, "rest", 13) as site:
+        (snapshot,) = site.snapshots("copy")
+        original = f"{COPIES}/{snapshot['copy']}/data/:srv:photos"
+        # Each change is made to what restic has restored, and leaves the times as they were.
+        for change, name in (("printf text | dd of=sparse conv=notrunc", "sparse"), ("chown 1 one", "one"), ("rmdir old/empty", "old/empty"),
+                             ("ln -sfn /etc/group link", "link"), ("touch more", "more")):
+            times = f"for name in . old sparse; do touch -r {original}/$name $name; done"
+            with site.wrapped(f'case "$*" in *restore*{snapshot["id"]}*) /root/restic "$@"; cd data/*; {change}; {times}; exit; esac'):
+                said = site.offsite("verify", code=1)
+            assert f"of {PHOTOS}: it differs from the copy {snapshot['copy']}" in said and f":srv:photos/{name}" in said, said
+        assert "it differs" in site.offsite("run", code=1)
+        site.offsite("verify")
+
+
+def test_a_trial_restore_opens_the_backup_and_the_images(machines: Machines) -> None:
+    with saving(machines, "rest", 13) as site:
+        for file, change, wanted in (("cluster.backup", "truncate -s -1 $file", "of the cluster's backup"),
+                                     ("images.tar", "printf altered | dd bs=1 seek=100000 conv=notrunc of=$file", "has the digest"),
+                                     ("images.tar", "sed -i s/app:shop/app:ship/g $file", "other images"),
+                                     ("images.tar", "truncate -s 100000 $file", "cannot be read")):
+            with site.wrapped(f'file={file}; test "$2 $3" != "restore --quiet" || {{ /root/restic "$@"; test ! -e $file || {change}; exit; }}'):
+                assert wanted in site.offsite("verify", code=1)
+            assert wanted in site.problems()[0]
+
+
+def test_a_trial_restore_leaves_the_disk_as_it_was(machines: Machines) -> None:
+    def stalls() -> bool:
+        return machines.run("m1", "test", "-e", f"{SCRATCH}/stalled").returncode == 0
+
+    stall = 'test "$2 $3" != "restore --quiet" || { touch stalled; exec sleep 1d; }'
+    with saving(machines, "rest", 13) as site:
+        site.sh(f"mkdir -p /root/small; mount -t tmpfs -o size=40M small /root/small; cp -a {COPIES}/. /root/small; mount --bind /root/small {COPIES}")
+        try:
+            with site.wrapped('test "$2" != stats || { echo \'{"total_size":30000000,"total_file_count":1}\'; exit; }'):
+                assert "has no room for its" in site.offsite("verify", code=1)
+            with site.wrapped('test "$2 $3" != "restore --quiet" || { fallocate -l 30M ballast; exec sleep 1d; }'):
+                assert "has no room beside its reserve" in site.offsite("verify", code=1)
+            site.sh(f"test ! -e {SCRATCH}")
+        finally:
+            site.sh(f"umount -l {COPIES} /root/small")
+        assert site.problems() == [] and "ago: a check" in site.offsite("show")
+
+        with site.wrapped(stall):
+            site.sh("faering offsite verify >verify.log 2>&1 &")
+            wait_for("it restores", stalls)
+        restart_service(site)
+        wait_for("the trial is made again", lambda: "has passed" in site.sh("cat verify.log"), seconds=SECONDS)
+        site.sh(f"test ! -e {SCRATCH}")
+
+        with site.wrapped(stall):
+            site.sh("faering offsite verify >verify.log 2>&1 &")
+            wait_for("it restores", stalls)
+            site.offsite("off", "--yes")
+            wait_for("the scratch place is gone", lambda: machines.run("m1", "test", "-e", SCRATCH).returncode == 1)

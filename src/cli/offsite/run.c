@@ -1,4 +1,4 @@
-/* "faering offsite run" and "check": they ask the machines through the store, and wait for their notes. */
+/* "faering offsite run", "check" and "verify": they ask the machines through the store, and wait for their notes. */
 #include <errno.h>
 
 #include "base/json.h"
@@ -114,8 +114,8 @@ int offsite_verb_run(void *group, VerbCall *call) {
 
 /* ---- proofs ---- */
 
-static int ask_for_proof(Offsite *offsite, const char *proof, Error *error) {
-        const int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
+static int ask_for_proof(Offsite *offsite, const char *proof, json_t **ret_request, Error *error) {
+        int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
 
         if (r < 0)
                 return r;
@@ -123,12 +123,17 @@ static int ask_for_proof(Offsite *offsite, const char *proof, Error *error) {
                 return error_set(
                         error, -EPERM,
                         "saving is paused, because this cluster was restored; \"faering offsite run\" resumes it");
-        return offsite_request_run(offsite, proof, error) ?: wait_for_machines(offsite, error);
+        r = offsite_request_run(offsite, proof, error);
+        if (r < 0)
+                return r;
+        *ret_request = json_incref(json_object_get(offsite->notes, "request"));
+        return wait_for_machines(offsite, error);
 }
 
 static int check(Offsite *offsite, Error *error) {
+        json_auto_t *request = NULL;
         const json_t *result;
-        int r = ask_for_proof(offsite, "check", error);
+        int r = ask_for_proof(offsite, "check", &request, error);
 
         if (r < 0)
                 return r;
@@ -143,6 +148,51 @@ static int check(Offsite *offsite, Error *error) {
         return r;
 }
 
+/* Says why the machine has made no trial. Damage is told among the problems. */
+static bool has_passed(const Offsite *offsite, const json_t *note, json_int_t asked) {
+        const json_t *result = json_object_get(note, "verify");
+        const char *why = json_int(result, "request") < asked ? "it runs a release that cannot verify"
+                                                              : json_text(result, "failure");
+
+        if (*why)
+                ui_complain(offsite->ui, "the trial restore could not be made on %s: %s", json_text(note, "machine"),
+                            why);
+        return !*why && !*json_text(result, "damage");
+}
+
+static bool all_have_passed(const Offsite *offsite, json_int_t asked) {
+        const json_t *cluster = json_object_get(offsite->notes, "cluster"), *name;
+        bool passed = has_passed(offsite, cluster, asked);
+        const char *id;
+
+        json_object_foreach (json_object_get(cluster, "holders"), id, name)
+                passed &= has_passed(offsite, json_object_get(json_object_get(offsite->notes, "machines"), id), asked);
+        return passed && json_object_size(json_object_get(cluster, "untrusted")) == 0 &&
+               json_array_size(json_object_get(cluster, "away")) == 0;
+}
+
+static int verify(Offsite *offsite, Error *error) {
+        json_auto_t *request = NULL;
+        int r = ask_for_proof(offsite, "verify", &request, error);
+
+        if (r < 0)
+                return r;
+        if (!all_have_passed(offsite, json_int(request, "verify"))) {
+                (void)report(offsite, error);
+                return error_set(error, -EREMOTE, "the trial restore has not passed");
+        }
+        r = service_put(offsite->system, OFFSITE_VERIFIED_KEY,
+                        json_pack("{s:s, s:I, s:I}", "settings", json_text(request, "settings"), "request",
+                                  json_int(request, "verify"), "time", (json_int_t)offsite_now()),
+                        0, error)
+                    ?: offsite_read_notes(offsite, READ_QUORUM, true, error);
+        if (r < 0)
+                return r;
+        r = report(offsite, error);
+        printf("The trial restore has passed: what was saved came back whole from the repository.\n");
+        return r;
+}
+
 static int run_proof(FleetGroup *group, VerbCall *call, int (*prove)(Offsite *, Error *)) {
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
@@ -154,4 +204,8 @@ static int run_proof(FleetGroup *group, VerbCall *call, int (*prove)(Offsite *, 
 
 int offsite_verb_check(void *group, VerbCall *call) {
         return run_proof(group, call, check);
+}
+
+int offsite_verb_verify(void *group, VerbCall *call) {
+        return run_proof(group, call, verify);
 }

@@ -8,6 +8,7 @@
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
 #include "cli/offsite/verbs.h"
+#include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "context/saved.h"
 #include "offsite/settings.h"
@@ -234,6 +235,22 @@ int offsite_verb_set(void *group, VerbCall *call) {
 
 /* ---- off ---- */
 
+/* The damage that they tell of would outlast new settings. */
+static int remove_machine_notes(const Offsite *offsite, Error *error) {
+        const json_t *note;
+        const char *id;
+
+        json_object_foreach (json_object_get(offsite->notes, "machines"), id, note) {
+                const int r =
+                        system_clear(offsite->system, STORE_HERE,
+                                     key_in(key_in(OFFSITE_MACHINE_KEYS, id).text, OFFSITE_NOTE_NAME).text, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 /* The settings go last, so that a command that was interrupted can be repeated. */
 static int turn_off(Offsite *offsite, bool yes, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -249,8 +266,10 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
         r = fleet_client_call(offsite->fleet, "DELETE", NULL, &answer, error, "/fleet/v1/units/" OFFSITE_UNIT);
         if (r < 0)
                 return r;
-        r = remove_bundles(offsite->fleet, NULL, error)
-                    ?: system_clear(offsite->system, STORE_HERE, OFFSITE_KEYS, error);
+        r = remove_bundles(offsite->fleet, NULL, error) ?: remove_machine_notes(offsite, error);
+        if (r < 0)
+                return r;
+        r = system_clear(offsite->system, STORE_HERE, OFFSITE_KEYS, error);
         if (r == 0)
                 printf("Off-site saving is off.\n");
         return r;

@@ -8,6 +8,8 @@ const Verb offsite_verbs[] = {
         {"run", "", "save now, and wait for all machines", offsite_verb_run, "run", 0},
         {"check", "", "save now, then check the repository and read the next part of its data", offsite_verb_check,
          "check", 0},
+        {"verify", "", "save now, then restore everything into a scratch place and compare it", offsite_verb_verify,
+         "verify", 0},
         {"list", "", "list what the repository has", offsite_verb_list, "list", 0},
         {"fetch", "FILE", "write the cluster's backup from the repository to FILE; needs no cluster",
          offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env", 0},

@@ -32,3 +32,4 @@ VerbRun offsite_verb_restore;
 VerbRun offsite_verb_run;
 VerbRun offsite_verb_set;
 VerbRun offsite_verb_show;
+VerbRun offsite_verb_verify;
