@@ -71,6 +71,23 @@ groups:
         labels: {severity: warning}
         annotations: {summary: 'An off-site run has failed or is overdue; "faering offsite show" says which.'}
 
+      - alert: FaeringOffsiteNotProven
+        expr: >
+          max without (instance) (
+            faering_backup_failed{kind="offsite-proof"} == 1 or
+            faering_backup_age_seconds{kind="offsite-proof"} > faering_backup_interval_seconds + clamp_min(faering_backup_interval_seconds / 2, 900))
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning}
+        annotations: {summary: 'The off-site repository is damaged, or its proof is overdue; "faering offsite show" says which.'}
+
+      - alert: FaeringOffsiteNotPruned
+        expr: max without (instance) (faering_offsite_prune_failed) == 1
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning}
+        annotations: {summary: 'Old off-site snapshots are not removed; "faering offsite show" says why.'}
+
       - alert: FaeringCertificateNotRenewed
         expr: max without (instance) (faering_entrance_certificate_trouble) == 1
         for: 1m

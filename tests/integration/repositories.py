@@ -83,11 +83,6 @@ class Site:
     def problems(self) -> list[str]:
         return [one["text"] for one in json.loads(self.sh("faering status --json"))["problems"] if one["kind"] == "offsite"]
 
-    def metric(self, name: str) -> float:
-        lines = self.sh("curl -sf --unix-socket /run/faering/fleet.sock http://fleet/metrics").splitlines()
-        (value,) = [line.split()[-1] for line in lines if line.startswith(f"{name} ")]
-        return float(value)
-
     @contextlib.contextmanager
     def wrapped(self, script: str) -> Iterator[None]:
         """The script runs before each restic, and finds its verb in $2."""

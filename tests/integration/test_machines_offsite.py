@@ -6,6 +6,7 @@ import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from receivers import alerts
 from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
 
 pytestmark = pytest.mark.full
@@ -28,6 +29,10 @@ def machines_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machi
         with Application(machines, "shop", {"web": service()}) as shop:
             shop.deploy()
             yield machines
+
+
+def offsite_alerts(site: Site) -> set[str]:
+    return {name for name in alerts(site.sh("curl -sf --unix-socket /run/faering/fleet.sock http://fleet/metrics")) if "Offsite" in name}
 
 
 def add_old_backups(site: Site) -> None:
@@ -78,10 +83,12 @@ def test_a_failed_prune_and_a_failed_save_are_told_apart(machines: Machines) -> 
             add_old_backups(site)
             assert "The last off-site run was" in site.offsite("run", code=1)
         assert site.problems() == ["Old off-site snapshots are not removed: restic failed with 1: stuck."]
+        assert offsite_alerts(site) == {"OffsiteNotPruned"}
         with site.wrapped('test "$2" != backup || { echo no room >&2; exit 1; }'):
             site.offsite("run", code=1)
         saving_problem, pruning_problem = site.problems()
         assert "no room" in saving_problem and "stuck" in pruning_problem
+        assert offsite_alerts(site) == {"OffsiteNotPruned", "OffsiteOverdue"}
         site.offsite("run")
         assert site.problems() == []
 
@@ -94,7 +101,7 @@ def test_a_run_waits_while_another_computer_has_the_repository(machines: Machine
         try:
             wait_for("it has the lock", lambda: site.sh(f"ls {FILES}/locks | grep -v tmp"))
             assert "waits, because the repository is locked" in site.offsite("run", code=1)
-            assert site.problems() == []
+            assert site.problems() == [] and not offsite_alerts(site)
         finally:
             site.sh(f"kill -KILL $(cat other.pid); rm {index}")
         site.offsite("run")
@@ -148,6 +155,7 @@ def test_checks_come_to_each_part_and_damage_lasts_until_it_is_repaired(machines
         assert "is damaged" in site.offsite("check", code=1) and site.show()["provenAt"] == proven
         site.offsite("set", "offsite.env", "--check-parts", "3")
         assert "is damaged" in site.problems()[0] and "is damaged" in site.offsite("run", code=1)
+        assert offsite_alerts(site) == {"OffsiteNotProven"}
 
         assert "A trial restore from the off-site repository has failed" in site.offsite("verify", code=1)
 
@@ -190,8 +198,9 @@ def test_a_trial_restore_finds_each_difference_from_the_copy(machines: Machines)
             with site.wrapped(f'case "$*" in *restore*{snapshot["id"]}*) /root/restic "$@"; cd data/*; {change}; {times}; exit; esac'):
                 said = site.offsite("verify", code=1)
             assert f"of {PHOTOS}: it differs from the copy {snapshot['copy']}" in said and f":srv:photos/{name}" in said, said
-        assert "it differs" in site.offsite("run", code=1)
+        assert "it differs" in site.offsite("run", code=1) and offsite_alerts(site) == {"OffsiteNotProven"}
         site.offsite("verify")
+        assert not offsite_alerts(site)
 
 
 def test_a_trial_restore_opens_the_backup_and_the_images(machines: Machines) -> None:

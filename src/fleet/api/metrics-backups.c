@@ -19,6 +19,7 @@ typedef struct Scrape {
         size_t pending;
 } Scrape;
 
+enum { CHECK_EVERY_SEC = 24 * 3600 }; /* for settings that do not say */
 enum { FIGURE_INTERVAL, FIGURE_AGE, FIGURE_FAILED, FIGURES };
 
 typedef struct Backup {
@@ -26,12 +27,13 @@ typedef struct Backup {
         json_int_t figures[FIGURES];
 } Backup;
 
-/* Keeps the worst. `since` counts if the note has no success. */
+/* Keeps the worst. `since` counts if the note has no success. An off-site run that waits for restic's lock has not failed. */
 static void add_note(Backup *backup, const json_t *note, const json_t *since) {
         const json_int_t last = max_of(json_integer_value(json_object_get(note, "time") ?: since), 0LL);
 
         backup->figures[FIGURE_AGE] = max_of(backup->figures[FIGURE_AGE], time(NULL) - last);
-        backup->figures[FIGURE_FAILED] |= *json_text(note, "failure") != '\0';
+        backup->figures[FIGURE_FAILED] |=
+                *json_text(note, "failure") && !strstr(json_text(note, "failure"), "repository is already locked");
 }
 
 static Backup find_regular(const json_t *notes) {
@@ -66,13 +68,44 @@ static Backup find_offsite(const json_t *notes) {
         return backup;
 }
 
+/* As offsite/notes.c judges it: only damage counts as a failure, and new settings do not end it. */
+static Backup find_proof(const json_t *notes) {
+        const json_t *settings = json_object_get(notes, OFFSITE_KEYS "/settings"), *note;
+        const json_t *check = json_object_get(current_note(notes, OFFSITE_KEYS "/state/cluster", settings), "check");
+        const json_int_t passed = json_int(json_object_get(notes, OFFSITE_KEYS "/state/verified"), "request");
+        const json_int_t last =
+                max_of(json_int(check, "time") ?: json_int(check, "since"),
+                       (json_int_t)json_amount(current_note(notes, OFFSITE_KEYS "/state/verified", settings), "time"));
+        Backup backup = {check && json_count(settings, "format") == 1 ? "offsite-proof" : NULL,
+                         {json_count(settings, "checkEvery") ?: CHECK_EVERY_SEC, max_of(time(NULL) - last, 0LL),
+                          *json_text(check, "damage") != '\0'}};
+        const char *key;
+
+        json_object_foreach ((json_t *)notes, key, note) {
+                const json_t *verify = json_object_get(note, "verify");
+
+                backup.figures[FIGURE_FAILED] |= *json_text(verify, "damage") && json_int(verify, "request") > passed;
+        }
+        return backup;
+}
+
+static void write_pruning(const json_t *notes, Buffer *text) {
+        const json_t *cluster =
+                current_note(notes, OFFSITE_KEYS "/state/cluster", json_object_get(notes, OFFSITE_KEYS "/settings"));
+
+        if (!cluster)
+                return;
+        metrics_head(text, "faering_offsite_prune_failed", "gauge", "1 if the removal of old snapshots has failed.");
+        (void)buffer_printf(text, "faering_offsite_prune_failed %d\n", *json_text(cluster, "pruneFailure") != '\0');
+}
+
 static void write_backups(const json_t *notes, Buffer *text) {
         static const char *const metrics[FIGURES][2] = {
                 [FIGURE_INTERVAL] = {"faering_backup_interval_seconds", "How often a backup is due."},
                 [FIGURE_AGE] = {"faering_backup_age_seconds", "Time since the last backup that has succeeded."},
                 [FIGURE_FAILED] = {"faering_backup_failed", "1 if the last attempt has failed."},
         };
-        const Backup backups[] = {find_regular(notes), find_offsite(notes)};
+        const Backup backups[] = {find_regular(notes), find_offsite(notes), find_proof(notes)};
 
         if (!backups[0].kind && !backups[1].kind)
                 return;
@@ -87,6 +120,7 @@ static void write_backups(const json_t *notes, Buffer *text) {
 
 static void finish(Scrape *scrape) {
         write_backups(scrape->notes, &scrape->text);
+        write_pruning(scrape->notes, &scrape->text);
         if (scrape->request) {
                 http_request_set_gone(scrape->request, NULL, false);
                 fleet_metrics_respond(scrape->request, &scrape->text);
