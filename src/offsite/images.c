@@ -1,6 +1,6 @@
 /*
  * Images that were built or loaded are in no registry, so a restored application could not start without them. Those of the
- * applications' current versions are saved as one archive, whenever their set has changed.
+ * applications' kept versions are saved as one archive, whenever their set has changed.
  */
 #include "app/deploy/images.h"
 
@@ -10,8 +10,18 @@
 #include "offsite/offsite.h"
 #include "offsite/snapshots.h"
 
-static int add_images(FleetClient *fleet, const char *name, const Head *head, StringList *images, Error *error) {
-        const unsigned number = head->current > 0 ? head->current : head->pending;
+typedef struct Images {
+        StringList all;
+        StringList current;           /* those that the applications run; the others are for a rollback */
+        char digest[APP_DIGEST_TEXT]; /* of `all` */
+} Images;
+
+static void images_deinit(Images *images) {
+        string_list_deinit(&images->all);
+        string_list_deinit(&images->current);
+}
+
+static int add_images(FleetClient *fleet, const char *name, unsigned number, StringList *images, Error *error) {
         _cleanup_version_ Version *version = NULL;
         const int r = number > 0 ? app_load_version(fleet, name, number, &version, error) : 0;
 
@@ -20,6 +30,16 @@ static int add_images(FleetClient *fleet, const char *name, const Head *head, St
                     list_add_once(images, service->image.use) < 0)
                         return -ENOMEM;
         return r;
+}
+
+static int add_application(FleetClient *fleet, const char *name, const Head *head, Images *images, Error *error) {
+        for (size_t i = 0; i < head->versions.length; i++) {
+                const int r = add_images(fleet, name, head->versions.items[i], &images->all, error);
+
+                if (r < 0 && r != -ENOENT) /* a deploy has just removed the oldest */
+                        return r;
+        }
+        return add_images(fleet, name, head->current > 0 ? head->current : head->pending, &images->current, error);
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
@@ -32,18 +52,21 @@ int offsite_digest_images(StringList *tags, char ret[static APP_DIGEST_TEXT]) {
         return buffer_failed(&text) ?: app_digest(buffer_text(&text), ret);
 }
 
-static int list_images(FleetClient *fleet, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
+static int list_images(FleetClient *fleet, Images *images, Error *error) {
         _cleanup_heads_ Heads heads = {0};
         int r = app_load_heads(fleet, &heads, error);
 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < heads.names.length; i++) {
-                r = add_images(fleet, heads.names.items[i], &heads.items[i], images, error);
+                r = add_application(fleet, heads.names.items[i], &heads.items[i], images, error);
                 if (r < 0)
                         return r;
         }
-        return offsite_digest_images(images, digest);
+        for (size_t i = 0; i < images->current.length; i++)
+                if (list_add_once(&images->all, images->current.items[i]) < 0)
+                        return -ENOMEM;
+        return offsite_digest_images(&images->all, images->digest);
 }
 
 /* Fetches the image from another machine unless this one has it. */
@@ -53,72 +76,106 @@ static int provide(const Restic *restic, const char *image, Error *error) {
         return restic_run_faering(restic, (const char *const[]){"containers", "pull", image, NULL}, NULL, error);
 }
 
-int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
-                        Error *error) {
-        _cleanup_string_list_ StringList images = {0}, words = {0};
-        json_auto_t *snapshot = NULL;
-        char digest[APP_DIGEST_TEXT];
-        int r = list_images(offsite->fleet, &images, digest, error);
+/* Brings the images to this machine. One that only a rollback needs is left out if nobody gives it; the next run asks again. */
+static int gather(const Offsite *offsite, Images *images, Error *error) {
+        _cleanup_string_list_ StringList found = {0};
 
-        if (r < 0 || images.length == 0)
-                return r;
-        *ret_digest = strdup(digest);
-        snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"), "kind",
-                             "images", "at", (json_int_t)offsite_now(), "images", digest);
-        if (!*ret_digest || !snapshot || string_list_add(&words, "containers") < 0 ||
-            string_list_add(&words, "save") < 0 ||
-            string_list_take(&words, str_printf("--output=%s/" OFFSITE_IMAGES_FILE, directory)) < 0 ||
-            string_list_add_all(&words, &images) < 0)
-                return -ENOMEM;
-        if (snapshots_find(snapshots, "images", digest, INT64_MAX))
-                return 0;
-        for (size_t i = 0; i < images.length; i++) {
-                r = provide(&offsite->restic, images.items[i], error);
-                if (r < 0)
+        for (size_t i = 0; i < images->all.length; i++) {
+                const char *image = images->all.items[i];
+                const int r = provide(&offsite->restic, image, error);
+
+                if (r < 0 && string_list_contains(&images->current, image))
                         return r;
+                if (r < 0)
+                        ui_complain(offsite->ui, "warning: the image %s of an earlier version is not saved: %s", image,
+                                    error->text);
+                else if (string_list_add(&found, image) < 0)
+                        return -ENOMEM;
         }
+        string_list_swap(&found, &images->all);
+        return offsite_digest_images(&images->all, images->digest);
+}
+
+static int save_archive(const Offsite *offsite, const Images *images, const char *directory, Error *error) {
+        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
+                                          "kind", "images", "at", (json_int_t)offsite_now(), "images", images->digest);
+        _cleanup_string_list_ StringList words = {0};
+        int r;
+
+        if (!snapshot || string_list_add(&words, "containers") < 0 || string_list_add(&words, "save") < 0 ||
+            string_list_take(&words, str_printf("--output=%s/" OFFSITE_IMAGES_FILE, directory)) < 0 ||
+            string_list_add_all(&words, &images->all) < 0)
+                return -ENOMEM;
         r = restic_run_faering(&offsite->restic, (const char *const *)words.items, NULL, error);
         if (r < 0)
                 return r;
         r = restic_save(&offsite->restic, snapshot, directory,
                         (const char *const[]){"--force", OFFSITE_IMAGES_FILE, NULL}, error);
         if (r == 0)
-                ui_say(offsite->ui, "Saved %zu built image%s\n", images.length, images.length == 1 ? "" : "s");
+                ui_say(offsite->ui, "Saved %zu built image%s\n", images->all.length,
+                       images->all.length == 1 ? "" : "s");
         return r;
 }
 
-static size_t count_missing(const Offsite *offsite, const StringList *images, bool tells) {
+int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
+                        Error *error) {
+        _cleanup_(images_deinit) Images images = {0};
+        int r = list_images(offsite->fleet, &images, error);
+
+        if (r < 0)
+                return r;
+        r = snapshots_find(snapshots, "images", images.digest, INT64_MAX) ? 0 : gather(offsite, &images, error);
+        if (images.all.length == 0)
+                return r;
+        *ret_digest = strdup(images.digest);
+        if (!*ret_digest)
+                return -ENOMEM;
+        if (r < 0 || snapshots_find(snapshots, "images", images.digest, INT64_MAX))
+                return r;
+        return save_archive(offsite, &images, directory, error);
+}
+
+static size_t count_missing(const Offsite *offsite, const Images *images, bool tells) {
         size_t count = 0;
 
-        for (size_t i = 0; i < images->length; i++) {
-                if (provide(&offsite->restic, images->items[i], NULL) == 0)
+        for (size_t i = 0; i < images->all.length; i++) {
+                const char *image = images->all.items[i];
+
+                if (provide(&offsite->restic, image, NULL) == 0)
                         continue;
                 count++;
                 if (tells)
-                        ui_complain(offsite->ui,
-                                    "warning: the repository lacks the image %s. Deploy its application again",
-                                    images->items[i]);
+                        ui_complain(offsite->ui, "warning: the repository lacks the image %s. %s", image,
+                                    string_list_contains(&images->current, image) ? "Deploy its application again"
+                                                                                  : "Only a rollback needs it");
         }
         return count;
 }
 
-int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char *directory, Error *error) {
+/* The backup names another set than its applications have if an image was left out, or an earlier release has made it. */
+static const json_t *choose_archive(const json_t *snapshots, const char *digest, int64_t at) {
+        const char *named = json_text(snapshots_find(snapshots, "backup", NULL, at), "images");
+        const json_t *snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)
+                                         ?: snapshots_find(snapshots, "images", named, INT64_MAX);
+
+        return snapshot ?: snapshots_find(snapshots, "images", NULL, INT64_MAX);
+}
+
+int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at, const char *directory, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/" OFFSITE_IMAGES_FILE, directory);
-        _cleanup_string_list_ StringList images = {0};
-        char digest[APP_DIGEST_TEXT];
+        _cleanup_(images_deinit) Images images = {0};
         const json_t *snapshot;
         size_t missing;
-        int r = path ? list_images(offsite->fleet, &images, digest, error) : -ENOMEM;
+        int r = path ? list_images(offsite->fleet, &images, error) : -ENOMEM;
 
         if (r < 0)
                 return r;
         missing = count_missing(offsite, &images, false);
-        if (missing == 0 && images.length > 0)
+        if (missing == 0 && images.all.length > 0)
                 ui_say(offsite->ui, "The cluster has all built images, so those in the repository were not read.\n");
         if (missing == 0)
                 return 0;
-        snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)
-                           ?: snapshots_find(snapshots, "images", NULL, INT64_MAX);
+        snapshot = choose_archive(snapshots, images.digest, at);
         if (snapshot) {
                 r = restic_restore(&offsite->restic, json_text(snapshot, "id"), directory, error)
                             ?: restic_run_faering(&offsite->restic,

@@ -83,7 +83,7 @@ int offsite_save_cluster(Offsite *offsite, Error *error);
 /* Both need an empty directory for the archive. The first sets *ret_digest even if it fails, unless there are no images. */
 int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
                         Error *error);
-int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char *directory, Error *error);
+int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at, const char *directory, Error *error);
 
 /* Sorts the tags. -ENOMEM. */
 int offsite_digest_images(StringList *tags, char ret[static APP_DIGEST_TEXT]);

@@ -292,7 +292,7 @@ static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, 
         const char *id;
         int r = reading->arguments.length > 0
                         ? 0
-                        : clear_stage(error) ?: offsite_restore_images(&reading->offsite, reading->snapshots, STAGE, error);
+                        : clear_stage(error) ?: offsite_restore_images(&reading->offsite, reading->snapshots, reading->at, STAGE, error);
 
         if (r < 0)
                 return r;

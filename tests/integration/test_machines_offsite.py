@@ -243,3 +243,22 @@ def test_a_trial_restore_leaves_the_disk_as_it_was(machines: Machines) -> None:
             wait_for("it restores", stalls)
             site.offsite("off", "--yes")
             wait_for("the scratch place is gone", lambda: machines.run("m1", "test", "-e", SCRATCH).returncode == 1)
+
+
+def test_the_images_of_earlier_versions_come_back(machines: Machines) -> None:
+    def tags() -> list[str]:
+        return sorted(tag for tag in machines.sh("m1", "docker images --format '{{.Repository}}:{{.Tag}}'").split() if ":diary." in tag)
+
+    built = {name: value for name, value in service().items() if name != "image"}
+    with saving(machines, "rest", 13) as site, Application(machines, "diary", {"web": built}) as diary:
+        for edition in (1, 2, 3):
+            built["build"] = {"dockerfile_inline": f"FROM bb\nENV EDITION={edition}"}
+            diary.deploy()
+            if edition == 1:
+                (lost,) = tags()
+        site.sh(f"docker rmi -f {lost}")
+        kept = tags()
+        site.offsite("verify")
+        site.sh(f"faering app stop diary; docker rmi -f {' '.join(kept)}")
+        said = site.offsite("restore")
+        assert "Restored 2 built images" in said and f"lacks the image {lost}. Only a rollback" in said and tags() == kept
