@@ -81,6 +81,8 @@ static void add_problem(Looking *looking, const NotifyTopic *topic, const json_t
         if (str_equals(kind, "daemon") && str_equals(subject, "fleet"))
                 subject = looking->machine;
         id = is_among("machine disk", topic->name) ? identify(looking, subject) : subject;
+        if (*json_text(problem, "part")) /* a lasting failure to prune must not hide a new failure to save */
+                id = json_text(problem, "part");
         key = str_printf("%s/%s", topic->name, id);
         if (json_object_get(looking->problems, key))
                 return;
@@ -112,6 +114,8 @@ static void find_unknown(Looking *looking) {
                 add_unknown(looking, "certificate", NULL);
         if (json_object_get(looking->facts, "backupTrouble"))
                 add_unknown(looking, "backup", NULL);
+        if (fact(looking, "offsite", "unread"))
+                add_unknown(looking, "offsite", NULL);
         json_array_foreach (json_object_get(looking->report, "machines"), i, item)
                 if (is_among("down unknown no-fleet", json_text(item, "state")))
                         add_unknown(looking, "disk", identify(looking, json_text(item, "name")));

@@ -45,6 +45,18 @@ static void test_reboot_explains_only_its_own_problems(void **state) {
         assert_string_equal(text_of(&found), "machine/2=1 machine/1=0 unit/a=0 unit/b=1 backup/=0 ");
 }
 
+static void test_each_part_of_offsite_is_a_problem_of_its_own(void **state) {
+        json_auto_t *facts = json_pack("{s:{s:s}}", "offsite", "unread", "no answer");
+        json_auto_t *report = json_pack("{s:b, s:[{s:s, s:s}, {s:s, s:s}]}", "unitsCurrent", true, "problems", "kind",
+                                        "offsite", "part", "prune", "kind", "offsite", "subject", "m1");
+        json_auto_t *sight = notify_sight_of_cluster(facts, report, "m1");
+
+        (void)state;
+        assert_non_null(json_object_get(json_object_get(sight, "problems"), "offsite/prune"));
+        assert_non_null(json_object_get(json_object_get(sight, "problems"), "offsite/"));
+        assert_false(notify_sight_knows(sight, "offsite/check"));
+}
+
 static void test_hidden_facts_are_unknown(void **state) {
         json_auto_t *sight = look("{'volumes':{'volumes':[{'name':'away'},{'name':'here','present':true}]},"
                                   "'entrance':{'certificates':{'due':{'order':'due'},'good':{}}}}",
@@ -70,6 +82,7 @@ static void test_old_facts_begin_and_end_nothing(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_reboot_explains_only_its_own_problems),
+                cmocka_unit_test(test_each_part_of_offsite_is_a_problem_of_its_own),
                 cmocka_unit_test(test_hidden_facts_are_unknown),
                 cmocka_unit_test(test_old_facts_begin_and_end_nothing),
         };
