@@ -75,12 +75,13 @@ int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error 
         return 0;
 }
 
-json_t *offsite_notes_peek(System *system) {
+json_t *offsite_notes_peek(System *system, bool should_answer) {
         json_auto_t *notes = NULL;
+        Error error = {"out of memory"};
 
-        return offsite_notes_read(system, READ_LOCAL, &notes, NULL) == 0 && json_object_get(notes, "settings")
-                       ? take_ptr(notes)
-                       : NULL;
+        if (offsite_notes_read(system, READ_LOCAL, &notes, &error) < 0)
+                return should_answer ? json_pack("{s:s}", "unread", error.text) : NULL;
+        return json_object_get(notes, "settings") ? take_ptr(notes) : NULL;
 }
 
 /* ---- the schedule ---- */
@@ -303,8 +304,11 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         const size_t before = json_array_size(problems);
 
+        if (json_object_get(notes, "unread"))
+                add_remark(&judging,
+                           json_sprintf("The state of off-site saving is not known: %s.", json_text(notes, "unread")));
         if (!settings)
-                return 0;
+                return judging.lacks_memory ? -ENOMEM : 0;
         if (number(settings, "format") != OFFSITE_FORMAT)
                 return json_array_append_new(remarks, json_string("This release cannot read " OFFSITE_SETTINGS_KEY
                                                                   ", so the state of off-site saving is not known.")) <

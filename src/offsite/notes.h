@@ -6,6 +6,7 @@
  *     settings, request, cluster   the values of those keys
  *     verified                     likewise
  *     turn, pruning                true while that key exists
+ *     unread                       why the store has not given the others
  *     machines                     machine's ID → its note
  *     busy                         machine's ID → true
  */
@@ -32,8 +33,8 @@
 /* The caller releases the notes. Without "settings", off-site saving is off. */
 int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error);
 
-/* The same from the nearest store. NULL: it is off, or the store does not answer. */
-json_t *offsite_notes_peek(System *system);
+/* The same from the nearest store. NULL: it is off, or a store that is known to be away does not answer. */
+json_t *offsite_notes_peek(System *system, bool should_answer);
 
 /* ---- pure ---- */
 

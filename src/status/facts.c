@@ -250,7 +250,7 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         if (host || status.voters_answering > 0)
                 add_backup(system, facts);
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
-                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system));
+                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, report_has_majority(facts)));
         if (report_has_majority(facts))
                 add_notify(system, facts);
         *ret = take_ptr(facts);
