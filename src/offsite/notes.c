@@ -238,7 +238,8 @@ static void judge_pruning(Judging *judging, const json_t *cluster) {
                 add_problem_of(
                         judging, "prune",
                         json_sprintf("Old off-site snapshots are not removed: %s.", json_text(cluster, "pruneFailure")),
-                        "Saving goes on, but the repository grows. \"faering offsite run\" tries again at once.");
+                        "Saving goes on, but the repository grows. \"faering offsite run\" tries again at once. If it "
+                        "is meant to refuse, give \"faering offsite set\" --append-only yes.");
         else if (json_flag(cluster, "refused"))
                 add_remark(judging,
                            json_string("The off-site repository is append-only. It grows until another computer "

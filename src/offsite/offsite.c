@@ -80,6 +80,7 @@ void offsite_prepare_restic(Offsite *offsite) {
         const char *image = json_text(offsite->settings, "image");
 
         offsite->restic.variables = json_object_get(offsite->settings, "variables");
+        offsite->restic.is_append_only = json_flag(offsite->settings, "appendOnly");
         offsite->restic.image = *image ? image : OFFSITE_IMAGE_DEFAULT;
 }
 

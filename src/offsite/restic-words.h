@@ -5,7 +5,8 @@
 
 /* A REST or S3 server forbids the removal of a snapshot. A file's permissions do not count: they are rather a mistake. */
 static inline bool restic_says_refused(const char *text) {
-        return strstr(text, "Remove(<snapshot/") && (strstr(text, "403 Forbidden") || strstr(text, "Access Denied"));
+        return strstr(text, "Remove(<snapshot/") && (strstr(text, "403 Forbidden") || strstr(text, "Access Denied") ||
+                                                     strstr(text, "is not authorized to perform"));
 }
 
 /* Another restic has the repository for itself, or is in the way of one that wants that. */

@@ -253,6 +253,8 @@ static int forget_some(const Restic *restic, char *const *ids, size_t count, Err
 }
 
 int restic_forget(const Restic *restic, const StringList *ids, Error *error) {
+        if (restic->is_append_only && ids->length > 0)
+                return RESTIC_REFUSED;
         for (size_t done = 0; done < ids->length; done += FORGET_MAX) {
                 const int r =
                         forget_some(restic, ids->items + done, min_of(ids->length - done, (size_t)FORGET_MAX), error);

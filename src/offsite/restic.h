@@ -19,6 +19,7 @@ typedef struct Restic {
         const json_t *variables;
         const char *image;
         bool is_service;              /* it has a cache, and its container has a name */
+        bool is_append_only;          /* the user has said so, and no removal is tried */
         bool is_trial;                /* it has no cache after all, and its lock keeps a prune away while it reads */
         bool (*must_stop)(void);      /* see os/run-program.h; may be NULL */
         void (*tick)(void *userdata); /* is called every RESTIC_TICK_SEC while a program runs; may be NULL */

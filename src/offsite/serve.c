@@ -242,6 +242,8 @@ static int prune_if_due(Server *server, json_t *note) {
         Error failure = ERROR_NONE;
         int r;
 
+        if (server->offsite.restic.is_append_only)
+                return json_object_set_new(note, "refused", json_true()) < 0 ? -ENOMEM : 0;
         if (llabs(offsite_now() - json_int(note, "pruned")) < PRUNE_EVERY_SEC)
                 return 0;
         r = prune(server, note, &failure);

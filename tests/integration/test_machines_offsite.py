@@ -93,6 +93,18 @@ def test_a_failed_prune_and_a_failed_save_are_told_apart(machines: Machines) -> 
         assert site.problems() == []
 
 
+def test_a_refusal_that_is_not_recognised_names_the_option(machines: Machines) -> None:
+    with saving(machines, "rest", 13) as site:
+        # That is how restic 0.18 ends when it has removed nothing.
+        with site.wrapped('test "$2" != forget || { echo operation not permitted >&2; exit 0; }'):
+            add_old_backups(site)
+            said = site.offsite("run", code=1)
+            assert "has left the snapshot" in said and "not permitted" in said and "--append-only yes" in said
+            site.offsite("set", "offsite.env", "--append-only", "yes")
+        site.offsite("set", "offsite.env")
+        assert "is append-only" in site.offsite("run") and site.snapshots("backup")[-1]["at"] == 1000
+
+
 def test_a_run_waits_while_another_computer_has_the_repository(machines: Machines) -> None:
     with saving(machines, "rest", 13) as site:
         # It takes the lock, and stalls at the first index, which is a pipe.
@@ -180,7 +192,7 @@ def test_a_check_that_cannot_run_is_neither_damage_nor_a_proof(machines: Machine
 
 def test_checks_run_on_their_schedule(machines: Machines) -> None:
     with saving(machines, "rest", 13, "--check-every", "1min") as site:
-        for bad in (("--check-parts", "0"), ("--check-parts", "257"), ("--check-every", "5")):
+        for bad in (("--check-parts", "0"), ("--check-parts", "257"), ("--check-every", "5"), ("--append-only", "1")):
             assert "expected" in site.offsite("set", "offsite.env", *bad, code=2)
         first = site.show()
         wait_for("the next check has passed", lambda: site.show()["cluster"]["check"]["part"] == 2, seconds=SECONDS)

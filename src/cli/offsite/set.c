@@ -38,7 +38,7 @@ static int remove_bundles(FleetClient *fleet, const json_t *settings, Error *err
 
 typedef struct Setting {
         Offsite offsite;
-        char *every, *keep, *image, *passphrase_file, *check_every, *check_parts;
+        char *every, *keep, *image, *passphrase_file, *check_every, *check_parts, *append_only;
         json_int_t check_seconds; /* 0: as before */
         uint64_t parts;           /* likewise */
         Buffer passphrase;        /* empty: the sealed one stays */
@@ -51,6 +51,7 @@ static void setting_deinit(Setting *setting) {
         free(setting->keep);
         free(setting->check_every);
         free(setting->check_parts);
+        free(setting->append_only);
         free(setting->image);
         free(setting->passphrase_file);
         passphrase_deinit(&setting->passphrase);
@@ -183,6 +184,10 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                            cluster, "every", every, "keep", keep, "image", json_text(offsite->settings, "image"),
                            "checkEvery", setting->check_seconds ?: offsite_check_every(before), "checkParts",
                            (json_int_t)setting->parts ?: offsite_check_parts(before));
+        if (json_object_set_new(record, "appendOnly",
+                                json_boolean(setting->append_only ? str_equals(setting->append_only, "yes")
+                                                                  : json_flag(before, "appendOnly"))) < 0)
+                return -ENOMEM;
         r = store_settings(setting, record, error);
         if (r < 0)
                 return r;
@@ -206,6 +211,8 @@ int offsite_verb_set(void *group, VerbCall *call) {
                  "check the repository this often (default: as before, or 1d)", &setting.check_every, NULL},
                 {"check-parts", 0, OPTION_STRING, "N", NULL,
                  "each check reads one of N parts of the data (default: as before, or 30)", &setting.check_parts, NULL},
+                {"append-only", 0, OPTION_STRING, "yes|auto", NULL,
+                 "yes: never try to remove snapshots (default: as before, or auto)", &setting.append_only, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
                  "read the passphrase for the cluster's backup from the first line of FILE instead of the terminal",
                  &setting.passphrase_file, NULL},
@@ -230,6 +237,8 @@ int offsite_verb_set(void *group, VerbCall *call) {
              setting.parts == 0))
                 return fleet_refuse(group, "--check-parts \"%s\": expected a number from 1 to %d", setting.check_parts,
                                     OFFSITE_PARTS_MAX);
+        if (setting.append_only && !str_equals(setting.append_only, "yes") && !str_equals(setting.append_only, "auto"))
+                return fleet_refuse(group, "--append-only \"%s\": expected yes or auto", setting.append_only);
         return ui_check(fleet_ui(group), set(&setting, call->arguments.items[0], every, keep, &error), &error);
 }
 
