@@ -163,6 +163,19 @@ def test_a_restore_reads_the_repository_although_the_cluster_has_the_copy(hosts:
         file.write_bytes(whole)
 
 
+@pytest.mark.variant
+def test_each_machine_does_its_part_of_a_proof(hosts: Hosts) -> None:
+    """m4 holds the copy. Then both run restic in a container."""
+    voter, holder = hosts.hosts[2:4]
+    assert "has passed" in voter.ok("faering", "offsite", "verify")
+    holder.sh(f"cp /usr/bin/restic /root/restic; {INTO_CONTAINER}")
+    try:
+        assert "has passed" in voter.ok("faering", "offsite", "verify") and "has passed" in voter.ok("faering", "offsite", "check")
+    finally:
+        holder.sh("mv /root/restic /usr/bin/restic")
+    assert "The last off-site proof was" in holder.ok("faering", "status")
+
+
 @pytest.mark.full
 def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     home, host = hosts[2], hosts[3]
