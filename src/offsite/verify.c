@@ -40,19 +40,12 @@ static int try_snapshot(const Offsite *offsite, const json_t *snapshot, const ch
  */
 static int compare_copy(const Restic *restic, const void *id, Error *error) {
         _cleanup_free_ char *data = str_printf(OFFSITE_COPIES "/%s/data", (const char *)id);
-        const char *const argv[] = {"rsync",
-                                    "--dry-run",
-                                    "-aHAX",
-                                    "--checksum",
-                                    "--delete",
-                                    "--no-specials",
-                                    "--info=nonreg0",
-                                    "--numeric-ids",
-                                    "--modify-window=-1",
-                                    "--out-format=%i %n",
-                                    data,
-                                    SCRATCH,
-                                    NULL};
+        const char *scratch = SCRATCH;
+        /* clang-format off */
+        const char *const argv[] = {"rsync", "--dry-run", "-aHAX", "--checksum", "--delete", "--no-specials",
+                                    "--info=nonreg0", "--numeric-ids", "--modify-window=-1", "--out-format=%i %n",
+                                    data, scratch, NULL};
+        /* clang-format on */
         json_auto_t *manifest = json_load_file(SCRATCH "/copy.json", 0, NULL);
         _cleanup_buffer_ Buffer changes = BUFFER_INIT;
         Slice rest, line, first = {"", 0};
