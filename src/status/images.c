@@ -64,41 +64,40 @@ static void judge_failure(Judge *judge, const json_t *image, const char *what) {
                                    app));
 }
 
+static void judge_scarce(Judge *judge, const json_t *image, Names *single, Names *lost) {
+        const char *holder = json_item(json_object_get(image, "holders"), 0);
+        _cleanup_buffer_ Buffer what = BUFFER_INIT;
+
+        fleet_image_describe(image, &what);
+        if (json_object_get(image, "problem") && json_array_size(json_object_get(image, "services")) > 0) {
+                judge_failure(judge, image, text_of(&what));
+        } else if (!*holder) {
+                add_name(judge, lost, json_text(image, "application"));
+        } else {
+                (void)buffer_printf(&what, " on %s", machine_names_label(&judge->names, holder).text);
+                add_name(judge, single, text_of(&what));
+        }
+}
+
 json_t *judge_images(Judge *judge) {
         _cleanup_(names_deinit) Names single = {0}, lost = {0};
         json_t *images = list_images(judge), *image, *holder;
-        size_t i, k, safe = 0;
+        size_t i, k;
 
         judge->lacks_memory |= !images;
         if (json_flag(judge->facts, "applicationsUnknown"))
                 judge_add_note(judge, "The store has not answered in time, so lost images and unfinished changes of "
                                       "applications are not shown.");
         json_array_foreach (images, i, image) {
-                const bool is_in_use = json_array_size(json_object_get(image, "services")) > 0;
-                const bool has_failed = json_object_get(image, "problem");
                 json_t *holders = json_object_get(image, "holders");
-                _cleanup_buffer_ Buffer what = BUFFER_INIT;
 
-                fleet_image_describe(image, &what);
-                if (json_array_size(holders) > 1) {
-                        safe++;
-                } else if (has_failed && is_in_use) {
-                        judge_failure(judge, image, text_of(&what));
-                } else if (json_array_size(holders) == 0) {
-                        add_name(judge, &lost, json_text(image, "application"));
-                } else {
-                        (void)buffer_printf(&what, " on %s",
-                                            machine_names_label(&judge->names, json_item(holders, 0)).text);
-                        add_name(judge, &single, text_of(&what));
-                }
+                if (json_array_size(holders) < 2)
+                        judge_scarce(judge, image, &single, &lost);
                 json_array_foreach (holders, k, holder)
                         (void)json_string_set(holder, machine_names_label(&judge->names, json_as_text(holder)).text);
                 (void)json_object_del(image, "failedOn");
         }
         note_names(judge, "Images that are in no registry, and on only one machine", &single);
         note_names(judge, "Applications with an earlier version whose image no machine that is on offers", &lost);
-        if (safe > 0)
-                judge_add_note(judge, "%zu image%s in no registry, and on two or more machines.", safe,
-                               safe == 1 ? " is" : "s are");
         return images;
 }

@@ -356,7 +356,6 @@ static void test_an_image_is_a_problem_once_a_machine_has_failed_to_fetch_it(voi
                             "Only m1 has the image of web and worker of shop, and m2 fails to take a copy: no room.");
         announce(facts, 2, HAS);
         expect_only(facts, "");
-        expect_among_notes(facts, "1 image is in no registry, and on two or more machines.");
         expect_among_notes(facts,
                            "Applications with an earlier version whose image no machine that is on offers: shop.");
         unplug(facts, 2); /* its record has not run out yet */
