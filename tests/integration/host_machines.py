@@ -45,15 +45,21 @@ class HostMachines:
             self.hosts[name].wait_booted()
 
 
+def form_cluster(hosts: Hosts) -> HostMachines:
+    """Boots the hosts, and joins them. With an even number of them, one is a non-voting member."""
+    machines = HostMachines(hosts)
+    for name, host in machines.hosts.items():
+        host.write("/etc/hostname", f"{name}\n")
+    machines.up(*machines.names)
+    machines.sh("m1", "faering cluster init")
+    for name in machines.names[1:]:
+        machines.sh(name, re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
+    voters = machines.count - 1 + machines.count % 2
+    wait_until(f"{voters} vote", lambda: len(re.findall(" (leader|voter) +answers", machines.run("m1", "faering", "cluster", "status").stdout)) == voters)
+    return machines
+
+
 @contextlib.contextmanager
 def host_machines(folder: Path, count: int = 3) -> Iterator[HostMachines]:
     with Hosts(folder, count) as hosts:
-        machines = HostMachines(hosts)
-        for name, host in machines.hosts.items():
-            host.write("/etc/hostname", f"{name}\n")
-        machines.up(*machines.names)
-        machines.sh("m1", "faering cluster init")
-        for name in machines.names[1:]:
-            machines.sh(name, re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
-        wait_until("all vote", lambda: len(re.findall(" (leader|voter) +answers", machines.run("m1", "faering", "cluster", "status").stdout)) == count)
-        yield machines
+        yield form_cluster(hosts)

@@ -232,21 +232,33 @@ class Host:
     def make(self) -> None:
         for name in ("upper", "work", "root", "var"):
             (self.hosts.outside(self.disk) / name).mkdir(parents=True)
-        inside = self.hosts.inside
+        self.mount_root()
+        self.make_network()
+        self.write("/etc/machine-id", self.id + "\n")
+        self.write("/etc/hostname", self.name + "\n")
+
+    def mount_root(self) -> None:
         options = f"lowerdir={self.hosts.base}:/,upperdir={self.disk}/upper,workdir={self.disk}/work"
-        run(*inside("mount", "-t", "overlay", "overlay", "-o", options, f"{self.disk}/root"))
-        run(*inside("mount", "--bind", f"{self.disk}/var", f"{self.disk}/root/var"))
-        run(*inside("sh", "-ec", f"""
+        run(*self.hosts.inside("mount", "-t", "overlay", "overlay", "-o", options, f"{self.disk}/root"))
+        run(*self.hosts.inside("mount", "--bind", f"{self.disk}/var", f"{self.disk}/root/var"))
+
+    def make_network(self) -> None:
+        run(*self.hosts.inside("sh", "-ec", f"""
             ip netns add {self.name}
-            ip link add v{self.name} type veth peer name host0 netns {self.name}
+            ip link add v{self.name} type veth peer name host0 address 02:00:00:00:00:{self.number:02x} netns {self.name}
             ip link set v{self.name} master br0 up
             ip -n {self.name} addr add {self.address}{self.hosts.prefix} dev host0
             ip -n {self.name} link set lo up
             ip -n {self.name} link set host0 up
             ip -n {self.name} route add default via {self.hosts.address(1)}
             """))
-        self.write("/etc/machine-id", self.id + "\n")
-        self.write("/etc/hostname", self.name + "\n")
+
+    def reset_kernel(self) -> None:
+        """Gives a host that is off a new network and new control groups. Otherwise its links, rules and groups outlast a boot."""
+        assert not self.leader, f"{self.name} is on"
+        run(*self.hosts.inside("sh", "-ec", f"ip link delete v{self.name}; ip netns delete {self.name}"))
+        self.make_network()
+        remove_groups(self.group)
 
     # ---- files ----
 
@@ -318,8 +330,8 @@ class Host:
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.run('systemctl', 'list-jobs').stdout}{self.console()}") from error
 
-    def ended(self) -> None:
-        self.process.wait(timeout=RUN_SECONDS)
+    def ended(self, seconds: float = RUN_SECONDS) -> None:
+        self.process.wait(timeout=seconds)
         self.process, self.leader = None, 0
 
     def pull_plug(self) -> None:
@@ -327,10 +339,10 @@ class Host:
         os.kill(self.leader, signal.SIGKILL)
         self.ended()
 
-    def power_off(self) -> None:
+    def power_off(self, seconds: float = RUN_SECONDS) -> None:
         """In order: units are stopped."""
         os.kill(self.leader, signal.SIGRTMIN + 4)
-        self.ended()
+        self.ended(seconds)
 
     def delay_user_data(self) -> None:
         """From the next boot on its cloud-config comes late, as from a metadata service."""
