@@ -1,0 +1,169 @@
+"""The check of a soak. When all faults are healed, it waits for the cluster to converge, and then judges what only holds at rest."""
+import json
+import re
+import time
+from collections.abc import Callable
+
+from clients import Clients, get
+from clusters import Cluster, NotYet
+from commands import Commands
+from journal import Journal, Promise, clock
+from projects import APPLICATIONS, JOB_SECONDS, VOLUME, instances
+from watchers import Daemons, Writers
+
+# These limits only end a wait that would never end. They are far above what a busy machine needs.
+SETTLE_SECONDS = 150
+TIDY_SECONDS = 60
+REPEATS = 3
+STORE = "/run/faering/store/client.sock"
+# A listing leaves out the directories whose names begin with "_", and one of these may be missing.
+LIST_KEYS = f"for top in / /_coreos.com /_faering; do faering store --endpoints unix://{STORE} ls --recursive $top 2>/dev/null || :; done"
+MEMBER_ADDRESS = re.compile(r"\b10\.210\.\d+\.(?![01]\b|255\b)\d+\b")
+
+
+def store_keys(cluster: Cluster) -> list[str]:
+    keys = cluster.ask(cluster.names[0], LIST_KEYS).split()
+    if not any("/machines/" in key for key in keys):
+        raise NotYet("the store does not list its keys")
+    return keys
+
+
+class Promises:
+    def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, commands: Commands, writers: Writers, daemons: Daemons):
+        self.cluster, self.journal, self.clients, self.commands = cluster, journal, clients, commands
+        self.writers, self.daemons = writers, daemons
+        self.first = cluster.names[0]
+        self.patience = 1.0  # scales the limits, for tests in which a promise is to fail
+
+    def holds(self, promise: Promise, seconds: float, look: Callable[[], object]) -> bool:
+        """Waits until `look` is content. Its last complaint is a violation."""
+        end = time.monotonic() + seconds * self.patience
+        while True:
+            try:
+                look()
+                return True
+            except NotYet as trouble:
+                self.journal.note(f"not yet: {trouble}")
+                if time.monotonic() > end:
+                    self.journal.violate(promise, str(trouble))
+                    self.journal.note(self.cluster.run(self.first, "faering status --all; faering fleet list-units; faering events | tail -n 40", 60).text)
+                    return False
+            time.sleep(2)  # a look starts many programs, which compete with what it waits for
+
+    def check(self) -> bool:
+        """Returns whether the cluster has converged. If it has not, no further step can be judged."""
+        begun = time.monotonic()
+        if not (self.holds(Promise.CONVERGES, SETTLE_SECONDS, self.look_at_machines) and self.repeat_commands()
+                and self.holds(Promise.CONVERGES, SETTLE_SECONDS, self.look_at_applications)):
+            return False
+        self.writers.given_up.clear()
+        self.holds(Promise.GREEN, SETTLE_SECONDS, self.look_at_status)
+        self.holds(Promise.RECORDS, SETTLE_SECONDS, self.look_at_records)
+        self.holds(Promise.NO_LEFTOVERS, TIDY_SECONDS, self.look_for_leftovers)
+        self.writers.look()
+        self.daemons.look()
+        self.journal.note(f"checked in {time.monotonic() - begun:.0f} s")
+        return True
+
+    # ---- convergence ----
+
+    def look_at_machines(self) -> None:
+        """A drain that was interrupted has left its machine cordoned."""
+        self.cluster.ask(self.first, f"faering machine uncordon {' '.join(self.cluster.names)}")
+        for name in self.cluster.names:
+            away = [one for one in self.clients.ask_status(name).problems if one.startswith(("no-majority", "machine-down", "daemon", "disk-full", "transfer"))]
+            if away:
+                raise NotYet(f"status on {name} has the problems {', '.join(away)}")
+        for volume in self.clients.last_status["volumes"]:
+            if volume["state"] != "ready":
+                raise NotYet(f"volume {volume['name']} is {volume['state']}")
+
+    def repeat_commands(self) -> bool:
+        """The manual says to repeat a command that has failed. An earlier attempt may still meet the last effects of a fault."""
+        for app in sorted(self.commands.unfinished):
+            for _ in range(REPEATS):
+                self.commands.deploy(app)
+                if app not in self.commands.unfinished:
+                    break
+                self.journal.count("commands", "repeated in vain")
+                time.sleep(10 * self.patience)  # as a person would wait
+            else:
+                self.journal.violate(Promise.REPEATED, f"{REPEATS} deploys of {app} have failed after all faults were healed")
+                return False
+        return True
+
+    def containers(self, options: str = "") -> list[tuple[str, str]]:
+        """The name and the machine of each, except those of the scheduled job."""
+        return sorted((container, name) for name in self.cluster.names
+                      for container in self.cluster.ask(name, f"docker ps {options} --format '{{{{.Names}}}}'").split() if ".job." not in container)
+
+    def look_at_applications(self) -> None:
+        """Exactly the wanted containers run, each has the wanted version, and every entrance leads to them."""
+        running = self.containers()
+        if [container for container, _ in running] != instances(self.commands.web_instances):
+            raise NotYet(f"the containers that run are {', '.join(' on '.join(one) for one in running)}")
+        self.commands.site_machine = dict(running)["site.main.1"]
+        for app in APPLICATIONS:
+            pages = [get(self.cluster, name, app) for name in self.cluster.names]
+            pages += [self.cluster.ask(name, f"docker exec {container} cat /www/index.html")
+                      for container, name in running if container.startswith(f"{app}.main.")]
+            served = {"".join(page.split()[1:2]) for page in pages}
+            if len(served) > 1 or served & self.commands.broken_versions or self.commands.versions[app] not in (None, *served):
+                raise NotYet(f"{app} serves {', '.join(sorted(served))} instead of {self.commands.versions[app] or 'one version that works'}")
+        if not get(self.cluster, self.first, "site", "/cgi-bin/fetch?main").startswith("site "):
+            raise NotYet("site does not reach its own name")
+        if time.time() - int(get(self.cluster, self.first, "site", "/ticked") or 0) > 2 * JOB_SECONDS:
+            raise NotYet("the scheduled job of site does not run")
+        self.clients.foreign = [address for container, name in running if container.startswith("web.")
+                                for address in MEMBER_ADDRESS.findall(self.cluster.ask(name, f"docker inspect {container}"))] + ["web-main-1"]
+
+    # ---- at rest ----
+
+    def look_at_status(self) -> None:
+        for name in self.cluster.names:
+            if problems := self.clients.ask_status(name).problems:
+                raise NotYet(f"status on {name} has the problems {', '.join(problems)}")
+
+    def look_at_records(self) -> None:
+        receipts = dict(self.clients.records.receipts)
+        file = get(self.cluster, self.first, "book", "/cgi-bin/records")
+        if not receipts or not file.endswith("end\n"):
+            raise NotYet("book has no records, or cannot read them")
+        announced, lost = self.clients.records.judge(receipts, file)
+        for _ in announced:
+            self.journal.count("records lost", "as announced")
+        if lost:
+            self.journal.violate(Promise.RECORDS, f"{len(lost)} records from {lost[0]} to {lost[-1]} are missing, which were acknowledged from "
+                                                  f"{clock(receipts[lost[0]].time)} to {clock(receipts[lost[-1]].time)}")
+
+    def rules_without_owner(self, name: str) -> set[str]:
+        """The addresses in a machine's firewall that its plan of the cluster network does not have."""
+        plan = json.loads(self.cluster.ask(name, "cat /var/lib/faering/containers/cluster-network.json 2>/dev/null || echo {}"))
+        known = {one["address"] for one in plan.get("members", []) + plan.get("services", [])}
+        return set(MEMBER_ADDRESS.findall(self.cluster.ask(name, "nft list ruleset"))) - known
+
+    def look_for_leftovers(self) -> None:
+        left = [f"container {' on '.join(one)}" for one in sorted(set(self.containers("--all")) - set(self.containers()))]
+        left += [f"a rule for {address} on {name}" for name in self.cluster.names for address in self.rules_without_owner(name)]
+        if left:
+            raise NotYet(", ".join(left))
+
+    # ---- at the end ----
+
+    def look_for_remains(self) -> None:
+        """An application's head and a volume's last generation stay in the store by design."""
+        left = [f"key {key}" for key in store_keys(self.cluster) if re.search(r"\b(web|book|site)", key) and not re.search("/heads/|/volume", key)]
+        for name in self.cluster.names:
+            left += [f"container {one} on {name}" for one in self.cluster.ask(name, "docker ps --all --format '{{.Names}}'").split()]
+            left += [f"a rule for {one} on {name}" for one in sorted(set(MEMBER_ADDRESS.findall(self.cluster.ask(name, "nft list ruleset"))))]
+            left += [f"process {one.pid} ({one.program}) on {name}"
+                     for one in self.cluster.processes(name) if one.program in ("httpd", "faering-shim", "rsync")]
+        if left:
+            raise NotYet(", ".join(left))
+
+    def check_removal(self) -> None:
+        for command in (*(f"faering app remove {app} --yes" for app in APPLICATIONS), f"faering volume remove {VOLUME} --yes"):
+            if (answer := self.commands.give(self.first, command)).code != 0:
+                self.journal.violate(Promise.NO_LEFTOVERS, f"{command} has failed: {answer.text.strip()}")
+        self.holds(Promise.NO_LEFTOVERS, TIDY_SECONDS, self.look_for_remains)
+        self.daemons.look()
