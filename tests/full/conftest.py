@@ -1,13 +1,13 @@
 """Tests that take too long for every run. As root: FAERING_BUILD=$PWD/build python3 -m pytest tests/full
 
-They import the modules of tests/integration and tools/hostimage."""
+They import the modules of tests/integration, tests/soak and tools/hostimage."""
 import sys
 from pathlib import Path
 
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tools")]
+sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tests/soak"), str(ROOT / "tools")]
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -1,0 +1,169 @@
+"""A few minutes of the soak on each kind of machine, and the proof that its disks forget and its promises can fail. See tests/soak/README.md."""
+import itertools
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import growth
+import pytest
+from cluster_kinds import KINDS
+from driver import Soak
+from hosts import needs_hosts
+from journal import Promise
+from records import Announcement, Receipt, Records
+from steps import CHANGES, CHECK, FAULTS, TRANSFERS, Dice, parse_script, step_text
+from stores import ROOT
+from waiting import wait_until
+
+BOTH_KINDS = ["local", pytest.param("hosts", marks=needs_hosts)]
+RECORDS_FILE = "/var/lib/faering/containers/volumes/book_data/_data/records"
+
+
+def passes(program, *arguments):
+    done = subprocess.run([sys.executable, ROOT / "tests/soak" / program, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    print(done.stdout)
+    assert done.returncode == 0, done.stdout
+
+
+@pytest.mark.parametrize(("kind", "seed"), [("local", 1), pytest.param("hosts", 2, marks=needs_hosts)])
+def test_the_promises_hold_with_two_faults_at_once(kind, seed):
+    passes("run", kind, "--seed", str(seed), "--minutes", "4")
+
+
+@pytest.mark.parametrize("kind", BOTH_KINDS)
+def test_a_pulled_plug_loses_what_was_not_synced_and_a_shutdown_does_not(kind, tmp_path):
+    """The kernel writes a file out by itself only after half a minute."""
+    write = "for folder in /etc /var; do echo synced >$folder/note; sync $folder/note $folder; done; echo unsynced | tee -a /etc/note /var/note"
+    with KINDS[kind](tmp_path, 3) as cluster:
+        cluster.ask("m2", write)
+        cluster.pull_plug("m2")
+        cluster.power_on("m2", new_disk=True)
+        assert cluster.ask("m2", "cat /etc/note /var/note").split() == ["synced", "synced"]
+        cluster.ask("m2", write)
+        cluster.shut_down("m2")
+        cluster.power_on("m2", new_disk=False)
+        assert cluster.ask("m2", "cat /etc/note /var/note").split() == ["synced", "unsynced"] * 2
+
+
+# ---- planted violations ----
+
+@pytest.fixture(scope="module", name="running")
+def running_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Soak]:
+    work = tmp_path_factory.mktemp("soak")
+    with KINDS["local"](work, 3) as cluster:
+        soak = Soak(cluster, work)
+        with soak.serving():
+            yield soak
+
+
+@pytest.fixture(name="soak")
+def soak_fixture(running: Soak) -> Soak:
+    """All is well before each test. Then the check waits for nothing."""
+    running.promises.patience = 1
+    running.journal.violations.clear()
+    assert running.take(CHECK) and not running.journal.violations, running.journal.tally()
+    running.promises.patience = 0.02
+    return running
+
+
+def violated(soak):
+    return {one.promise for one in soak.journal.violations}
+
+
+def test_a_lost_record_is_found(soak):
+    number = wait_until("a record is acknowledged", lambda: max(list(soak.clients.records.receipts), default=0))
+    soak.cluster.ask(soak.commands.place("home"), rf"sed -i '/^\[{number}\]$/d' {RECORDS_FILE}")
+    soak.take(CHECK)
+    assert any(one.promise is Promise.RECORDS and str(number) in one.text for one in soak.journal.violations)
+
+
+def test_a_second_writer_and_its_stopped_container_are_found(soak):
+    soak.cluster.ask("m1", "docker run -d --name second -e VERSION=v0 soak serve book")
+    wait_until("it is found", lambda: Promise.ONE_WRITER in violated(soak))
+    soak.cluster.ask("m1", "docker stop second")
+    soak.take(CHECK)
+    soak.cluster.ask("m1", "docker rm second")
+    assert Promise.NO_LEFTOVERS in violated(soak)
+
+
+def test_an_answer_of_another_application_is_found(soak):
+    page = "docker exec site.main.1 sh -c 'echo web v0 planted >/www/planted'"
+    soak.cluster.ask(soak.commands.place("site"), page)
+    soak.clients.visit("site", "/planted")
+    assert violated(soak) == {Promise.APART}
+
+
+def test_a_daemon_that_has_ended_is_found(soak):
+    before = soak.cluster.daemon("m3", "containers")
+    before.signal(signal.SIGKILL)
+    soak.promises.patience = 1
+    wait_until("it has ended", lambda: soak.cluster.daemon("m3", "containers") != before)
+    soak.take(CHECK)
+    assert violated(soak) == {Promise.DAEMONS}
+
+
+def test_a_red_status_is_found(soak):
+    soak.cluster.ask("m1", r"printf '[Service]\nExecStart=/bin/false\n' >/tmp/bad.service; faering fleet start --no-block /tmp/bad.service")
+    wait_until("status is red", lambda: soak.clients.ask_status("m1").problems)
+    soak.take(CHECK)
+    soak.cluster.ask("m1", "faering fleet destroy bad.service")
+    assert Promise.GREEN in violated(soak)
+
+
+def test_a_green_status_is_found(soak):
+    soak.faults.expect_red("cut", "m2", "")
+    assert violated(soak) == {Promise.RED}
+
+
+def test_a_command_that_hangs_is_found(soak, monkeypatch):
+    monkeypatch.setattr("commands.HANG_SECONDS", 1)
+    soak.commands.give("m1", "exec sleep 5")
+    assert violated(soak) == {Promise.NO_HANG}
+
+
+def test_a_broken_version_that_stays_is_found(soak):
+    soak.commands.broken("web", "harmless")
+    assert violated(soak) == {Promise.ROLLED_BACK}
+
+
+def test_a_deploy_that_keeps_failing_is_found(soak, monkeypatch):
+    monkeypatch.setattr("commands.compose_file", lambda *_: {"services": {"main": {}}})
+    soak.commands.unfinished.add("site")
+    assert not soak.take(CHECK) and violated(soak) == {Promise.REPEATED}
+
+
+def test_a_service_that_is_off_is_found(soak):
+    soak.cluster.ask("m1", "faering app stop web")
+    assert not soak.take(CHECK) and violated(soak) == {Promise.CONVERGES}
+    soak.commands.unfinished.add("web")
+
+
+# ---- the decisions ----
+
+def test_an_announcement_excuses_only_the_later_records_of_the_earlier_writers():
+    receipts = {1: Receipt(10, "old"), 2: Receipt(21, "old"), 3: Receipt(29, "new"), 4: Receipt(35, "old"), 5: Receipt(40, "later"), 6: Receipt(41, "later")}
+    records = Records()
+    records.announcements.append(Announcement(20, 30, "new"))
+    assert records.judge(receipts, "[5\n[6]\n") == ([2, 4], [1, 3, 5])
+    assert records.judge(receipts | {7: Receipt(42, "old")}, "[6]\n") == ([], [7])
+
+
+def test_a_seed_gives_the_same_steps_of_all_kinds_and_a_script_repeats_them():
+    first, second = (list(itertools.islice(Dice(7, ["m1", "m2", "m3"]).steps(2), 500)) for _ in range(2))
+    assert first == second == parse_script(" ".join(map(step_text, first)))
+    assert {action.kind for step in first for action in step} == {*CHANGES, *TRANSFERS, *FAULTS, "check"}
+    assert max(sum(action.kind in FAULTS for action in step) for step in first) == 2
+
+
+@pytest.mark.parametrize(("figure", "value", "grows"), [
+    ("descriptors of x", lambda deploys: 20 + deploys // 50, True),
+    ("memory of x", lambda deploys: 5000 + 4 * deploys, True),
+    ("disk in x", lambda deploys: 40 * (deploys % 200) + 8 * deploys, True),
+    ("events in x", lambda deploys: 2 * deploys, True),
+    ("disk in x", lambda deploys: 40 * (deploys % 200), False),
+    ("keys in x", lambda deploys: min(deploys, 300), False),
+    ("descriptors of x", lambda deploys: 90 if deploys == 1000 else 20, False),
+    ("events in x", lambda deploys: deploys, False)])
+def test_a_leak_grows_but_not_what_is_bounded(figure, value, grows):
+    assert growth.grows([{figure: value(deploys)} for deploys in range(40, 1001, 40)], figure) == grows

@@ -1,0 +1,8 @@
+"""Memory, descriptors, keys and disk use level off over 1,000 deploys. See tests/soak/README.md."""
+from hosts import needs_hosts
+from test_soak import passes
+
+
+@needs_hosts
+def test_what_a_cluster_uses_levels_off_over_1000_deploys():
+    passes("deploys", "hosts")
