@@ -440,8 +440,14 @@ static void on_reaper_closed(uv_handle_t *handle) {
 }
 
 void process_reaper_close(ProcessReaper *reaper) {
-        assert(list_is_empty(&reaper->processes));
         reap_all(reaper); /* what has ended since the last signal was handled */
+        list_foreach(&reaper->processes, node) {
+                Process *process = container_of(node, Process, link);
+
+                assert(process->handles); /* its pidfd reports its end from now on */
+                process->reaper = NULL;
+                list_unlink(&process->link);
+        }
         program_reaper = NULL;
         if (!reaper->was_subreaper)
                 (void)prctl(PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0);

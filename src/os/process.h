@@ -107,5 +107,6 @@ int process_reaper_init(ProcessReaper *reaper, uv_loop_t *loop, const ProcessRea
 /* A process that told ends has gone: those that waited for its word are looked at again. */
 void process_reaper_teller_gone(ProcessReaper *reaper);
 
-/* All its processes must be closed. `closed` follows. */
+/* Processes that are told must have ended. Other children may still run or be dying, and are then reaped by their
+ * pidfds. `closed` follows. */
 void process_reaper_close(ProcessReaper *reaper);

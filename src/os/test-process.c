@@ -287,6 +287,32 @@ static void test_what_a_child_leaves_behind_is_reaped(void **state) {
                 (void)uv_run(&f->loop, UV_RUN_ONCE);
 }
 
+/* Fleet closes a copy's process or a health probe, and then at once the supervisor, which has the reaper. */
+static void test_a_child_that_is_not_reaped_yet_outlasts_the_reaper(void **state) {
+        static const ProcessReaperEvents reaper_events = {.closed = on_reaper_closed};
+        const char *const argv[] = {"sleep", "60", NULL};
+        const ProcessOptions options = {.path = "/bin/sleep", .argv = argv, .fds = {-1, -1, -1}};
+        Fixture *f = *state;
+        ProcessReaper *reaper = calloc(1, sizeof(*reaper));
+        pid_t pid;
+
+        assert_non_null(reaper);
+        assert_int_equal(process_reaper_init(reaper, &f->loop, &reaper_events, f), 0);
+        assert_int_equal(process_spawn(&f->process, &f->loop, process_reaper_of_program(), &options, &events, f, NULL),
+                         0);
+        pid = f->process.pid;
+        process_reaper_close(reaper);
+        while (!f->reaper_closed)
+                (void)uv_run(&f->loop, UV_RUN_ONCE);
+        free(reaper);
+
+        process_close(&f->process);
+        while (!f->closed)
+                (void)uv_run(&f->loop, UV_RUN_ONCE);
+        assert_int_equal(waitpid(pid, NULL, WNOHANG), -1);
+        assert_int_equal(errno, ECHILD);
+}
+
 static void test_a_user_is_taken(void **state) {
         gid_t groups[] = {65533};
         char text[128];
@@ -319,6 +345,7 @@ int main(void) {
                 TEST(test_closing_kills_and_reaps_unheard),
                 TEST(test_a_path_that_is_not_full_is_refused),
                 TEST(test_what_a_child_leaves_behind_is_reaped),
+                TEST(test_a_child_that_is_not_reaped_yet_outlasts_the_reaper),
                 TEST(test_a_user_is_taken),
         };
 
