@@ -103,6 +103,12 @@ def test_a_daemon_that_has_ended_is_found(soak):
     assert violated(soak) == {Promise.DAEMONS}
 
 
+def test_a_crash_in_a_log_is_found(soak):
+    soak.cluster.ask("m2", "echo 'x.c:1: Assertion `planted` failed.' >/run/faering/init/logs/planted.log")
+    soak.daemons.look()
+    assert violated(soak) == {Promise.DAEMONS}
+
+
 def test_a_red_status_is_found(soak):
     soak.cluster.ask("m1", r"printf '[Service]\nExecStart=/bin/false\n' >/tmp/bad.service; faering fleet start --no-block /tmp/bad.service")
     wait_until("status is red", lambda: soak.clients.ask_status("m1").problems)

@@ -10,7 +10,7 @@ from pathlib import Path
 from clusters import Cluster, copy_files, memory_folder
 from disks import Disk
 from host_machines import form_cluster
-from hosts import Hosts, group_folders
+from hosts import Hosts, group_folders, run
 from machines import Machines
 from waiting import wait_until
 
@@ -42,6 +42,9 @@ class LocalCluster(Cluster):
     def save_logs(self, name: str) -> None:
         copy_files(Path(f"/proc/{self.first_process(name)}/root/run/faering/init/logs"), self.logs / f"{name}-boot-{self.boots[name]}")
 
+    def read_logs(self, name: str) -> str:
+        return "".join(file.read_text(errors="replace") for file in sorted(self.logs.glob(f"{name}-boot-*/*")))
+
     def end(self, name: str, orderly: bool) -> None:
         if orderly:
             done = self.machines.faering("down", name, timeout=SHUTDOWN_SECONDS)
@@ -68,6 +71,9 @@ class HostCluster(Cluster):
 
     def save_logs(self, name: str) -> None:
         """The journals are in `logs` all the time."""
+
+    def read_logs(self, name: str) -> str:
+        return run("journalctl", "--directory", str(self.logs / name), "--output", "short-precise", errors="replace").stdout
 
     def end(self, name: str, orderly: bool) -> None:
         host = self.machines.hosts[name]

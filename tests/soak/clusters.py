@@ -112,6 +112,10 @@ class Cluster(abc.ABC):
         """Brings the daemons' output into `logs`."""
 
     @abc.abstractmethod
+    def read_logs(self, name: str) -> str:
+        """What `logs` has of a machine, from all its boots."""
+
+    @abc.abstractmethod
     def end(self, name: str, orderly: bool) -> None:
         """Returns when no process of the machine is left."""
 

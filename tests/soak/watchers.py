@@ -1,11 +1,14 @@
 """Watches the machines' processes from outside: a volume has one writer, and no daemon ends by itself."""
 import contextlib
 import os
+import re
 import threading
 
 from clusters import DAEMONS, Cluster, Process
 from journal import Journal, Promise
 from projects import WRITER
+
+CRASH = re.compile(r"Assertion .* failed|SEGV|SIGBUS|/BUS|Sanitizer|runtime error:|free\(\): |double free")
 
 
 class Writers:
@@ -44,6 +47,7 @@ class Daemons:
         self.cluster, self.journal = cluster, journal
         self.known: dict[tuple[str, str], Process] = {}
         self.lock = threading.Lock()
+        self.crashes: set[str] = set()
 
     def release(self, name: str, *daemons: str) -> None:
         """Judges these daemons before a fault that may end them, and forgets them."""
@@ -54,6 +58,11 @@ class Daemons:
                     self.journal.violate(Promise.DAEMONS, f"faering-{daemon} on {name}, process {before.pid}, has ended")
 
     def look(self) -> None:
+        """Only the logs show the crash of a helper, or of a daemon that a fault was about to end anyway."""
         for name in self.cluster.names:
+            self.cluster.save_logs(name)
+            for line in set(filter(CRASH.search, self.cluster.read_logs(name).splitlines())) - self.crashes:
+                self.crashes.add(line)
+                self.journal.violate(Promise.DAEMONS, f"the log of {name} says: {line}")
             self.release(name, *DAEMONS)
             self.known |= {(name, daemon): process for daemon in DAEMONS if (process := self.cluster.daemon(name, daemon))}
