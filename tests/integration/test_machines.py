@@ -248,6 +248,7 @@ def test_up_returns_when_the_cluster_answers(tmp_path):
         assert [one["store"] for one in machines.status().values()] == ["healthy"] * 3
         for name in machines.names:
             assert machines.run(name, "fleetctl", "list-machines").returncode == 0, name
+        assert "systemctl" not in machines.sh("m1", "docker info >/dev/null; cat /run/faering/init/logs/faering-containers.service.log")
 
 
 def test_status_asks_a_store_that_speaks_tls_only(tmp_path):

@@ -17,7 +17,8 @@ static char *own_unit(void) {
         _cleanup_buffer_ Buffer groups = BUFFER_INIT;
         Slice rest, line;
 
-        if (access("/run/systemd/system", F_OK) < 0 || !getenv("INVOCATION_ID") ||
+        /* systemctl needs this socket. A local machine has /run/systemd/system, too, for its drop-ins. */
+        if (access("/run/systemd/private", F_OK) < 0 || !getenv("INVOCATION_ID") ||
             file_read("/proc/self/cgroup", FILE_SMALL_MAX, &groups, NULL) < 0)
                 return NULL;
         rest = buffer_slice(&groups);
