@@ -168,6 +168,7 @@ def test_a_seed_gives_the_same_steps_of_all_kinds_and_a_script_repeats_them():
     ("disk in x", lambda deploys: 40 * (deploys % 200) + 8 * deploys, True),
     ("events in x", lambda deploys: 2 * deploys, True),
     ("disk in x", lambda deploys: 40 * (deploys % 200), False),
+    ("memory of x", lambda deploys: 50 * (deploys % 125), False),
     ("keys in x", lambda deploys: min(deploys, 300), False),
     ("descriptors of x", lambda deploys: 90 if deploys == 1000 else 20, False),
     ("events in x", lambda deploys: deploys, False)])

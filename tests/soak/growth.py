@@ -1,12 +1,15 @@
 """Measures what a cluster at rest uses, and judges whether that levels off over a series of measurements.
 
 The first third of a series is left out, because bounded things fill up in it, such as the kept versions and the store's history. A figure
-grows if its lowest and its highest value in the last third both exceed those of the middle third by more than its allowance. A leak lifts
-both. The store's log, which fills and is cut in turn, lifts neither, and a passing peak lifts only one."""
+grows if its lowest and its highest value in the last third both exceed those of the middle third. A leak lifts both, and a passing peak only
+one. The excess must be more than the figure's allowance plus its median change between two measurements. That is because the store's log
+fills and is cut in turn, and the measurements miss its turning points by up to one such change."""
 import contextlib
+import itertools
 import json
 import os
 import re
+import statistics
 import subprocess
 from collections import Counter
 from pathlib import Path
@@ -14,11 +17,12 @@ from pathlib import Path
 from clusters import Cluster
 from promises import STORE, store_keys
 
-# By the first word of a figure's name. Over 1,000 deploys the thirds are 333 deploys apart. So one descriptor or key in 100 deploys counts
-# as growth, and so do 3 KiB of memory or disk in each.
+# By the first word of a figure's name. Over 1,000 deploys the thirds are 333 deploys apart. So one descriptor or key in 50 deploys counts
+# as growth, and so do 4 KiB of memory or disk in each.
 ALLOWANCES = {"memory": 1024, "disk": 1024, "descriptors": 3, "keys": 3, "processes": 3, "mounts": 3, "groups": 3, "links": 3, "rules": 3, "files": 30}
-# The history of events does not fill up within 1,000 deploys. It is held to the sum of its rooms in docs/events.md instead.
-LIMITS = {"events": 1024}
+# These do not fill up within 1,000 deploys, so they are held to a limit in KiB instead. That of the events is the sum of their rooms in
+# docs/events.md. A program in Go first collects its garbage when its heap has 4 MiB.
+LIMITS = {"events": 1024, "memory of wireguard-go": 16384}
 Figures = dict[str, int]
 
 
@@ -44,6 +48,8 @@ def of_folder(folder: Path, title: str) -> Figures:
 
 
 def of_machine(cluster: Cluster, name: str) -> Figures:
+    """The build cache is emptied first. It keeps 4,096 steps, which is more than these deploys have."""
+    cluster.ask(name, "docker builder prune --force")
     inside = Path(f"/proc/{cluster.first_process(name)}")
     figures = {**of_processes(cluster, name),
                f"mounts on {name}": len((inside / "mountinfo").read_text().splitlines()),
@@ -77,10 +83,12 @@ def thirds(series: list[Figures], figure: str) -> tuple[list[int], list[int]]:
 
 
 def grows(series: list[Figures], figure: str) -> bool:
-    kind, (middle, last) = figure.split()[0], thirds(series, figure)
-    if kind in LIMITS:
-        return max(last) > LIMITS[kind]
-    return min(min(last) - min(middle), max(last) - max(middle)) > ALLOWANCES[kind]
+    middle, last = thirds(series, figure)
+    for beginning, limit in LIMITS.items():
+        if figure.startswith(beginning):
+            return max(last) > limit
+    change = statistics.median(abs(after - before) for before, after in itertools.pairwise(middle + last))
+    return min(min(last) - min(middle), max(last) - max(middle)) > ALLOWANCES[figure.split()[0]] + change
 
 
 def report(series: list[Figures]) -> tuple[str, list[str]]:
