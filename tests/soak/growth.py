@@ -65,11 +65,19 @@ def event_bytes(node: dict) -> int:
     return len(node["key"].rpartition("/")[2]) + len(node.get("value", "")) + sum(map(event_bytes, node.get("nodes", [])))
 
 
+def unused_unit_files(cluster: Cluster) -> int:
+    """At least so many are in the store. Fleet deletes one after two minutes, so their number follows the rate of deploys."""
+    keys = store_keys(cluster)
+    return sum("/fleet/unit/" in key for key in keys) - sum("/fleet/job/" in key and key.endswith("/object") for key in keys)
+
+
 def measure(cluster: Cluster) -> Figures:
+    """Keys are counted by their third level, such as /_coreos.com/fleet/job. Unit files are left out, and events are counted by their size."""
     keys = store_keys(cluster)
     folder = next(key for key in keys if key.endswith("/fleet/events"))
     events = json.loads(cluster.ask(cluster.names[0], f"curl -fsS --unix-socket {STORE} http://store/v2/keys{folder}"))["node"]
-    figures = {"keys in the store": sum("/events/" not in key for key in keys), "events in the store": event_bytes(events) // 1024}
+    figures = dict(Counter(f"keys in {'/'.join(key.split('/')[:-1][:4])}/" for key in keys if not re.search("/events/|/fleet/unit/", key)))
+    figures["events in the store"] = event_bytes(events) // 1024
     for name in cluster.names:
         figures |= of_machine(cluster, name)
     return figures
