@@ -330,8 +330,8 @@ class Host:
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.run('systemctl', 'list-jobs').stdout}{self.console()}") from error
 
-    def ended(self, seconds: float = RUN_SECONDS) -> None:
-        self.process.wait(timeout=seconds)
+    def ended(self) -> None:
+        self.process.wait(timeout=RUN_SECONDS)
         self.process, self.leader = None, 0
 
     def pull_plug(self) -> None:
@@ -339,10 +339,10 @@ class Host:
         os.kill(self.leader, signal.SIGKILL)
         self.ended()
 
-    def power_off(self, seconds: float = RUN_SECONDS) -> None:
+    def power_off(self) -> None:
         """In order: units are stopped."""
         os.kill(self.leader, signal.SIGRTMIN + 4)
-        self.ended(seconds)
+        self.ended()
 
     def delay_user_data(self) -> None:
         """From the next boot on its cloud-config comes late, as from a metadata service."""

@@ -104,6 +104,8 @@ class Clients:
             self.last_status = status
         verdict = Verdict(begun, time.time(), machine, tuple(f"{one['kind']} {one['subject']}".strip() for one in status["problems"]))
         self.verdicts.append(verdict)
+        if verdict.ended - begun > PATIENCE_SECONDS:
+            self.journal.note(f"status on {machine} took {verdict.ended - begun:.0f} s, and has the problems {', '.join(verdict.problems)}")
         self.journal.count("verdicts of status", "red" if verdict.problems else "green")
         return verdict
 

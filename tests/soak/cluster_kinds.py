@@ -2,6 +2,8 @@
 import contextlib
 import http.client
 import json
+import os
+import signal
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -76,11 +78,18 @@ class HostCluster(Cluster):
         return run("journalctl", "--directory", str(self.logs / name), "--output", "short-precise", errors="replace").stdout
 
     def end(self, name: str, orderly: bool) -> None:
+        def has_ended() -> bool:
+            # systemd's last step stops all processes for a moment. nsenter then stops itself, and would never reap its command.
+            for process in self.processes(name):
+                if process.program == "nsenter":
+                    process.signal(signal.SIGCONT)
+            return host.process.poll() is not None
+
         host = self.machines.hosts[name]
         if orderly:
-            host.power_off(SHUTDOWN_SECONDS)
-        else:
-            host.ended()
+            os.kill(host.leader, signal.SIGRTMIN + 4)
+            wait_until(f"{name} shuts down", has_ended, SHUTDOWN_SECONDS)
+        host.ended()
         host.reset_kernel()
 
     def boot(self, name: str, new_disk: bool) -> None:
