@@ -258,8 +258,10 @@ void raft_check_quorum(Raft *raft) {
 
 static int tick_follower(Raft *raft) {
         raft->election_elapsed++;
-        if (!raft_is_promotable(raft) || raft->election_elapsed < raft->election_timeout)
+        if (raft->election_elapsed < raft->election_timeout)
                 return 0;
+        if (!raft_is_promotable(raft))
+                return raft->config.learners_forget_leader ? raft_forget_leader(raft) : 0;
         raft->election_elapsed = 0;
         return raft_campaign(raft);
 }

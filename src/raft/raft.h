@@ -96,6 +96,11 @@ typedef struct RaftConfig {
         /* A leader that a change has removed or demoted follows at once. Else it goes on leading, takes no proposals,
          * and brings the others the news that the change is committed, until its owner stops it. */
         bool step_down_on_removal;
+
+        /* A member that may not campaign forgets its leader when a voter would campaign. Else it names a dead leader for
+         * as long as the cluster has no majority. Its lease has ended by then, so no vote changes. Recorded transcripts
+         * run without. */
+        bool learners_forget_leader;
 } RaftConfig;
 
 typedef struct Raft Raft;

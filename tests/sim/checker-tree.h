@@ -55,6 +55,9 @@ typedef struct ServerView {
         uint64_t configuration, led_term, commit; /* members.c */
         uint64_t clock_starts;
         size_t voters, members;
+        uint64_t named_leader;
+        unsigned silent_ticks; /* that it has worked since the last frame of that leader */
+        Usec silent_counted;   /* by its own clock */
 } ServerView;
 
 void ledger_deinit(Ledger *ledger);

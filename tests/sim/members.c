@@ -351,6 +351,21 @@ static void check_snapshot(World *world, Server *server) {
                               server->id, meta->index);
 }
 
+/* Commands take a named leader for a majority. So a learner, too, must give up a leader that has gone silent. */
+static void check_named_leader(World *world, Server *server, uint64_t leader) {
+        ServerView *view = &server->view;
+
+        if (leader != view->named_leader || leader == RAFT_ID_NONE || leader == server->id)
+                view->silent_ticks = 0;
+        view->named_leader = leader;
+        if (server_clock(server) - view->silent_counted < TICK || replica_failure(server->replica, NULL) < 0)
+                return;
+        view->silent_counted = server_clock(server);
+        if (++view->silent_ticks > 3 * ELECTION_TICKS)
+                world_violate(world, "server %" PRIu64 " still names %" PRIu64 " as its leader, which has long been silent",
+                              server->id, leader);
+}
+
 void members_observe(World *world, Server *server) {
         const RaftConfState *state = raft_configuration(replica_raft(server->replica));
         RaftBasicStatus status = raft_basic_status(replica_raft(server->replica));
@@ -359,6 +374,7 @@ void members_observe(World *world, Server *server) {
         ServerView *view = &server->view;
 
         check_snapshot(world, server);
+        check_named_leader(world, server, status.soft_state.leader);
         if (leads && digest == view->configuration) {
                 /* a change within this step: what was counted, and how, is not to be seen any more */
                 if (view->led_term != term)

@@ -64,6 +64,8 @@ static void on_arrival(World *world, Timer *timer) {
                 link->delivered = max_of(link->delivered, parcel->number);
                 replica_note_time(at->replica, server_clock(at));
                 hear_time(parcel);
+                if (parcel->from->id == at->view.named_leader)
+                        at->view.silent_ticks = 0;
                 r = replica_receive(at->replica, parcel->from->id, parcel->frame);
                 if (r == -EBADMSG)
                         world_violate(world, "server %" PRIu64 " cannot read a message of server %" PRIu64, at->id,

@@ -7,8 +7,6 @@
 #include "world.h"
 
 enum {
-        TICK = 100 * 1000,
-        ELECTION_TICKS = 10,
         DRIFT_MAX = 20000, /* 2 %: worse than any quartz */
         RUN_DELAY = 150,   /* input of so many microseconds is carried out together */
         RESTART_RETRY = 300 * 1000,

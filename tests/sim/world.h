@@ -13,6 +13,8 @@
 #include "store/log/fake-disk.h"
 #include "store/replica/replica.h"
 
+enum { TICK = 100 * 1000, ELECTION_TICKS = 10 };
+
 /* Servers that a run has seen, and voters it has at a time. */
 enum { SERVERS_MAX = 16, FOUNDERS_MAX = 5, VOTERS_MOST = 7, CLIENTS_MAX = 8, WATCHES_MAX = 6, VIOLATION_MAX = 1024 };
 

@@ -201,6 +201,7 @@ static int start_core(Replica *replica, Error *error) {
                 .max_uncommitted_size = REPLICA_PROPOSAL_BYTES_MAX,
                 .async_storage_writes = true,
                 .check_quorum = true,
+                .learners_forget_leader = true,
                 .pre_vote = true,
                 .read_only = RAFT_READ_ONLY_SAFE,
                 .votes_tell_commit = true,

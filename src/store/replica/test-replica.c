@@ -470,6 +470,39 @@ static const RaftConfState *configuration(const Member *member) {
         return raft_configuration(replica_raft(member->replica));
 }
 
+static uint64_t named_leader(const Member *member) {
+        return raft_basic_status(replica_raft(member->replica)).soft_state.leader;
+}
+
+/* Commands take a named leader for a majority, and wait for quorum reads. */
+static void test_a_learner_names_no_leader_without_a_majority(void **state) {
+        Cluster cluster;
+        Member *voter, *learner;
+
+        (void)state;
+        cluster_init(&cluster, 1, 0, 0);
+        cluster.odd_voters = true;
+        voter = &cluster.members[0];
+        member_stop(voter, true);
+        member_start(voter);
+        cluster_pass(&cluster, 3 * USEC_PER_SEC);
+        assert_int_equal(cluster_change(&cluster, voter, REPLICA_CHANGE_ADD, 2).code, 0);
+        learner = cluster_join(&cluster);
+        cluster_pass(&cluster, 10 * USEC_PER_SEC);
+        assert_true(raft_ids_contain(&configuration(learner)->learners, learner->id));
+        assert_int_equal(named_leader(learner), voter->id);
+
+        member_stop(voter, true);
+        cluster_pass(&cluster, 3 * USEC_PER_SEC);
+        assert_int_equal(named_leader(learner), RAFT_ID_NONE);
+
+        member_start(voter);
+        cluster_pass(&cluster, 3 * USEC_PER_SEC);
+        assert_int_equal(named_leader(learner), voter->id);
+        assert_int_equal(cluster_set(&cluster, learner, "/1/a", "x").r, 0);
+        cluster_deinit(&cluster);
+}
+
 static void test_cluster_grows_from_one_to_five_by_learners_that_catch_up(void **state) {
         Cluster cluster;
         Member *first;
@@ -883,6 +916,7 @@ int main(void) {
                 cmocka_unit_test(test_renewals_do_not_fill_the_disk),
                 cmocka_unit_test(test_few_writes_take_no_more_memory_after_hours),
                 cmocka_unit_test(test_keys_expire_on_all_members_alike),
+                cmocka_unit_test(test_a_learner_names_no_leader_without_a_majority),
                 cmocka_unit_test(test_cluster_grows_from_one_to_five_by_learners_that_catch_up),
                 cmocka_unit_test(test_of_two_that_remain_one_keeps_a_copy_and_takes_over_when_the_other_leaves),
                 cmocka_unit_test(test_with_odd_voters_a_second_member_keeps_a_copy_until_the_third_comes),
