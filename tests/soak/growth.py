@@ -23,6 +23,7 @@ ALLOWANCES = {"memory": 1024, "disk": 1024, "descriptors": 3, "keys": 3, "proces
 # These do not fill up within 1,000 deploys, so they are held to a limit in KiB instead. That of the events is the sum of their rooms in
 # docs/events.md. A program in Go first collects its garbage when its heap has 4 MiB.
 LIMITS = {"events": 1024, "memory of wireguard-go": 16384}
+KEY_NOT_FOUND = 100
 Figures = dict[str, int]
 
 
@@ -61,8 +62,10 @@ def of_machine(cluster: Cluster, name: str) -> Figures:
     return figures
 
 
-def event_bytes(node: dict) -> int:
-    return len(node["key"].rpartition("/")[2]) + len(node.get("value", "")) + sum(map(event_bytes, node.get("nodes", [])))
+def nodes_in(cluster: Cluster, folder: str) -> list[dict]:
+    """Those of a directory below fleet's prefix, which may be missing."""
+    answer = json.loads(cluster.ask(cluster.names[0], f"curl -sS --unix-socket {STORE} http://store/v2/keys/_coreos.com/fleet/{folder}"))
+    return [] if answer.get("errorCode") == KEY_NOT_FOUND else answer["node"].get("nodes", [])
 
 
 def unused_unit_files(cluster: Cluster) -> int:
@@ -72,12 +75,12 @@ def unused_unit_files(cluster: Cluster) -> int:
 
 
 def measure(cluster: Cluster) -> Figures:
-    """Keys are counted by their third level, such as /_coreos.com/fleet/job. Unit files are left out, and events are counted by their size."""
-    keys = store_keys(cluster)
-    folder = next(key for key in keys if key.endswith("/fleet/events"))
-    events = json.loads(cluster.ask(cluster.names[0], f"curl -fsS --unix-socket {STORE} http://store/v2/keys{folder}"))["node"]
-    figures = dict(Counter(f"keys in {'/'.join(key.split('/')[:-1][:4])}/" for key in keys if not re.search("/events/|/fleet/unit/", key)))
-    figures["events in the store"] = event_bytes(events) // 1024
+    """Keys are counted by their third level, such as /_coreos.com/fleet/job. Unit files are left out, and events are counted by their size.
+    A transfer that has ended expires after an hour, so only the others count."""
+    keys = [key for key in store_keys(cluster) if not re.search("/events/|/fleet/(unit|transfer)/", key)]
+    figures = dict(Counter(f"keys in {'/'.join(key.split('/')[:-1][:4])}/" for key in keys))
+    figures["keys of transfers"] = sum("ttl" not in node for node in nodes_in(cluster, "transfer"))
+    figures["events in the store"] = sum(len(os.path.basename(node["key"])) + len(node["value"]) for node in nodes_in(cluster, "events")) // 1024
     for name in cluster.names:
         figures |= of_machine(cluster, name)
     return figures
