@@ -57,7 +57,8 @@ def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines
 
     engine(three, "m2", "start")
     wait_for("m2 has fetched both", lambda: holders(three) == [{"m1", "m2"}] * 2)
-    assert "The image of web of site would be left only on m2" in three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1").stdout
+    (loss,) = json.loads(three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1", "-o", "json").stdout)["losses"]
+    assert [len(image["holders"]) for image in loss["images"]] == [1, 1]
 
     engine(three, "m3", "start")
     three.pull_plug("m1")

@@ -147,16 +147,12 @@ static void print_lost_images(const json_t *images) {
         size_t i;
 
         json_array_foreach(images, i, image) {
-                const char *holder = json_item(json_object_get(image, "holders"), 0);
-                _cleanup_buffer_ Buffer line = BUFFER_INIT;
+                _cleanup_buffer_ Buffer what = BUFFER_INIT;
 
-                fleet_image_describe(image, &line);
-                if (*holder)
-                        (void)buffer_printf(&line, " would be left only on %s", fleet_machine_label(holder).text);
-                else
-                        (void)buffer_append_string(&line, " would be lost: no registry and no other machine has it");
-                if (!string_list_contains(&told, text_of(&line)) && string_list_add(&told, text_of(&line)) >= 0)
-                        printf("The image of %s\n", text_of(&line));
+                fleet_image_describe(image, &what);
+                if (json_array_size(json_object_get(image, "holders")) == 0 && !string_list_contains(&told, text_of(&what)) &&
+                    string_list_add(&told, text_of(&what)) >= 0)
+                        printf("The image of %s would be lost: no registry and no other machine has it\n", text_of(&what));
         }
 }
 
