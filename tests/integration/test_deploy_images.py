@@ -94,6 +94,22 @@ def test_a_rollback_and_a_move_stop_nothing_without_the_image(three: Machines) -
     assert app.home() == other and app.sh("web", "cat /edition") == "second"
 
 
+def test_the_bundle_of_a_deploy_that_has_ended_early_goes_with_the_application(three: Machines) -> None:
+    def bundles() -> list[str]:
+        return [line.split()[0] for line in three.sh("m1", "faering files list --no-legend").splitlines()]
+
+    three.sh("m1", "echo mine >/root/note && faering files add shop.web /root/note")
+    mine = bundles()
+    app = built(three, "shop", **{"x-faering": {"machines": ["m2"]}})
+    app.deploy()
+    engine(three, "m2", "stop")
+    assert "so nothing was stopped" in edition(app, "second").try_deploy().stderr
+    assert len(bundles()) == 3
+    engine(three, "m2", "start")
+    app.app("remove", "--yes")
+    assert bundles() == mine
+
+
 def test_what_a_deploy_has_fetched_goes_with_its_last_application_and_the_users_stays(three: Machines) -> None:
     """m3 serves as the registry: its images are there under names whose registry does not answer."""
     three.sh("m3", BUSYBOX)

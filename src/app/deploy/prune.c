@@ -1,6 +1,7 @@
 /* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
 #include "app/deploy/engine.h"
 #include "app/deploy/images.h"
+#include "app/diff.h"
 #include "base/json.h"
 
 enum {
@@ -40,21 +41,25 @@ static int abandon_oldest(App *app) {
         return 0;
 }
 
+/* 409: some unit still has it. */
+static int remove_bundle(App *app, const char *bundle) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (!target)
+                return app_out_of_memory(app);
+        return app_send(app, &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true}, &answer);
+}
+
 static int remove_version(App *app, unsigned number, const json_t *needed) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_version_ Version *version = NULL;
 
         if (app_check_lock(app) != 0 || app_find_version(app, number, &version) != 0)
                 return UI_FAILED;
-        version_foreach (version, service) {
-                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", service->bundle);
-                const FleetRequest request = {.method = "DELETE", .target = target, .takes_refusals = true};
-
-                /* 409: some unit still has it */
-                if (target && !json_object_get(needed, service->bundle) && app_send(app, &request, &answer) != 0)
+        version_foreach (version, service)
+                if (!json_object_get(needed, service->bundle) && remove_bundle(app, service->bundle) != 0)
                         return UI_FAILED;
-                json_answer_deinit(&answer);
-        }
         return app_request(app, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%u", app->name, number);
 }
 
@@ -80,6 +85,40 @@ static int collect_store(App *app, json_t *needed) {
                         return UI_FAILED;
         head->abandoned.length = 0;
         return app_write_head(app);
+}
+
+/* A user's bundle may have such a name, too, so its content decides. */
+static int remove_if_own(App *app, const char *bundle) {
+        json_auto_t *files = NULL, *container = NULL;
+
+        if (app_read_bundle(app, bundle, &files) != 0)
+                return UI_FAILED;
+        container = app_container_of(files);
+        return str_equals(json_text(container, "application"), app->name) ? remove_bundle(app, bundle) : 0;
+}
+
+/* A deploy seals its bundles before it records its version. If it ends in between, no version names them. */
+static int collect_stray_bundles(App *app, const json_t *needed) {
+        const FleetRequest request = {.method = "GET", .target = "/faering/v1/files", .takes_refusals = true};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const size_t length = strlen(app->name);
+        const json_t *entry;
+        size_t i;
+
+        if (app_send(app, &request, &answer) != 0)
+                return UI_FAILED;
+        json_array_foreach (json_object_get(answer.json, "files"), i, entry) {
+                const char *name = json_text(entry, "name");
+                _cleanup_free_ char *bundle = str_printf("%s@%s", name, json_text(entry, "version"));
+
+                if (!bundle)
+                        return app_out_of_memory(app);
+                if (!str_starts_with(name, app->name) || name[length] != '.' || json_object_get(needed, bundle))
+                        continue;
+                if (app_check_lock(app) != 0 || remove_if_own(app, bundle) != 0)
+                        return UI_FAILED;
+        }
+        return 0;
 }
 
 /* ---- one machine. What is in use answers 409 and stays; nothing here fails the command. ---- */
@@ -212,8 +251,11 @@ int app_sweep_one_offs(App *app) {
 int app_prune(App *app) {
         _cleanup_string_list_ StringList machines = {0};
         json_auto_t *needed = json_object();
-        int code = app_sweep_one_offs(app) ?: collect_store(app, needed) ?: app_list_machines(app, &machines);
+        int code;
 
+        if (app_sweep_one_offs(app) != 0 || collect_store(app, needed) != 0 || collect_stray_bundles(app, needed) != 0)
+                return UI_FAILED;
+        code = app_list_machines(app, &machines);
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
                 _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
 
