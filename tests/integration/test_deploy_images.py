@@ -135,4 +135,5 @@ def test_what_a_deploy_has_fetched_goes_with_its_last_application_and_the_users_
     wait_for("m1 has only the user's", lambda: set(three.sh("m1", TAGS).split()) == {"bb:latest", "localhost:1/wanted:latest"})
     three.up("m2")
     wait_for("m2 has caught up", lambda: three.run("m2", "sh", "-c", "docker images -q && docker ps -aq && echo all").stdout == "all\n")
-    wait_for("m3 has what it had", lambda: set(three.sh("m3", TAGS).split()) == {"bb:latest", *(f"localhost:1/{name}:latest" for name in ("pulled", "base", "wanted"))})
+    wait_for("m3 has what it had",
+             lambda: set(three.sh("m3", TAGS).split()) == {"bb:latest", *(f"localhost:1/{name}:latest" for name in ("pulled", "base", "wanted"))})

@@ -127,7 +127,8 @@ def test_status_names_another_container_that_writes_to_a_volume(three: Machines)
         finally:
             three.sh(home, f"docker rm -f {' '.join(mounts)}")
         assert {one["text"] for one in report["problems"]} == {f"The container second on {home} writes to volume wiki_pages, which an application uses.",
-                                                               f"The container linked on {home} writes to volume /srv/wiki-files/up, which an application uses."}
+                                                               f"The container linked on {home} writes to volume /srv/wiki-files/up, "
+                                                               "which an application uses."}
         assert f"The container saver on {home} can write to a directory that contains volume /srv/wiki-files/up." in report["notes"]
         assert status(three)["ok"]
 
@@ -142,4 +143,5 @@ def test_status_names_a_container_of_dockerd(three: Machines, tmp_path: Path) ->
     with dockerd, Application(three, "old", {"db": service(volumes=[f"{data}:/data"], **{"x-faering": {"machines": ["m1"]}})}) as app:
         app.deploy()
         Docker(dockerd, tmp_path)("run", "-d", "--pull", "never", "--stop-timeout", "0", "--name", "before", "-v", f"{data}:/data", "bb", "sleep", "1000")
-        assert [one["text"] for one in status(three)["problems"]] == [f"The container before of dockerd on m1 writes to volume {data}, which an application uses."]
+        assert [one["text"] for one in status(three)["problems"]] == [
+            f"The container before of dockerd on m1 writes to volume {data}, which an application uses."]

@@ -24,7 +24,8 @@ def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(
         app.deploy()
         wait_until("m1 says that it has the image", lambda: holders(machines) == [{"m1"}])
 
-        machines.sh("m2", "nft 'add table inet held; add chain inet held out { type filter hook output priority 0; }; add rule inet held out tcp dport 2374 reject'")
+        machines.sh("m2", "nft 'add table inet held; add chain inet held out { type filter hook output priority 0; }; "
+                          "add rule inet held out tcp dport 2374 reject'")
         machines.sh("m2", re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
         wait_until("status says why there is no second copy", lambda: "m2 fails to take a copy" in machines.sh("m1", "faering status"))
         left = machines.run("m1", "faering", "cluster", "leave")

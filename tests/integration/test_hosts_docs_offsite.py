@@ -103,7 +103,8 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
     reader.follow("offsite")
     assert new.sh(LOOK) == before
     assert problems(new) == []
-    wait_until("both new machines have the built image", lambda: [set(one["holders"]) for one in json.loads(new.ok("faering", "status", "-o", "json"))["images"]]
+    wait_until("both new machines have the built image",
+               lambda: [set(one["holders"]) for one in json.loads(new.ok("faering", "status", "-o", "json"))["images"]]
                == [{"m3", "m4"}])
     wait_until("no container of restic is left", lambda: new.sh("docker ps -aq -f ancestor=restic/restic:0.18.0") == "")
     assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
