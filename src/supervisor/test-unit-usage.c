@@ -33,6 +33,13 @@ static void test_processor_time_of_a_group(void **state) {
         assert_int_equal(usage_parse_cpu_stat("other_usage_usec 1\n", &usec), -EBADMSG);
 }
 
+static void test_cached_files_of_a_group(void **state) {
+        (void)state;
+        assert_int_equal(usage_parse_cache("anon 1\ninactive_file 4096\nactive_file 2\n"), 4096);
+        assert_int_equal(usage_parse_cache("cache 1\ninactive_file 4096\ntotal_inactive_file 8192\n"), 8192);
+        assert_int_equal(usage_parse_cache("anon 1\n"), 0);
+}
+
 static void assert_folder(const char *path, const char *unit, const char *expected) {
         assert_true(slice_equals(usage_unit_folder(path, unit), slice_from(expected)));
 }
@@ -59,6 +66,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_processor_time_and_pages_of_a_process),
                 cmocka_unit_test(test_processor_time_of_a_group),
+                cmocka_unit_test(test_cached_files_of_a_group),
                 cmocka_unit_test(test_group_below_the_units_counts_for_it),
                 cmocka_unit_test(test_process_that_is_gone_or_shares_our_group),
         };

@@ -37,6 +37,14 @@ int usage_parse_cpu_stat(const char *text, uint64_t *ret_usec) {
         return 0;
 }
 
+/* Version 1 has the figure twice, and only the total includes the groups below. */
+uint64_t usage_parse_cache(const char *text) {
+        const char *at = strstr(text, "\ntotal_inactive_file ") ?: strstr(text, "\ninactive_file ");
+        uint64_t bytes;
+
+        return at && sscanf(at, "%*s %" SCNu64, &bytes) == 1 ? bytes : 0;
+}
+
 Slice usage_unit_folder(const char *path, const char *unit) {
         size_t length = strlen(unit);
 
@@ -114,12 +122,25 @@ static int read_cpu(const char *folder, bool unified, uint64_t *ret) {
         return r < 0 ? r : usage_parse_cpu_stat(text, ret);
 }
 
+/* For no limit, version 2 says "max", and version 1 gives the greatest number of pages. */
+static void read_memory(const char *folder, bool unified, UnitUsage *usage) {
+        _cleanup_free_ char *path = str_printf("%s/memory.stat", folder), *text = NULL;
+        uint64_t limit;
+
+        if (read_number(folder, unified ? "memory.current" : "memory.usage_in_bytes", &usage->memory) < 0)
+                return;
+        if (path && read_text(path, TEXT_MAX, &text) >= 0 && usage_parse_cache(text) < usage->memory)
+                usage->cache = usage_parse_cache(text);
+        if (read_number(folder, unified ? "memory.max" : "memory.limit_in_bytes", &limit) >= 0 && limit < INT64_MAX / 2)
+                usage->limit = limit;
+}
+
 /* What the kernel counts for the group. */
 static void read_counters(const char *folder, bool unified, CgroupPart part, UnitUsage *usage) {
         if (part == CGROUP_CPU || unified)
                 (void)read_cpu(folder, unified, &usage->cpu);
         if (part == CGROUP_MEMORY || unified)
-                (void)read_number(folder, unified ? "memory.current" : "memory.usage_in_bytes", &usage->memory);
+                read_memory(folder, unified, usage);
 }
 
 /* Over its processes: those that have ended are not in it, unless another has waited for them. */
@@ -159,7 +180,7 @@ static void read_processes(char *folder, bool unified, UnitUsage *usage) {
 }
 
 int usage_read(const UsageReader *reader, const char *unit, pid_t main_pid, UnitUsage *ret) {
-        UnitUsage usage = {UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN};
+        UnitUsage usage = UNIT_USAGE_NONE;
         _cleanup_cgroup_places_ CgroupPlaces places = {0};
         _cleanup_free_ char *tracking = NULL, *unified = NULL;
         char path[64];

@@ -11,7 +11,11 @@ typedef struct UnitUsage {
         uint64_t cpu;    /* microseconds since the group was made */
         uint64_t memory; /* bytes */
         uint64_t tasks;  /* processes */
+        uint64_t cache;  /* the part of `memory` that is files which were not used lately; 0 if that is not known */
+        uint64_t limit;  /* of `memory`; 0: there is none */
 } UnitUsage;
+
+#define UNIT_USAGE_NONE ((UnitUsage){.cpu = UNIT_USAGE_UNKNOWN, .memory = UNIT_USAGE_UNKNOWN, .tasks = UNIT_USAGE_UNKNOWN})
 
 /* Where groups are, and which is the asking program's own: read once for any number of units. */
 typedef struct UsageReader {
@@ -34,3 +38,6 @@ int usage_parse_stat(const char *text, uint64_t *ret_ticks, uint64_t *ret_pages)
 
 /* Of a cgroup's cpu.stat. -EBADMSG. Pure. */
 int usage_parse_cpu_stat(const char *text, uint64_t *ret_usec);
+
+/* The inactive files of a cgroup's memory.stat, of either version, in bytes; 0 if it has none. Pure. */
+uint64_t usage_parse_cache(const char *text);
