@@ -17,7 +17,7 @@ static void begin(FleetClient *client, const char *resource, const char *machine
                 json_request_begin(request, client->http, &spec);
 }
 
-json_t *fleet_ask_machines(FleetClient *client, const char *resource, const json_t *machines) {
+json_t *fleet_survey_machines(FleetClient *client, const char *resource, const json_t *machines, json_t *failures) {
         _cleanup_free_ JsonRequest *requests = calloc(json_array_size(machines) + 1, sizeof(*requests));
         json_t *answers = json_object();
         const json_t *machine;
@@ -31,7 +31,14 @@ json_t *fleet_ask_machines(FleetClient *client, const char *resource, const json
         json_array_foreach (machines, i, machine) {
                 if (json_request_await(&requests[i], &client->loop) == 0 && requests[i].status == 200)
                         (void)json_object_set(answers, json_text(machine, "id"), requests[i].json);
+                else if (failures && json_flag(machine, "present"))
+                        (void)json_object_set_new(failures, json_text(machine, "id"),
+                                                  json_string(requests[i].error.text) ?: json_string("no answer"));
                 json_request_deinit(&requests[i]);
         }
         return answers;
+}
+
+json_t *fleet_ask_machines(FleetClient *client, const char *resource, const json_t *machines) {
+        return fleet_survey_machines(client, resource, machines, NULL);
 }
