@@ -36,7 +36,7 @@ typedef struct Reader {
         const char *name;
         uint64_t limit;
         time_t since;
-        bool as_json, has_warned;
+        bool as_json, no_routine, has_warned;
         long long cursor;
         json_t *epoch;  /* of the store, for which the cursor counts; NULL: not known */
         time_t reached; /* the time of the newest event that was printed, or at which the reading began */
@@ -74,9 +74,9 @@ static int ask(Reader *reader, const char *target, JsonAnswer *answer, Error *er
 static char *make_target(const Reader *reader) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
-        (void)buffer_printf(&target, "/faering/v1/events?limit=%llu&since=%lld&after=%lld&name=",
+        (void)buffer_printf(&target, "/faering/v1/events?limit=%llu&since=%lld&after=%lld&routine=%d&name=",
                             (unsigned long long)min_of(reader->limit, (uint64_t)UINT32_MAX), (long long)reader->since,
-                            reader->cursor);
+                            reader->cursor, !reader->no_routine);
         (void)url_encode(&target, URL_SEGMENT, slice_from(reader->name));
         if (buffer_string(&target))
                 return buffer_steal_string(&target, NULL);
@@ -203,6 +203,7 @@ static int run(void *group, VerbCall *call) {
                 {"lines", 'n', OPTION_U64, "N", NULL, "show only the last N (default: 50, unless --since is given)",
                  &reader.limit, NULL},
                 {"follow", 'f', OPTION_SWITCH, NULL, NULL, "go on printing new events", &follows, NULL},
+                {"no-routine", 0, OPTION_SWITCH, NULL, NULL, "leave out scheduled copies", &reader.no_routine, NULL},
                 VERB_FORM_OPTION(reader.as_json),
                 {0},
         };
