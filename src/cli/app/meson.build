@@ -12,6 +12,7 @@ cli_sources += files(
   'remove.c',
   'run.c',
   'switch.c',
+  'top.c',
   'verbs.c',
   'versions.c',
 )

@@ -4,6 +4,7 @@
 const Verb app_verbs[] = {
         {"list", "", "list the applications", app_verb_list, "list", 0},
         {"ps", "APP", "list the instances of an application's services", app_verb_ps, "ps shop", 0},
+        {"top", "[APP]", "show the processor time and memory that services use", app_verb_top, "top shop", 0},
         {"logs", "APP [SERVICE…]", "show what the services have written", app_verb_logs, "logs shop web -f", 0},
         {"exec", "APP SERVICE -- COMMAND…", "run a command in a service's container", app_verb_exec,
          "exec shop db -- psql", VERB_PASSES_REST},

@@ -27,4 +27,5 @@ VerbRun app_verb_run;
 VerbRun app_verb_scale;
 VerbRun app_verb_start;
 VerbRun app_verb_stop;
+VerbRun app_verb_top;
 VerbRun app_verb_versions;

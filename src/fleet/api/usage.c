@@ -14,6 +14,7 @@ typedef struct SurveyUnit {
         char *name;
         char active[SUPERVISOR_WORD_MAX];
         UnitUsage usage;
+        UnitUsage inside; /* of its containers alone, and without their cached files, as "docker stats" counts */
         size_t containers;
         ContainerLook *look; /* under way */
 } SurveyUnit;
@@ -47,15 +48,25 @@ static void write_known(JsonWriter *json, const char *key, uint64_t value) {
                 json_field_u64(json, key, value);
 }
 
+static void write_usage(JsonWriter *json, const UnitUsage *usage) {
+        write_known(json, "cpuUsec", usage->cpu);
+        write_known(json, "memory", usage->memory);
+        write_known(json, "tasks", usage->tasks);
+}
+
 static void write_unit(JsonWriter *json, const SurveyUnit *unit) {
         json_begin_object(json);
         json_field_string(json, "unit", unit->name);
         json_field_string(json, "active", unit->active);
-        write_known(json, "cpuUsec", unit->usage.cpu);
-        write_known(json, "memory", unit->usage.memory);
-        write_known(json, "tasks", unit->usage.tasks);
-        if (unit->containers > 0)
+        write_usage(json, &unit->usage);
+        if (unit->containers > 0) {
                 json_field_u64(json, "containers", unit->containers);
+                json_field_object(json, "container");
+                write_usage(json, &unit->inside);
+                if (unit->containers == 1 && unit->inside.limit > 0)
+                        json_field_u64(json, "memoryLimit", unit->inside.limit);
+                json_end_object(json);
+        }
         json_end_object(json);
 }
 
@@ -161,6 +172,12 @@ static void add_known(uint64_t *sum, uint64_t more) {
                 *sum = *sum == UNIT_USAGE_UNKNOWN ? more : *sum + more;
 }
 
+static void add_usage(UnitUsage *sum, const UnitUsage *more) {
+        add_known(&sum->cpu, more->cpu);
+        add_known(&sum->memory, more->memory);
+        add_known(&sum->tasks, more->tasks);
+}
+
 static void on_containers(void *userdata, const UnitContainer *containers, size_t count) {
         SurveyUnit *unit = userdata;
 
@@ -175,9 +192,10 @@ static void on_containers(void *userdata, const UnitContainer *containers, size_
                     usage_read(&unit->survey->reader, containers[i].id, containers[i].pid, &usage) < 0)
                         continue;
                 unit->containers++;
-                add_known(&unit->usage.cpu, usage.cpu);
-                add_known(&unit->usage.memory, usage.memory);
-                add_known(&unit->usage.tasks, usage.tasks);
+                add_usage(&unit->usage, &usage);
+                usage.memory -= usage.cache;
+                add_usage(&unit->inside, &usage);
+                unit->inside.limit = usage.limit;
         }
         if (--unit->survey->looks == 0)
                 survey_answer(unit->survey);
@@ -189,7 +207,7 @@ static void survey_add(Survey *survey, const char *name) {
 
         if (supervisor_state(survey->api->supervisor, name, &state) < 0)
                 return;
-        *unit = (SurveyUnit){.survey = survey, .name = strdup(name), .usage = {UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN}};
+        *unit = (SurveyUnit){.survey = survey, .name = strdup(name), .usage = UNIT_USAGE_NONE, .inside = UNIT_USAGE_NONE};
         if (!unit->name)
                 return;
         survey->length++;
