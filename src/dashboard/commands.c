@@ -19,7 +19,10 @@ static const Row rows[] = {
         {"dashboard --feed=cluster", "", 0, 0, false},
         {"dashboard --feed=usage", "", 1, PAGE_ARGUMENTS_MAX, false},
         {"events", JSON " -n 200", 0, 1, false},
+        {"events --no-routine", JSON " -n 200", 0, 1, false},
+        {"offsite show", JSON, 0, 0, false},
         {"app ps", JSON, 1, 1, false},
+        {"app top", JSON " --rounds=0", 0, 1, false},
         {"app versions", JSON, 1, 1, false},
         {"app diff", JSON, 3, 3, false},
         {"app logs", LOGS, 1, 2, false},
@@ -44,12 +47,14 @@ void page_command_deinit(PageCommand *command) {
         string_list_deinit(&command->shown);
 }
 
-/* With a slash, "fleet start" would read a file of this computer. */
-static bool is_name(const char *text) {
+/* With a slash, "fleet start" would read a file of this computer. Only events are asked for volumes, which may be paths. */
+static bool is_name(const Row *row, const char *text) {
+        const bool takes_paths = str_starts_with(row->name, "events");
+
         if (!text || !*text || strlen(text) > PAGE_ARGUMENT_LENGTH_MAX)
                 return false;
         for (; *text; text++)
-                if ((unsigned char)*text < ' ' || *text == 0x7f || *text == '/')
+                if ((unsigned char)*text < ' ' || *text == 0x7f || (*text == '/' && !takes_paths))
                         return false;
         return true;
 }
@@ -99,7 +104,7 @@ int page_command_parse(Slice body, bool is_read_only, PageCommand *command, Erro
         if (json_array_size(arguments) < row->least || json_array_size(arguments) > row->most)
                 return error_set(error, -EINVAL, "\"%s\" takes %zu to %zu arguments", name, row->least, row->most);
         json_array_foreach (arguments, i, argument)
-                if (!is_name(json_string_value(argument)))
+                if (!is_name(row, json_string_value(argument)))
                         return error_set(error, -EINVAL,
                                          "a name has 1 to %d bytes, and neither a slash nor a control character",
                                          PAGE_ARGUMENT_LENGTH_MAX);

@@ -34,7 +34,7 @@ static const struct {
         {"fleet", "/faering/v1/overview?units=true", 200},
         {"volumes", "/faering/v1/volumes", 400},
         {"network", "/faering/v1/network", 400},
-        {"events", "/faering/v1/events?limit=6&routine=0", 400},
+        {"events", "/faering/v1/events?limit=30&routine=0", 400},
         {"heads", "/faering/v1/applications", 400},
         {"entrance", "/faering/v1/entrance", 700},
         {"losses", "/faering/v1/whatif/any-1?only=homeless", 700},
@@ -257,14 +257,19 @@ static void on_resource(HttpCall *call, int r, const Error *error) {
         Reader *reader = http_call_userdata(call);
         Feed *feed = reader->feed;
         const size_t index = (size_t)(reader - feed->readers);
+        bool needs_survey = false;
 
         reader->call = NULL;
         (void)uv_timer_start(&reader->rest, on_rested, resources[index].rest_msec, 0);
-        if (index > 0)
+        if (str_equals(resources[index].fact, "volumes"))
+                needs_survey = view_take_volumes(feed->facts, answer);
+        else if (index > 0)
                 (void)json_object_set(feed->facts, resources[index].fact, answer);
         else if (!answer)
                 fail(feed, r < 0 ? error->text : "faering-fleet gives no overview");
-        else if (view_take_overview(feed->facts, answer))
+        else
+                needs_survey = view_take_overview(feed->facts, answer);
+        if (needs_survey)
                 start_survey(feed);
         feed->has_overview |= index == 0;
         if (str_equals(resources[index].fact, "heads"))

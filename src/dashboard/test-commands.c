@@ -49,6 +49,11 @@ static void test_a_name_never_becomes_an_option_or_two_words(void **state) {
               "app|stop|--|a b|--context=x", true);
 }
 
+static void test_events_take_the_path_of_a_volume(void **state) {
+        (void)state;
+        assert_int_equal(parse(JSON({"command" : "events", "arguments" : ["/srv/my notes"]}), true), 0);
+}
+
 static void test_read_only_refuses_actions_and_their_plans(void **state) {
         (void)state;
         assert_int_equal(parse(JSON({"command" : "fleet stop", "arguments" : ["a"]}), true), -EPERM);
@@ -81,6 +86,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_plan_is_a_dry_run_that_shows_the_real_command),
                 cmocka_unit_test(test_a_name_never_becomes_an_option_or_two_words),
+                cmocka_unit_test(test_events_take_the_path_of_a_volume),
                 cmocka_unit_test(test_read_only_refuses_actions_and_their_plans),
                 cmocka_unit_test(test_everything_else_is_refused),
         };

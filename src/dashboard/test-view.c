@@ -84,11 +84,22 @@ static void test_a_removed_application_is_left_out(void **state) {
         assert_int_equal(json_array_size(json_object_get(view, "applications")), 0);
 }
 
+static void test_the_first_volume_of_a_machine_asks_for_a_survey(void **state) {
+        json_auto_t *facts = json_object(), *none = json_pack("{s:[]}", "volumes");
+        json_auto_t *one = json_pack("{s:[{s:s, s:s}]}", "volumes", "name", "rows", "machine", "a");
+
+        (void)state;
+        assert_false(view_take_volumes(facts, none));
+        assert_true(view_take_volumes(facts, one));
+        assert_false(view_take_volumes(facts, one));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_an_old_survey_does_not_contradict_fleet),
                 cmocka_unit_test(test_a_machine_that_only_the_survey_missed_is_asked_again),
                 cmocka_unit_test(test_a_version_that_the_store_has_lost_is_asked_for_once),
+                cmocka_unit_test(test_the_first_volume_of_a_machine_asks_for_a_survey),
                 cmocka_unit_test(test_a_newer_format_is_named_and_not_read),
                 cmocka_unit_test(test_a_removed_application_is_left_out),
         };

@@ -39,14 +39,27 @@ bool view_take_overview(json_t *facts, json_t *overview) {
         return is_outdated;
 }
 
+bool view_take_volumes(json_t *facts, json_t *volumes) {
+        const json_t *before = member_of(facts, "volumes", "volumes"), *volume;
+        bool has_new_home = false;
+        size_t i;
+
+        json_array_foreach (json_object_get(volumes, "volumes"), i, volume)
+                has_new_home |= before && *json_text(volume, "machine") &&
+                                !json_find(before, "machine", json_text(volume, "machine"));
+        (void)json_object_set(facts, "volumes", volumes);
+        return has_new_home;
+}
+
 bool view_has_silent_problem(const json_t *facts, const json_t *view) {
-        static const char kinds[] =
-                "no-majority daemon tunnel network unfinished entrance certificate backup offsite notify";
+        static const char announced[] =
+                "machine-down no-margin disk-full home-away copy transfer failed crashing ended "
+                "unhealthy unplaced waiting held mixed-versions";
         const json_t *problem, *machine;
         size_t i;
 
         json_array_foreach (member_of(view, "report", "problems"), i, problem)
-                if (slice_find_word(slice_from(kinds), ' ', slice_from(json_text(problem, "kind"))) >= 0)
+                if (slice_find_word(slice_from(announced), ' ', slice_from(json_text(problem, "kind"))) < 0)
                         return true;
         /* A machine that answers again before its registration has expired was never gone for fleet. */
         json_array_foreach (member_of(view, "report", "machines"), i, machine)
@@ -136,6 +149,43 @@ static json_t *list_applications(const json_t *facts) {
         return take_ptr(list);
 }
 
+/* ---- volumes ---- */
+
+/* The ages are left out, so that the page gets the list again only when it has changed. */
+static json_t *list_copies(const json_t *volume) {
+        json_auto_t *rows = json_array();
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy) {
+                json_t *bytes = json_object_get(json_object_get(copy, "sizes"), json_text(volume, "name"));
+                json_t *row = json_pack("{s:s, s:I, s:s, s:s, s:b, s:s, s:O*}", "id", json_text(copy, "id"), "at",
+                                        json_int(copy, "at"), "machine", json_text(copy, "machine"), "hostname",
+                                        json_text(copy, "hostname"), "present", json_flag(copy, "present"), "reason",
+                                        json_text(copy, "reason"), "bytes", bytes);
+
+                if (json_array_append_new(rows, row) < 0)
+                        return NULL;
+        }
+        return take_ptr(rows);
+}
+
+static json_t *list_volumes(const json_t *facts) {
+        json_auto_t *rows = json_array();
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (member_of(facts, "volumes", "volumes"), i, volume) {
+                json_t *row = json_pack("{s:s, s:s, s:I, s:s, s:o}", "name", json_text(volume, "name"), "why",
+                                        json_text(volume, "why"), "copyEverySec", json_int(volume, "copyEverySec"),
+                                        "copyProblem", json_text(volume, "copyProblem"), "copies", list_copies(volume));
+
+                if (json_array_append_new(rows, row) < 0)
+                        return NULL;
+        }
+        return take_ptr(rows);
+}
+
 /* ---- the view ---- */
 
 /* Without a majority, fleet goes on saying that a dead machine's units run. */
@@ -166,7 +216,8 @@ json_t *view_make(const json_t *facts) {
 
                 (void)json_object_set(item, "users", json_object_get(volume, "users"));
         }
-        return json_pack("{s:O, s:O*, s:O*, s:O*, s:o*}", "report", report, "units", units, "losses", losses,
+        return json_pack("{s:O, s:O*, s:O*, s:O*, s:o*, s:o*}", "report", report, "units", units, "losses", losses,
                          "lastEvent", member_of(facts, "events", "cursor"), "applications",
-                         json_object_get(facts, "heads") ? list_applications(facts) : NULL);
+                         json_object_get(facts, "heads") ? list_applications(facts) : NULL, "volumes",
+                         json_object_get(facts, "volumes") ? list_volumes(facts) : NULL);
 }

@@ -19,6 +19,9 @@ bool view_has_silent_problem(const json_t *facts, const json_t *view);
  */
 bool view_take_overview(json_t *facts, json_t *overview);
 
+/* The same for the volumes, which may be NULL. A machine that has got its first one was not asked who writes to it. */
+bool view_take_volumes(json_t *facts, json_t *volumes);
+
 /* "APP@N" of a version that the facts lack, or NULL. The caller frees it. */
 char *view_find_missing_version(const json_t *facts);
 
