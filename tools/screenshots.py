@@ -58,9 +58,10 @@ def photograph(browser: Browser, folder: Path | None, name: str, whole: bool = T
 def tour(browser: Browser, folder: Path) -> None:
     browser.visit("machines")
     browser.wait("document.querySelector('.graph .line').getAttribute('d').split(' ').length > 10")
-    for route in ("machines", "machines/m2", "", "applications", "units", "units/shop-db@1.service", "events", "logs", "applications/shop"):
+    for route in ("machines", "machines/m2", "", "applications", "volumes", "volumes/shop_rows", "units", "units/shop-db@1.service", "events", "logs",
+                  "applications/shop"):
         browser.visit(route)
-        browser.sees({"logs": "GET", "applications/shop": "local CA"}.get(route, "."))
+        browser.sees({"logs": "GET", "applications": "MiB|KiB", "applications/shop": "Memory.*local CA"}.get(route, "."))
         photograph(browser, folder, route.partition("/")[0].removesuffix("s") if "/" in route else route or "overview")
     browser.use("Roll back shop to version 1")
     browser.sees("faering app rollback", "dialog")

@@ -8,9 +8,11 @@ import {eventsCard} from './events.js';
 import {ago} from './format.js';
 import {attentionCard} from './overview.js';
 import {badge, card, empty, firstOf, heading, link, machineLinks, muted, notFound, remark, route, sentence, table} from './parts.js';
-import {query, state, view} from './state.js';
+import {restartNote, sampleServices, serviceGauges} from './service-usage.js';
+import {query, view} from './state.js';
 import {unitBadge, unitTable} from './units.js';
 import {versionCards} from './versions.js';
+import {volumeTable} from './volumes.js';
 
 /**
  * A row of "faering app ps".
@@ -30,6 +32,16 @@ function port(unit, text) {
 }
 
 /**
+ * @param {Unit} unit
+ * @param {string[]} ports
+ */
+function instanceRow(unit, ports) {
+  const note = [unit.why || (unit.since > 0 && `started ${ago(unit.since)}`), restartNote(unit)].filter(Boolean).join(' · ');
+  return h('li', {key: unit.name}, link('units', unit.name), h('span', null, unitBadge(unit)), h('span', null, machineLinks(unit.machines)),
+    h('span', null, ports.map(text => port(unit, text)), muted(sentence(note))), h('div', null, serviceGauges(unit)));
+}
+
+/**
  * @param {Application} application
  * @param {Service} service
  * @param {Row[]} rows
@@ -45,10 +57,7 @@ function serviceBlock(application, service, rows) {
       h('div.tools', null, h('a.button', {href: route('logs', 'application', ...names), 'aria-label': `Logs of ${service.name}`}, 'Logs'),
         actionButton('Scale', service.name, 'app scale', names, service.replicas), runButtons('app', names, units))),
     units.length === 0 ? muted('It has no instances.') : firstOf(`instances ${service.name}`, units, 6, some => h('ul.instances', null,
-      some.map(unit => h('li', {key: unit.name}, link('units', unit.name), h('span', null, unitBadge(unit)),
-        h('span', null, machineLinks(unit.machines)),
-        h('span', null, (rows.find(row => row.unit === unit.name)?.ports ?? service.ports ?? []).map(text => port(unit, text)),
-          muted(unit.why ? sentence(unit.why) : unit.since > 0 && `started ${ago(unit.since)}`)))))));
+      some.map(unit => instanceRow(unit, rows.find(row => row.unit === unit.name)?.ports ?? service.ports ?? [])))));
 }
 
 /**
@@ -65,28 +74,6 @@ function publishedCard(application, rows) {
     Certificate: row => row.certificate,
     Note: row => row.problem,
   }));
-}
-
-/** @param {Volume} volume */
-function lastCopy({copy, copyState}) {
-  const isLate = copyState === 'overdue' && [' ', badge('overdue')];
-  if (copy) return [`${ago(state.agesTime / 1000 - copy.ageSec)} on `, link('machines', copy.machine), isLate];
-  return [copyState === 'pending' ? badge('pending') : badge(copyState === 'local' ? 'only on its own machine' : 'no copy', 'warn'), isLate];
-}
-
-/** @param {Volume[]} volumes */
-function volumeTable(volumes) {
-  if (volumes.length === 0) return empty('This application keeps no data.');
-  return [
-    table(volumes, volume => volume.name, {
-      Volume: volume => volume.name,
-      State: volume => badge(volume.state),
-      Machine: volume => link('machines', volume.machine),
-      'Last copy': lastCopy,
-    }),
-    volumes.every(volume => volume.copyState === 'none')
-      && h('p.footnote', null, sentence('"faering deploy --copy-every 1h" keeps copies on another machine.')),
-  ];
 }
 
 /** @param {Application} application */
@@ -111,9 +98,10 @@ export function applicationPage(name) {
       [h('a.button', {href: route('logs', 'application', name)}, 'Logs'), runButtons('app', [name], units)], badge(conditionOf(units))),
     warning && h('div.card', null, warning),
     attentionCard(view.report.problems.filter(problem => parts.has(problem.subject))),
+    sampleServices([name]),
     card('Services', services.length > 0
       ? [dependencyGraph(application), services.map(service => serviceBlock(application, service, rows))] : unitTable(units, 15)),
-    h('div.columns', null, publishedCard(application, rows), card('Volumes', volumeTable(volumes))),
+    h('div.columns', null, publishedCard(application, rows), card('Volumes', volumes.length > 0 ? volumeTable(volumes, true) : empty('This application keeps no data.'))),
     versionCards(application),
     eventsCard(name),
   ];

@@ -3,6 +3,7 @@
 import {h} from './dom.js';
 import {ago, compareNames, count} from './format.js';
 import {badge, filtered, filterField, firstOf, heading, link, machineLinks, muted, noUnits, severity, table} from './parts.js';
+import {restartsOf, sampleServices, total} from './service-usage.js';
 import {machineOf, state, view} from './state.js';
 
 const INSTANCES_MAX = 1000; // Higher numbers belong to "faering app run".
@@ -92,8 +93,9 @@ function linksOf(application) {
 /**
  * @param {Application[]} applications
  * @param {number} most
+ * @param {boolean} [hasUsage]
  */
-export function applicationTable(applications, most) {
+export function applicationTable(applications, most, hasUsage) {
   if (applications.length === 0) {
     return noUnits(state.inputs.filter ? 'No application matches the filter.' : 'Nothing is deployed yet. "faering deploy" runs a Compose file.');
   }
@@ -103,6 +105,9 @@ export function applicationTable(applications, most) {
     Application: row => link('applications', row.name),
     State: row => badge(conditionOf(row.units)),
     Ready: row => readiness(row.units),
+    Restarts: row => restartsOf(row.units) || null,
+    CPU: row => hasUsage && total(row.units, 'cpuPercent'),
+    Memory: row => hasUsage && total(row.units, 'memory'),
     Version: row => row.pending ? `changing to ${row.pending}` : row.version > 0 && [row.version, row.time > 0 && muted(` · ${ago(row.time)}`)],
     Machines: row => machineLinks(row.units.flatMap(unit => unit.machines)),
     Links: linksOf,
@@ -113,6 +118,7 @@ export function applicationsPage() {
   const all = listApplications();
   return [
     heading('Applications', all.length > 0 && `${count(all.length, 'application')}. Those in trouble come first.`, filterField('Filter applications')),
-    h('div.card', null, applicationTable(filtered(all, application => application.name), Infinity)),
+    all.length > 0 && sampleServices([]),
+    h('div.card', null, applicationTable(filtered(all, application => application.name), Infinity, true)),
   ];
 }

@@ -27,6 +27,21 @@ export function span(seconds) {
   return seconds < 72 * 3600 ? `${Math.floor(seconds / 3600)} hours` : `${Math.floor(seconds / 86400)} days`;
 }
 
+/**
+ * A setting, without rounding.
+ * @param {number} seconds
+ */
+export function interval(seconds) {
+  const [length, unit] = /** @type {[number, string][]} */ ([[86400, 'day'], [3600, 'hour'], [60, 'minute']])
+    .find(([one]) => seconds % one === 0) ?? [1, 'second'];
+  return count(seconds / length, unit);
+}
+
+/** @param {number} seconds */
+export function every(seconds) {
+  return `every ${interval(seconds).replace(/^1 /, '')}`;
+}
+
 /** @param {number} time seconds since 1970 */
 export function ago(time) {
   const seconds = Date.now() / 1000 - time;

@@ -15,6 +15,7 @@ import {badge, empty, heading, loading, muted, remark, route, sentence} from './
 import {beginDrawing, followCluster, redraw, state, view} from './state.js';
 import {unitPage} from './unit.js';
 import {unitsPage} from './units.js';
+import {volumePage, volumesPage} from './volumes.js';
 
 const AGES_MS = 30000; // Texts such as "3 min ago" are drawn again so often. That asks nobody.
 
@@ -23,6 +24,7 @@ const PAGES = [
   {path: '', title: 'Overview', draw: overviewPage},
   {path: 'machines', title: 'Machines', draw: name => name ? machinePage(name) : machinesPage()},
   {path: 'applications', title: 'Applications', draw: name => name ? applicationPage(name) : applicationsPage()},
+  {path: 'volumes', title: 'Volumes', draw: name => name ? volumePage(name) : volumesPage()},
   {path: 'units', title: 'Units', draw: name => name ? unitPage(name) : unitsPage()},
   {path: 'logs', title: 'Logs', draw: logsPage},
   {path: 'events', title: 'Events', draw: eventsPage},

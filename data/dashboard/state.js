@@ -114,7 +114,7 @@ export function isLive() {
 export function query(command, names, revision = state.revision) {
   /** @type {Answer<any> & {signal: AbortSignal, isBusy?: boolean, revision?: unknown}} */
   const job = need([command, ...names], signal => ({error: '', signal}));
-  const hasLines = command === 'events'; // It prints an object a line, and needs no majority.
+  const hasLines = command.startsWith('events'); // It prints an object a line, and needs no majority.
   if (state.lost || (!isLive() && !hasLines)) return {value: job.value, error: job.value ? '' : NOT_KNOWN};
   if (job.isBusy || job.revision === (job.error ? state.revision : revision)) return job;
 

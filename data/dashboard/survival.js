@@ -20,8 +20,8 @@ function costOf(machine, losses) {
   const costs = [
     holdsMajority(machine) && 'The cluster would have no majority, so no unit would move. ',
     stuck.length > 0 && !holdsMajority(machine) && [commas(stuck.map(row => link('units', row.unit)), 3), ' would not move. '],
-    stuck.length > 0 && copied.length > 0 && ['You could recover ', commas(copied.map(volume => volume.name), 3), ' from a copy. '],
-    bare.length > 0 && ['No other machine has a copy of ', commas(bare.map(volume => volume.name), 3), '.'],
+    stuck.length > 0 && copied.length > 0 && ['You could recover ', commas(copied.map(volume => link('volumes', volume.name)), 3), ' from a copy. '],
+    bare.length > 0 && ['No other machine has a copy of ', commas(bare.map(volume => link('volumes', volume.name)), 3), '.'],
   ];
   return costs.some(Boolean) && remark(holdsMajority(machine) ? 'bad' : 'warn', ['If ', link('machines', machine.name), ' is lost'], costs);
 }
@@ -32,9 +32,12 @@ function verdict() {
   if (!losses || !view.surveyed) return loading();
   const machines = report.machines.filter(machine => machine.state !== 'down');
   const costs = machines.map(machine => costOf(machine, losses)).filter(Boolean);
+  const members = report.machines.filter(machine => machine.role !== 'worker').length;
   const safe = `${report.cluster.voters > 0 ? 'The majority holds, and each' : 'Each'} unit fits on another machine.`;
   return [
     firstOf('losses', costs, 3, some => some),
+    report.cluster.voters > 0 && members < 3 && remark('idle', `With ${members === 2 ? 'a third machine' : 'two more machines'}, all three would vote.`,
+      'The cluster would then keep its majority when any one fails, and move units by itself. Workers do not count.'),
     costs.length < machines.length && remark('good', `The cluster survives the loss of any ${costs.length > 0 ? 'other' : 'one'} machine.`, safe),
   ];
 }

@@ -1,6 +1,6 @@
 // The shapes of what the commands print. docs/status.md describes the report, and docs/events.md an event.
 
-/** @typedef {{kind: string, subject: string, text: string, next: string}} Problem */
+/** @typedef {{kind: string, subject: string, text: string, next: string, part?: string}} Problem */
 /** @typedef {{path: string, free: number, size: number, nearlyFull: boolean}} Disk */
 /**
  * @typedef {{name: string, id: string, address: string, role: string, state: string, version: ?string,
@@ -10,6 +10,8 @@
  * @typedef {{name: string, machine: string, state: string, copyState: string, users: string[],
  *   copy: ?{machine: string, ageSec: number}}} Volume
  */
+/** @typedef {{id: string, at: number, machine: string, hostname: string, present: boolean, reason: string, bytes?: number}} Copy */
+/** @typedef {{name: string, why: string, copyEverySec: number, copyProblem: string, copies: Copy[]}} VolumeDetails */
 /**
  * @typedef {{cluster: {name: string, majority: boolean, voters: number, votersAnswering: number}, problems: Problem[],
  *   notes: string[], machines: Machine[], volumes: Volume[], events: ClusterEvent[], unitsCurrent: boolean}} Report
@@ -17,7 +19,7 @@
 /**
  * `machines` has IDs. `since` is in seconds since 1970, or 0.
  * @typedef {{name: string, condition: string, why: string, health: string, since: number, global: boolean,
- *   application: string, machines: string[]}} Unit
+ *   application: string, machines: string[], restarts?: number, lastFailure?: string}} Unit
  */
 /**
  * @typedef {{name: string, kind: string, image: string, template: string, replicas: number, schedule?: string,
@@ -29,10 +31,10 @@
  * @typedef {{machines: string[], homeless: number, units: {unit: string, from?: string, to?: string, why: string, homeless: boolean}[],
  *   volumes?: {name: string, loses: string, copy: ?{machine: string, ageSec: number}}[]}} Loss
  */
-/** @typedef {{id: string, time: number, type: string, subject: string, action: string, text: string, by: string}} ClusterEvent */
+/** @typedef {{id: string, time: number, type: string, subject: string, action: string, text: string, reason: string, by: string}} ClusterEvent */
 /**
  * What the feed prints. `change` counts fleet's changes, and `surveyed` says whether the machines themselves were asked yet.
- * @typedef {{report: Report, units: Unit[], applications?: Application[], losses?: Loss[], lastEvent?: number,
+ * @typedef {{report: Report, units: Unit[], applications?: Application[], volumes?: VolumeDetails[], losses?: Loss[], lastEvent?: number,
  *   change: number, surveyed: boolean}} View
  */
 /** @typedef {{place: string, readOnly: boolean, forwards?: {hostPort: number, address: string, port: number}[]}} About */

@@ -6,6 +6,7 @@ import {eventsCard} from './events.js';
 import {ago, compareNames, count} from './format.js';
 import {badge, card, empty, firstOf, heading, link, machineLink, muted, notFound, remark, route, sentence, table, toneOf, whenKnown}
   from './parts.js';
+import {restartNote} from './service-usage.js';
 import {machineOf, query, view} from './state.js';
 import {unitBadge} from './units.js';
 
@@ -70,7 +71,7 @@ export function unitPage(name) {
   const status = query('fleet status', [name]);
   return [
     heading(name, [unit.global ? 'Global unit' : 'Unit', unit.application && [' of ', link('applications', unit.application)],
-      unit.since > 0 && ` · started ${ago(unit.since)}`],
+      unit.since > 0 && ` · started ${ago(unit.since)}`, restartNote(unit) && ` · ${restartNote(unit)}`],
     [h('a.button', {href: route('logs', 'unit', name)}, 'Logs'), runButtons('fleet', [name], [unit])], unitBadge(unit)),
     unit.why && h('div.card', null, remark(toneOf(unit.condition), sentence(unit.why))),
     h('div.columns', null,

@@ -36,7 +36,8 @@ export function unitTable(units, most) {
     Machine: unit => machineLinks(unit.machines),
     Application: unit => unit.application && link('applications', unit.application),
     Started: unit => unit.since > 0 && muted(ago(unit.since)),
-    Note: unit => unit.why && muted(sentence(unit.why)),
+    Restarts: unit => unit.restarts || null,
+    Note: unit => unit.why ? muted(sentence(unit.why)) : unit.lastFailure && muted('last failure: ', sentence(unit.lastFailure)),
   }));
 }
 

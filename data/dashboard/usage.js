@@ -1,14 +1,10 @@
-// CPU, memory and disk of the machines. They are sampled only while a page shows them, and only the page keeps the samples.
+// CPU, memory and disk of the machines. They are sampled only while a page shows them.
 
 import {h} from './dom.js';
 import {bytes, count} from './format.js';
+import {graph, History} from './graph.js';
 import {empty, muted} from './parts.js';
-import {follow, redraw, state} from './state.js';
-
-const WINDOW_LEAST_MS = 20000;
-const WINDOW_MOST_MS = 300000;
-const GAP_MS = 7000; // after a longer gap, a graph begins anew
-const DRAW_MS = 100; // the answers of all machines are drawn together
+import {follow, state} from './state.js';
 
 /**
  * A machine of release 0.2.0 gives none of the figures.
@@ -17,12 +13,11 @@ const DRAW_MS = 100; // the answers of all machines are drawn together
  */
 /**
  * Each share is from 0 to 1, or NaN.
- * @typedef {{time: number, cpu: number, memory: number, disk: number}} Sample
+ * @typedef {{usage: Usage, cpu: number, memory: number, disk: number}} Sample
  */
 
-/** @type {Map<string, {last: Usage, samples: Sample[]}>} */
-const histories = new Map();
-let drawTimer = 0;
+/** @type {History<Sample>} */
+const history = new History();
 
 /**
  * @param {Usage} [usage]
@@ -32,28 +27,16 @@ function fullestDisk(usage) {
   return [...usage?.disks ?? []].sort((a, b) => a.free / a.size - b.free / b.size)[0];
 }
 
-/** @param {string} id */
-function recentHistory(id) {
-  const known = histories.get(id);
-  return Date.now() - (known?.samples.at(-1)?.time ?? 0) < GAP_MS ? known : undefined;
-}
-
 /** @param {Usage} usage */
 function takeSample(usage) {
-  const time = Date.now(), disk = fullestDisk(usage);
-  const {last, samples} = recentHistory(usage.machine) ?? {last: usage, samples: []};
+  const last = history.of(usage.machine).at(-1)?.usage ?? usage, disk = fullestDisk(usage);
   const ticks = usage.cpuTotalUsec - last.cpuTotalUsec;
-  samples.push({
-    time,
+  history.add(usage.machine, {
+    usage,
     cpu: ticks > 0 ? Math.min(Math.max((usage.cpuBusyUsec - last.cpuBusyUsec) / ticks, 0), 1) : NaN,
     memory: 1 - usage.memoryAvailable / usage.memoryTotal,
     disk: disk ? 1 - disk.free / disk.size : NaN,
   });
-  histories.set(usage.machine, {last: usage, samples: samples.filter(sample => time - sample.time < WINDOW_MOST_MS)});
-  drawTimer = drawTimer || setTimeout(() => {
-    drawTimer = 0;
-    redraw();
-  }, DRAW_MS);
 }
 
 /** @param {Machine} machine */
@@ -67,23 +50,9 @@ export function sampleMachines(machines) {
   if (ids.length > 0) follow('dashboard --feed=usage', ids, takeSample);
 }
 
-/**
- * The graph's time axis grows from twenty seconds to five minutes.
- * @param {Sample[]} all
- * @param {'cpu' | 'memory' | 'disk'} figure
- */
-function graph(all, figure) {
-  const samples = all.filter(sample => !isNaN(sample[figure])), end = all.at(-1)?.time ?? 0;
-  const width = Math.max(end - (samples[0]?.time ?? end), WINDOW_LEAST_MS);
-  const points = samples.map(sample => [100 - 100 * (end - sample.time) / width, 98 - 96 * sample[figure]].map(value => value.toFixed(1)));
-  return h('svg.graph', {viewBox: '0 0 100 100', preserveAspectRatio: 'none', 'aria-hidden': 'true'},
-    points.length > 0 && [h('path.area', {d: `M${points[0][0]},100 ${points.join(' ')}V100z`}), h('path.line', {d: `M${points.join(' ')}`})]);
-}
-
 /** @param {Machine} machine */
 export function gauges(machine) {
-  const last = recentHistory(machine.id)?.last, samples = recentHistory(machine.id)?.samples ?? [];
-  const disk = fullestDisk(last), latest = samples.at(-1);
+  const samples = history.of(machine.id), latest = samples.at(-1), last = latest?.usage, disk = fullestDisk(last);
   if (!canBeAsked(machine)) return empty('The machine cannot be asked for its usage.');
   if (last?.error !== undefined) return empty(`Its usage is not known: ${last.error}.`);
   if (last && !last.memoryTotal) return empty('This machine’s release does not report its usage.');
@@ -96,7 +65,7 @@ export function gauges(machine) {
   function gauge(label, figure, detail) {
     const share = latest?.[figure] ?? NaN;
     return h('div.gauge', null, h('p', null, muted(label), h('b', null, isNaN(share) ? '–' : `${Math.round(100 * share)}%`)),
-      graph(samples, figure), muted(detail ?? '…'));
+      graph(samples, sample => sample[figure]), muted(detail ?? '…'));
   }
   return h('div.gauges', null,
     gauge('CPU', 'cpu', last && count(last.cpus ?? 1, 'core')),

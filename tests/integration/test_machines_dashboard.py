@@ -17,7 +17,7 @@ MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>"
 ODD = "-a:__proto__.b@" + "x" * 150 + ".service"
 PASSWORDS = ("first-password", "second-password")
 ROUTES = ("", "machines", "machines/m2", "applications", "applications/shop", "units", "units/shop-db@1.service", f"units/{ODD}",
-          f"logs/unit/{ODD}", "events")
+          f"logs/unit/{ODD}", "events", "volumes", "volumes/shop_rows")
 # The texts whose contrast is below WCAG's level AA.
 FAINT = """(() => {
   const numbers = colour => colour.match(/[\\d.]+/g).map(Number);
@@ -79,11 +79,12 @@ def start_unit(machines: Machines, name: str, text: str) -> None:
 
 def test_an_empty_cluster_says_what_to_do(page: Browser) -> None:
     page.sees("3 of 3 machines up.*Nothing needs attention.*survives the loss of any one machine.*Nothing is deployed yet. faering deploy")
-    for name, text in (("Units", "no units yet"), ("Logs", "no logs until"), ("Applications", "Nothing is deployed"), ("Machines", "It has no units")):
+    for name, text in (("Units", "no units yet"), ("Logs", "no logs until"), ("Applications", "Nothing is deployed"), ("Machines", "It has no units"),
+                       ("Volumes", "no volumes yet.*Off-site saving is off")):
         page.use(name)
         page.sees(text, "main")
         assert page.evaluate("document.activeElement.tagName") == "H1"
-    for route in ("nowhere", "units/%", "units/none.service", "machines/m9", "applications/none"):
+    for route in ("nowhere", "units/%", "units/none.service", "machines/m9", "applications/none", "volumes/none"):
         page.visit(route)
         page.sees("has no (such page|\\w+ of this name)")
 
@@ -103,6 +104,7 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
     page.use("shop")
     page.sees("shop-db@1.service healthy m2 8080 → 80/tcp")
     page.sees("shop-report@1.service scheduled")
+    page.sees(r"^shop-web@2.service running .* CPU [\d.]+% Memory [\d.]+ [KM]iB", ".instances li")
     page.sees("starts after db is healthy.*shop.localhost web:80 local CA.*shop_rows ready m2 (just now|\\d+ min ago) on m[13]")
     assert page.evaluate("[...document.querySelectorAll('.outside')].map(a => a.href)") == ["http://10.66.0.12:8080/", "https://shop.localhost/"]
     assert "PASSWORD" not in page.sees("web variable THEME", "dl")
