@@ -47,4 +47,5 @@ unit_tests += [{'folder': 'cli', 'dependencies': [cli_dep], 'names': ['listing',
 unit_tests += [{'folder': 'cli/backup', 'dependencies': [cli_dep], 'names': ['regular']}]
 fuzzers += [{'name': 'template', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['spec', 'template']}]
+unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['majority']}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]

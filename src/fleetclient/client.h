@@ -27,6 +27,12 @@ struct FleetClient {
 /* -ENOMEM. A zeroed client may be deinitialized, too. */
 int fleet_client_init(FleetClient *client);
 void fleet_client_deinit(FleetClient *client);
+
+/* Whether it asks this machine's daemon, at the usual socket. */
+static inline bool fleet_client_is_local(const FleetClient *client) {
+        return !client->is_tunnelled &&
+               str_equals(client->endpoint_text ?: FLEET_ENDPOINT_DEFAULT, FLEET_ENDPOINT_DEFAULT);
+}
 #define _cleanup_fleet_client_ _cleanup_(fleet_client_deinit)
 
 /* Points the client at a voter of the selected context, unless it has an endpoint. Returns as context_point() does. */

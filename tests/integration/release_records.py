@@ -31,6 +31,12 @@ with concurrent.futures.ThreadPoolExecutor(int(sys.argv[1])) as pool:
     json.dump(list(pool.map(run, json.load(sys.stdin))), sys.stdout)
 """
 HANGS_SECONDS = 500
+# The lines that 0.3.0 did not print.
+ADDED_LINES = [
+    r"^[\w, -]+ will have a gap: .*\n",
+    r"^The cluster would have no majority: .*\n",
+    r"^\nWith a third machine that is not a worker, .*\n",
+]
 
 
 class Result(NamedTuple):
@@ -95,7 +101,7 @@ def parse(text: str) -> tuple[list[object], str]:
 
 
 def is_kept(old: Result, new: Result) -> bool:
-    new = new._replace(stdout=re.sub(r"^[\w, -]+ will have a gap: .*\n", "", new.stdout, flags=re.M))  # 0.3.0 lacks this line of a plan
+    new = new._replace(stdout=re.sub("|".join(ADDED_LINES), "", new.stdout, flags=re.M))
     if old == new or (old.stderr, old.code) != (new.stderr, new.code) or old.stdout[-1:] != new.stdout[-1:]:
         return old == new
     try:

@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "cli/fleet/majority.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
 #include "fleetclient/images.h"
@@ -73,8 +74,8 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
         return found;
 }
 
-/* An older daemon has no volumes. *ret_added: some loss has got "volumes". */
-static int add_lost_data(FleetGroup *group, json_t *losses, bool *ret_added) {
+/* An older daemon has no volumes. */
+static int add_lost_data(FleetGroup *group, json_t *losses) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
         json_t *loss;
@@ -84,7 +85,7 @@ static int add_lost_data(FleetGroup *group, json_t *losses, bool *ret_added) {
                 json_auto_t *found = find_lost_data(json_object_get(answer.json, "volumes"), loss);
 
                 if (json_array_size(found) > 0)
-                        *ret_added |= json_object_set(loss, "volumes", found) == 0;
+                        (void)json_object_set(loss, "volumes", found);
         }
         return code;
 }
@@ -107,8 +108,8 @@ static json_t *find_lost_images(const json_t *images, const json_t *loss) {
         return found;
 }
 
-/* An older daemon knows no holders. *ret_added: some loss has got "images". */
-static int add_lost_images(FleetGroup *group, json_t *losses, bool *ret_added) {
+/* An older daemon knows no holders. */
+static int add_lost_images(FleetGroup *group, json_t *losses) {
         _cleanup_json_answer_ JsonAnswer holders = {0}, machines = {0};
         _cleanup_string_list_ StringList present = {0};
         json_auto_t *images = NULL;
@@ -125,7 +126,7 @@ static int add_lost_images(FleetGroup *group, json_t *losses, bool *ret_added) {
                 json_auto_t *found = find_lost_images(images, item);
 
                 if (json_array_size(found) > 0)
-                        *ret_added |= json_object_set(item, "images", found) == 0;
+                        (void)json_object_set(item, "images", found);
         }
         return 0;
 }
@@ -174,19 +175,66 @@ static void print_lost_data(const json_t *volumes) {
         }
 }
 
-static void print_losses(const FleetGroup *group, json_t *losses, bool drains) {
+/* `machines` is NULL if the voters are not known. Returns whether a loss would leave machines without a majority. */
+static bool add_majority(const json_t *machines, json_t *losses) {
+        bool is_missed = false;
+        json_t *loss;
+        size_t i;
+
+        json_array_foreach(losses, i, loss) {
+                const Majority majority = majority_without(machines, json_object_get(loss, "machines"));
+
+                (void)json_object_set_new(loss, "majority",
+                                          machines ? json_pack("{s:b, s:i, s:i, s:i}", "kept", majority.left >= majority_needed(&majority),
+                                                               "voters", (int)majority.voters, "left", (int)majority.left,
+                                                               "needed", (int)majority_needed(&majority))
+                                                   : json_null());
+                is_missed |= majority_is_missed(&majority);
+        }
+        return is_missed;
+}
+
+/* Without a majority the units of the lost machines get no other, and all others stay where they are. */
+static void cancel_moves(json_t *loss) {
+        json_t *units = json_object_get(loss, "units");
+
+        for (size_t i = json_array_size(units); i-- > 0;) {
+                json_t *row = json_array_get(units, i);
+
+                if (!json_has_text(json_object_get(loss, "machines"), json_text(row, "from")))
+                        (void)json_array_remove(units, i);
+                else if (!json_flag(row, "homeless") && *json_text(row, "to"))
+                        (void)json_object_update_new(row, json_pack("{s:b, s:s, s:o}", "homeless", true, "to", "", "why",
+                                                                    json_sprintf("only with a majority would it move to %s",
+                                                                                 fleet_machine_label(json_text(row, "to")).text)));
+        }
+}
+
+static void print_losses(const FleetGroup *group, json_t *losses, const json_t *machines, bool drains) {
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
         json_t *loss, *id;
         size_t i, j;
 
         json_array_foreach(losses, i, loss) {
+                const Majority majority = majority_without(machines, json_object_get(loss, "machines"));
+                _cleanup_buffer_ Buffer verdict = BUFFER_INIT;
+
+                if (majority_is_missed(&majority))
+                        cancel_moves(loss);
+                majority_describe(&majority, &verdict);
+                if (machines && buffer_length(&advice) == 0 &&
+                    (majority_is_missed(&majority) || (majority.survivors == 0 && json_int(loss, "homeless") > 0)))
+                        majority_advise(&majority, &advice);
                 printf("%s%s", i ? "\n" : "", drains ? "After draining" : "Without");
                 json_array_foreach(json_object_get(loss, "machines"), j, id)
                         printf(" %s", fleet_machine_label(json_string_value(id) ?: "").text);
-                printf(":\n");
+                printf(":\n%s", text_of(&verdict));
                 (void)print_units(group, loss, "no unit moves");
                 print_lost_data(json_object_get(loss, "volumes"));
                 print_lost_images(json_object_get(loss, "images"));
         }
+        if (buffer_length(&advice) > 0)
+                printf("\n%s", text_of(&advice));
 }
 
 static int ask_whatif(FleetGroup *group, const StringList *arguments, JsonAnswer *ret) {
@@ -206,7 +254,9 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        bool as_json = false, has_data = false, drains;
+        bool as_json = false, drains;
+        json_auto_t *machines = NULL;
+        Error unknown = {"out of memory"};
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_t *losses, *loss;
         size_t i;
@@ -219,17 +269,21 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
                 return code;
         losses = json_object_get(answer.json, "losses");
         drains = str_equals(call->arguments.items[0], "drain");
-        code = drains ? 0 : add_lost_data(group, losses, &has_data) ?: add_lost_images(group, losses, &has_data);
+        code = drains ? 0 : add_lost_data(group, losses) ?: add_lost_images(group, losses);
         if (code != 0)
                 return code;
-        if (has_data) {
+        if (!drains) {
+                machines = majority_list_machines(group, &unknown);
+                result = add_majority(machines, losses) ? CLI_FAILED : CLI_OK;
                 free(answer.body);
                 answer.body = json_dumps(answer.json, JSON_COMPACT);
         }
         if (as_json)
                 fleet_print_answer(&answer);
         else
-                print_losses(group, losses, drains);
+                print_losses(group, losses, machines, drains);
+        if (!as_json && !drains && !machines)
+                printf("\nThis holds only if the store keeps its majority, which is not known: %s.\n", unknown.text);
         json_array_foreach(losses, i, loss)
                 if (fleet_warn_of_listed(group, json_object_get(loss, "units"), &told) != 0 ||
                     json_integer_value(json_object_get(loss, "homeless")) > 0 || loses_needed_image(loss))

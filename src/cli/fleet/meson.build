@@ -12,6 +12,7 @@ cli_sources += files(
   'live.c',
   'log-tail.c',
   'look.c',
+  'majority.c',
   'orders.c',
   'programs.c',
   'revive.c',
