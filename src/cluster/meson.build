@@ -1,4 +1,5 @@
 cluster_sources = files(
+  'absence.c',
   'authority-keys.c',
   'authority-read.c',
   'authority.c',

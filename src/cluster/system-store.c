@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "cluster/absence.h"
 #include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system-internal.h"
@@ -59,6 +60,8 @@ static int connection_open(Connection *connection, const System *system, const c
                 return open_member(connection, system, system->config.voter, CLIENT_PORT, error);
         if (system->config.store)
                 return store_link_open(&connection->link, system->config.store, NULL, error);
+        if (access(SYSTEM_STORE_SOCKET, F_OK) < 0 && cluster_check_present(error) < 0)
+                return -ENOENT;
         if (access(SYSTEM_STORE_SOCKET, W_OK) == 0)
                 return store_link_open(&connection->link, "unix://" SYSTEM_STORE_SOCKET, NULL, error);
         if (errno == EACCES)

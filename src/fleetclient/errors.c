@@ -2,6 +2,7 @@
 #include "fleetclient/errors.h"
 
 #include "base/json.h"
+#include "cluster/absence.h"
 #include "fleetclient/client.h"
 
 /* Older daemons put the store's sentence between this and a closing bracket. */
@@ -76,6 +77,8 @@ int fleet_error_unanswered(const FleetClient *client, int r, const Error *reason
         else if (client->is_tunnelled)
                 advice = "Is faering-fleet running on the other machine, and is your user there root or in the group "
                          "faering?";
+        else if (!client->is_fleetctl && fleet_client_is_local(client) && cluster_is_absent())
+                advice = "This " NO_CLUSTER_WORDS;
         return error_set(error, FLEET_UNREACHABLE, "cannot reach faering-fleet: %s. %s", reason->text, advice);
 }
 

@@ -31,11 +31,14 @@ with concurrent.futures.ThreadPoolExecutor(int(sys.argv[1])) as pool:
     json.dump(list(pool.map(run, json.load(sys.stdin))), sys.stdout)
 """
 HANGS_SECONDS = 500
+NO_CLUSTER = 'This machine belongs to no cluster: .* "faering context add" manages one from here'
+NO_FLEET = "Is faering-fleet running? --endpoint selects another address"  # which 0.3.0 also asked without a cluster
 # The lines that 0.3.0 did not print.
 ADDED_LINES = [
     r"^[\w, -]+ will have a gap: .*\n",
     r"^The cluster would have no majority: .*\n",
     r"^\nWith a third machine that is not a worker, .*\n",
+    rf"^{NO_CLUSTER}\.\n",
 ]
 
 
@@ -101,7 +104,7 @@ def parse(text: str) -> tuple[list[object], str]:
 
 
 def is_kept(old: Result, new: Result) -> bool:
-    new = new._replace(stdout=re.sub("|".join(ADDED_LINES), "", new.stdout, flags=re.M))
+    new = new._replace(stdout=re.sub("|".join(ADDED_LINES), "", new.stdout, flags=re.M), stderr=re.sub(NO_CLUSTER, NO_FLEET, new.stderr))
     if old == new or (old.stderr, old.code) != (new.stderr, new.code) or old.stdout[-1:] != new.stdout[-1:]:
         return old == new
     try:

@@ -6,6 +6,7 @@
 #include "cli/confirm.h"
 #include "cli/fleet-group.h"
 #include "cli/refuse-context.h"
+#include "cluster/absence.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system.h"
 
@@ -49,6 +50,12 @@ int cluster_take_machine(const ClusterGroup *group, Error *error) {
         int r = system_check_root(error);
 
         return r < 0 ? r : system_lock(group->system, true, error);
+}
+
+int cluster_take_member(const ClusterGroup *group, Error *error) {
+        const int r = cluster_check_present(error);
+
+        return r < 0 ? r : cluster_take_machine(group, error);
 }
 
 int cluster_follow(System *system, int (*step)(System *system, void *userdata, Error *error), void *userdata,

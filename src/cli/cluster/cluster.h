@@ -37,6 +37,9 @@ int cluster_conclude(const ClusterGroup *group, const char *verb, int r, const E
 /* Before a command changes this machine: checks that the caller is root, and waits for other commands and the keeper. */
 int cluster_take_machine(const ClusterGroup *group, Error *error);
 
+/* The same for a command that needs a cluster. A computer without one is told that first, since root would not help. */
+int cluster_take_member(const ClusterGroup *group, Error *error);
+
 /* Calls `step` until it returns 0 or an error, for as long as a board lives. It is what an errand's unit runs. */
 int cluster_follow(System *system, int (*step)(System *system, void *userdata, Error *error), void *userdata,
                    Error *error);

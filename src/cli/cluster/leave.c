@@ -43,7 +43,7 @@ int cluster_verb_leave(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         leaving.yes = group->yes;
-        if (cluster_take_machine(group, &error) < 0)
+        if (cluster_take_member(group, &error) < 0)
                 return cluster_fail(group, "leave", &error);
         (void)self_read(group->system, &self, NULL); /* an attempt that was cut short may have removed its files */
         if (command_leave(group->system, &leaving, &error) != 0)
@@ -72,7 +72,7 @@ int cluster_verb_remove(void *userdata, VerbCall *call) {
         if (cluster_forward(call, call->arguments.items[0]))
                 return call->exit_code;
         files_key_keep();
-        r = cluster_take_machine(group, &error)
+        r = cluster_take_member(group, &error)
                     ?: command_remove(group->system, call->arguments.items[0], &error) ?: files_key_replace(&error);
         return cluster_conclude(group, "remove", r, &error);
 }

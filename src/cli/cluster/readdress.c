@@ -21,6 +21,6 @@ int cluster_verb_readdress(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         readdressing.address = address;
-        r = cluster_take_machine(group, &error) ?: command_readdress(group->system, &readdressing, &error);
+        r = cluster_take_member(group, &error) ?: command_readdress(group->system, &readdressing, &error);
         return cluster_conclude(group, "readdress", r, &error);
 }

@@ -18,7 +18,7 @@ int cluster_verb_recover(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         files_key_keep();
-        r = cluster_take_machine(group, &error)
+        r = cluster_take_member(group, &error)
                     ?: command_recover(group->system, others_are_lost, &error) ?: files_key_replace(&error);
         if (r == COMMAND_REFUSED && !*error.text) /* it has explained the risk */
                 return CLI_FAILED;

@@ -31,7 +31,7 @@ int cluster_verb_renew(void *userdata, VerbCall *call) {
         if (follows) /* without the lock, which the leading command has on its machine */
                 r = system_check_root(&error) ?: cluster_follow(group->system, follow, NULL, &error);
         else
-                r = cluster_take_machine(group, &error) ?: command_renew(group->system, &error) ?: files_key_replace(&error);
+                r = cluster_take_member(group, &error) ?: command_renew(group->system, &error) ?: files_key_replace(&error);
         if (r != 0)
                 return cluster_fail(group, "renew", &error);
         if (!follows)

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "cli/listing.h"
 #include "cli/local/local.h"
+#include "cluster/absence.h"
 #include "status/daemons.h"
 
 typedef struct Status {
@@ -200,7 +201,7 @@ static int print_host(const Status *status) {
                 table_print(&table, TABLE_SPACES, !status->no_legend);
         if (!status->json && !status->no_legend)
                 printf("\nNo local machines; this is the state of this host's services. \"faering local up\" creates local "
-                       "machines.\n");
+                       "machines.\n%s", cluster_is_absent() ? "This " NO_CLUSTER_WORDS ".\n" : "");
         return status->check ? CLI_FAILED : CLI_OK;
 }
 

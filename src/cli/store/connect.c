@@ -100,6 +100,7 @@ static int make_client(StoreGroup *group) {
                 r = tls_files_open(&group->tls, &error);
         if (r < 0)
                 return complain_endpoints(group, &error);
+        group->asks_this_machine = !*domain && !given_endpoints(group) && !voter;
         http.tls = group->tls.context;
         http.server_name = voter ? AUTHORITY_VOTER_HOST : NULL;
         config.http = &http;

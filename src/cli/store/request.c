@@ -3,6 +3,7 @@
 
 #include "cli/store/store.h"
 #include "cli/store/target.h"
+#include "cluster/absence.h"
 #include "storeclient/plain-words.h"
 #include "storeclient/reply.h"
 
@@ -53,6 +54,10 @@ int store_complain_failure(const StoreGroup *group, int code, const StoreFailure
                 (void)fprintf(stderr, "  %s\n", failure->reasons.items[i]);
         if (failure->uncertain)
                 (void)fprintf(stderr, "The change may have been made, so it was not sent again. Look before you repeat it.\n");
+        if (group->asks_this_machine && cluster_is_absent()) {
+                (void)fprintf(stderr, "This " NO_CLUSTER_WORDS ". --endpoints selects another store.\n");
+                return code;
+        }
         (void)fprintf(stderr, "%s\"%s health\" checks each member; --endpoints selects others.\n",
                       failure->timed_out   ? "Without a majority the store takes no writes: see \"faering status\". "
                       : failure->unhealthy ? ""

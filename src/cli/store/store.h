@@ -42,6 +42,7 @@ struct StoreGroup {
         TlsFiles tls;
         Usec timeout, total_timeout;
         bool no_sync, debug, insecure_discovery, no_legend, json, version, help;
+        bool asks_this_machine; /* neither an option nor a context names another store */
 };
 
 extern const StoreFlag store_global_flags[];

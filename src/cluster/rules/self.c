@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/secret.h"
+#include "cluster/rules/no-cluster.h"
 
 void self_deinit(Self *self) {
         free(self->trusted);
@@ -27,9 +28,7 @@ static int read_files(System *system, Self *self, Error *error) {
         int r = system_read(system, MACHINE_CERTIFICATE, &self->certificate, error);
 
         if (r == -ENOENT)
-                return error_set(error, r,
-                                 "this machine belongs to no cluster: \"faering cluster init\" creates one, \"faering "
-                                 "cluster join\" joins one, and \"faering context add\" manages one from here");
+                return error_set(error, r, "this " NO_CLUSTER_WORDS);
         if (r < 0)
                 return r;
         r = system_read(system, MACHINE_AUTHORITY, &self->trusted, error);
