@@ -101,7 +101,7 @@ int main(int argc, char **argv) {
         }
         if (help && options_format_help(options, "--", &text) >= 0) {
                 printf("Usage: faering-init [OPTIONS]\n\nInit process of a local machine. Started by \"faering "
-                       "up\".\n\n%.*s",
+                       "local up\".\n\n%.*s",
                        (int)buffer_length(&text), buffer_data(&text));
                 return EXIT_OK;
         }
@@ -111,7 +111,7 @@ int main(int argc, char **argv) {
         }
         if (getpid() != 1) {
                 log_error("faering-init runs only as the first process of a local machine; create one with \"faering "
-                          "up\"");
+                          "local up\"");
                 return EXIT_USAGE;
         }
         (void)signal(SIGPIPE, SIG_IGN);

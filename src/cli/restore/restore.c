@@ -152,7 +152,7 @@ static void print_contents(const Restored *restored) {
         if (restored_lacks_files_key(restored))
                 printf("It lacks the key of the sealed files: docs/secrets.md says how to begin again without them.\n");
         if (why)
-                printf("%s, so a new one is made: certificates of \"faering cluster client-cert\" have to be made "
+                printf("%s, so a new one is made: certificates of \"faering cert create\" have to be made "
                        "again.\n",
                        why);
 }

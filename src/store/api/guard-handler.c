@@ -129,7 +129,7 @@ bool api_pass_plain(Api *api, HttpRequest *request) {
         if (api->guard.mode == GUARD_TLS) {
                 api_respond_message(request, 403, NULL,
                                     "This cluster answers other machines over TLS only: use https:// and a certificate "
-                                    "(\"faering cluster client-cert\" makes one)");
+                                    "(\"faering cert create\" makes one)");
                 return false;
         }
         if (slice_equals(http_request_path(request), slice_from(GUARD_PATH))) /* who looks after this is not meant */

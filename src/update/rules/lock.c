@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/shell-word.h"
 #include "update/rules/semaphore.h"
 
 #define VOTERS_KEY LOCK_FOLDER "/voters/semaphore"
@@ -31,7 +32,7 @@ static int explain_full(const json_t *semaphore, const char *key, Error *error) 
         holder = semaphore_name(semaphore, holder);
         return error_set(error, LOCK_BUSY,
                          "%s holds the reboot lock; if that machine is gone, run \"faering host unlock %s\"", holder,
-                         holder);
+                         shell_word(holder).text);
 }
 
 /* `key`: NULL when there was no memory for it. */
@@ -75,7 +76,7 @@ static int check_majority(System *system, Voters *voters, Error *error) {
                          "without this machine only %zu of %zu voters would be left, which is not a majority; %s",
                          voters->others_healthy, voters->count,
                          voters->count == 2 ? "add a third member, or reboot by hand"
-                                            : "\"etcdctl cluster-health\" shows which are missing");
+                                            : "\"faering status\" shows which are missing");
 }
 
 int lock_take(System *system, const char *group, Error *error) {
