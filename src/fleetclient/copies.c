@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "base/moment.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "base/time-text.h"
 
@@ -132,7 +133,7 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
                 return 0;
         if (looks_like_id(when))
                 return error_set(error, -ENOENT, "volume %s has no copy %s; see \"faering volume copies %s\"", name,
-                                 when, name);
+                                 when, shell_word(name).text);
         r = moment_parse(when, (time_t)(now / (WallUsec)USEC_PER_SEC), &last, error);
         if (r < 0)
                 return r;
@@ -150,12 +151,12 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
                         error, -ENOENT,
                         "volume %s has no copy from %s or earlier. Its oldest is from %s; see \"faering volume "
                         "copies %s\"",
-                        name, format_time(last).text, copies_time(oldest).text, name);
+                        name, format_time(last).text, copies_time(oldest).text, shell_word(name).text);
         if (json_array_size(copies) > 0)
                 return error_set(error, -ENOENT,
                                  "the copies of volume %s only hold data that was replaced, set aside, exported or "
                                  "imported. To use one, "
                                  "give its ID from \"faering volume copies %s\"",
-                                 name, name);
+                                 name, shell_word(name).text);
         return error_set(error, -ENOENT, "volume %s has no copy", name);
 }

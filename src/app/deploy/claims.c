@@ -8,6 +8,7 @@
 #include "app/deploy/paths.h"
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "fleetclient/names.h"
 
 static bool is_named_after(const char *name, const char *app) {
@@ -111,7 +112,7 @@ static int check_external(App *app, const char *name) {
                         app->ui,
                         "no machine that is on has the external volume %s. Run \"docker volume create %s\" on the one "
                         "that is to hold it",
-                        name, name);
+                        name, shell_word(name).text);
         return UI_FAILED;
 }
 

@@ -12,6 +12,7 @@
 #include "base/app-labels.h"
 #include "base/human.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "fleet/unit/volume-name.h"
 #include "fleetclient/names.h"
 
@@ -359,7 +360,8 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
                                "these containers still run on %s, and use the data of the Compose project %s: %s. %s"
                                "them with \"docker compose -p %s stop\", and deploy again",
                                place_of(site), json_text(site, "project"), buffer_string(&running) ?: "",
-                               json_flag(site, "isGone") ? "Start Docker, stop " : "Stop ", json_text(site, "project"));
+                               json_flag(site, "isGone") ? "Start Docker, stop " : "Stop ",
+                               shell_word(json_text(site, "project")).text);
         if (has_others)
                 ui_complain(takeover->app->ui,
                             "warning: the Compose project %s still runs on %s. What it writes does not reach the "
@@ -405,7 +407,7 @@ static int check_targets(const Takeover *takeover, const json_t *names) {
                                 takeover->app->ui,
                                 "volume %s has only a part of a copy. Repeat the deploy that was interrupted, or "
                                 "run \"faering volume remove %s\" to start empty",
-                                name, name);
+                                name, shell_word(name).text);
                 json_array_foreach (takeover->sites, i, site) {
                         if (!is_wanted || is_filling(takeover, name) || !former_volume(site, name) ||
                             str_equals(json_text(site, "name"), FORMER_DOCKER))

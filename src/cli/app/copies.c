@@ -2,6 +2,7 @@
 #include "app/model/units.h"
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/app/change.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
@@ -79,7 +80,7 @@ void app_describe_copies(const App *app, const Version *version) {
                        to, *keep ? keep : "7d");
         else if (*earlier(app, COPY_KEY_EVERY))
                 printf("The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.\n",
-                       earlier(app, COPY_KEY_EVERY));
+                       shell_word(earlier(app, COPY_KEY_EVERY)).text);
         else
                 printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
         if (*every)

@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/shell-word.h"
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
 #include "cluster/clients.h"
@@ -131,7 +132,7 @@ static int create(const ClusterGroup *group, const Client *wish, Error *error) {
                name,
                wish->read_only ? "read the cluster's keys, units, logs and metrics"
                                : "run programs as root on all machines",
-               address_url(json_text(answer, "address"), CLIENT_PORT).text, name, name, name);
+               shell_word(address_url(json_text(answer, "address"), CLIENT_PORT).text).text, name, name, name);
         return 0;
 }
 

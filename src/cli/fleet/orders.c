@@ -3,6 +3,7 @@
 
 #include "app/deploy/supply.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/fleet/drain-outage.h"
 #include "cli/fleet/dry-run.h"
@@ -22,6 +23,8 @@ bool fleet_machine_is(const json_t *machine, const char *wanted) {
                 return false;
         if (named) /* a name such as "db" may also be the beginning of another machine's ID */
                 return str_equals(json_text(machine, "id"), named);
+        if (length > strlen("...") && str_ends_with(wanted, "...")) /* as messages print a machine without a name */
+                return strncmp(json_text(machine, "id"), wanted, length - strlen("...")) == 0;
         return str_starts_with(json_text(machine, "id"), wanted) ||
                (strncmp(name, wanted, length) == 0 && (name[length] == '\0' || name[length] == '.'));
 }
@@ -132,7 +135,7 @@ static int complain_homeless(FleetGroup *group, const char *id, json_t *left) {
         json_array_foreach(left, i, unit)
                 fleet_complain(group, "Unit %s stays on %.8s...: %s; \"%s explain %s\" shows what to "
                                       "change", json_text(unit, "unit"), id,
-                               json_text(unit, "why"), group->old ? group->program : "faering fleet", json_text(unit, "unit"));
+                               json_text(unit, "why"), group->old ? group->program : "faering fleet", shell_word(json_text(unit, "unit")).text);
         return CLI_FAILED;
 }
 
@@ -332,7 +335,7 @@ static int check_moved(FleetGroup *group, json_t *moves) {
                 if (unit && !str_equals(json_text(unit, "machineID"), json_text(move, "to"))) {
                         fleet_complain(group, "Unit %s did not move; \"%s explain %s\" may show "
                                               "why", json_text(move, "unit"), group->program,
-                                       json_text(move, "unit"));
+                                       shell_word(json_text(move, "unit")).text);
                         result = CLI_FAILED;
                 }
                 json_decref(unit);

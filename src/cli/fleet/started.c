@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/log-tail.h"
 #include "fleet/unit/verdict.h"
 
@@ -158,7 +159,7 @@ static int follow_global(Starts *starts, Started *unit, const json_t *states) {
                 unit->outcome = counts[OUTCOME_RUNS] > 0 && counts[OUTCOME_FAILED] == 0 ? OUTCOME_RUNS : OUTCOME_FAILED;
         if (unit->outcome == OUTCOME_FAILED && counts[OUTCOME_FAILED] == 0)
                 fleet_complain(group, "no machine can run %s; \"%s explain %s\" shows why", unit->name, group->program,
-                               unit->name);
+                               shell_word(unit->name).text);
         return 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "app/deploy/supply.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/volumes.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/names.h"
@@ -181,7 +182,7 @@ static void explain_wait(Follower *follower) {
                 return;
         print_troubles(follower->group, json_text(transfer, "to"));
         (void)fprintf(stderr, "  \"faering volume cancel %s\" ends the wait, and keeps the old data\n",
-                      first_volume(transfer));
+                      shell_word(first_volume(transfer)).text);
 }
 
 static void show(Follower *follower, const json_t *before) {

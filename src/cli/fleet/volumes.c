@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
 #include "fleet/unit/application-keys.h"
@@ -156,7 +157,7 @@ int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *
                         free(told);
                         told = strdup(json_text(wait, "why"));
                         fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows more", name,
-                                       json_text(wait, "why"), group->program, name);
+                                       json_text(wait, "why"), group->program, shell_word(name).text);
                 }
                 (void)usleep((told ? 10 : 1) * LOOK_MSEC * 1000);
         }

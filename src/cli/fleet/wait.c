@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/look.h"
 #include "fleet/unit/state.h"
 
@@ -122,7 +123,7 @@ static void complain_late(FleetGroup *group, const char *name, const char *desir
         static const char late[] = "timed out waiting for unit";
 
         if (!group->old) {
-                fleet_complain(group, "%s %s to be %s; \"%s explain %s\" shows why", late, name, desired, group->program, name);
+                fleet_complain(group, "%s %s to be %s; \"%s explain %s\" shows why", late, name, desired, group->program, shell_word(name).text);
                 return;
         }
         fleet_complain(group, "Error waiting for units: %s %s to report state %s", late, name, desired);
@@ -146,7 +147,7 @@ static void tell_why(Wait *wait, json_t *unit) {
         if (target && fleet_request(group, "GET", target, NULL, &answer) == 0 && answer.status == 200 &&
             (!*json_text(unit, "machineID") || *json_text(answer.json, "waitsForUnit")))
                 fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows what to change", wait->name,
-                               json_text(answer.json, "summary"), group->program, wait->name);
+                               json_text(answer.json, "summary"), group->program, shell_word(wait->name).text);
 }
 
 int fleet_wait_state(FleetLook *look, const char *name, const char *desired, const char *action,
@@ -179,7 +180,7 @@ int fleet_wait_state(FleetLook *look, const char *name, const char *desired, con
 
 static void complain_not_active(FleetGroup *group, const char *name, const char *active) {
         if (!group->old) {
-                fleet_complain(group, "%s is %s; \"%s status %s\" shows details", name, *active ? active : "not there yet", group->program, name);
+                fleet_complain(group, "%s is %s; \"%s status %s\" shows details", name, *active ? active : "not there yet", group->program, shell_word(name).text);
                 return;
         }
         for (int i = 0; i < 2; i++)

@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/listing.h"
 #include "cli/local/local.h"
 #include "cli/status/print.h"
@@ -26,7 +27,7 @@ static bool parse(VerbCall *call, const Option *options) {
                 return false;
         if (verb_check_arguments(call))
                 return true;
-        (void)fprintf(stderr, "\"faering fleet status %s\" shows a unit.\n", call->arguments.items[0]);
+        (void)fprintf(stderr, "\"faering fleet status %s\" shows a unit.\n", shell_word(call->arguments.items[0]).text);
         return false;
 }
 

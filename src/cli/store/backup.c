@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/shell-word.h"
 #include "cli/store/new-member.h"
 #include "cli/store/store.h"
 #include "store/import/etcd-data.h"
@@ -23,7 +24,7 @@ static int check_source(const char *path, Disk *disk, Error *error) {
                 return error_set(error, -EINVAL,
                                  "%s is a data directory of etcd (it contains member/wal): back it up with etcd's own "
                                  "etcdctl, or import its keys with \"faering store import %s --data-dir NEW\"",
-                                 path, path);
+                                 path, shell_word(path).text);
         return error_set(error, -ENOENT,
                          "%s does not contain a store's log: --data-dir must be the same as the server's "
                          "--data-dir", path);

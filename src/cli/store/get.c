@@ -1,4 +1,5 @@
 /* get: one key's value. */
+#include "base/shell-word.h"
 #include "cli/store/store.h"
 
 static int run(StoreGroup *group, const StoreArguments *arguments) {
@@ -14,7 +15,7 @@ static int run(StoreGroup *group, const StoreArguments *arguments) {
         if (reply.node && reply.node->dir && (group->old || group->output != STORE_OUTPUT_JSON)) {
                 _cleanup_free_ char *old = str_printf("%s: is a directory", store_old_key(reply.node));
                 _cleanup_free_ char *ours = str_printf("%s is a directory; \"%s ls %s\" lists it", reply.node->key,
-                                                       group->program, reply.node->key);
+                                                       group->program, shell_word(reply.node->key).text);
 
                 code = store_complain(group, STORE_EXIT_USAGE, old ?: "", ours ?: "");
         } else {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/volume/archive-link.h"
 #include "cli/volume/volume.h"
@@ -119,7 +120,8 @@ static int export_present(FleetGroup *group, const json_t *volume, int fd, const
         int code = fleet_transfer_run(group, order, &transfer);
 
         if (code != 0 && json_array_size(json_object_get(volume, "copies")) > 0)
-                fleet_complain(group, "--from exports an earlier copy; see \"%s copies %s\"", group->program, name);
+                fleet_complain(group, "--from exports an earlier copy; see \"%s copies %s\"", group->program,
+                               shell_word(name).text);
         if (code != 0)
                 return code;
         if (*json_text(transfer, "problem"))
@@ -203,7 +205,7 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
         if (under_way && !str_equals(json_text(under_way, "kind"), "copy") &&
             !str_equals(json_text(under_way, "kind"), "discard"))
                 return fleet_fail(group, "a %s of volume %s is under way. Wait for its end, or run \"%s cancel %s\"",
-                                  json_text(under_way, "kind"), name, group->program, name);
+                                  json_text(under_way, "kind"), name, group->program, shell_word(name).text);
         (void)json_array_append_new(names, json_string(name));
         json_array_foreach (json_object_get(command->all, "volumes"), i, other) {
                 const char *its = json_text(other, "name"), *its_home = json_text(other, "machine");
@@ -264,7 +266,7 @@ static int put_in_place(FleetGroup *group, const json_t *order) {
         printf("Imported %s on %s\n", name, fleet_machine_label(json_text(order, "machine")).text);
         replaced = str_printf("%s-replaced", json_text(transfer, "id"));
         if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
-                printf("To undo this: %s rewind %s --to %s\n", group->program, name, replaced);
+                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
         return 0;
 }
 

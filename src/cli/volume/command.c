@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/volume/volume.h"
 
 enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
@@ -42,7 +43,7 @@ static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
                 fleet_complain(group,
                                "there is no volume %s, only copies of it. \"%s copies %s\" lists them, and \"%s "
                                "rewind\" makes the volume from one",
-                               name, group->program, name, group->program);
+                               name, group->program, shell_word(name).text, group->program);
         else
                 fleet_complain(group,
                                "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= "

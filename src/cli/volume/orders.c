@@ -1,5 +1,6 @@
 /* abandon, adopt, confirm and forget. Each says what it would do, and asks. None of them deletes a file. */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/volume/volume.h"
 
 /* Finds the volume that the first argument names. False after the help or a failure was printed. */
@@ -55,7 +56,7 @@ int volume_verb_abandon(void *group, VerbCall *call) {
             !str_equals(json_text(order.volume, "state"), "ready")) {
                 (void)buffer_printf(&facts,
                                     "\nTo keep the data, use \"faering volume recover %s\" instead. It starts from ",
-                                    json_text(order.volume, "name"));
+                                    shell_word(json_text(order.volume, "name")).text);
                 volume_name_copy(json_object_get(order.volume, "copy"), &facts);
                 (void)buffer_append_byte(&facts, '.');
         }
@@ -93,10 +94,10 @@ int volume_verb_adopt(void *group, VerbCall *call) {
         name_users(order.volume, is_empty ? "will run there without their data" : "will run there", &facts);
         if (is_empty && str_equals(json_text(order.volume, "state"), "ready"))
                 (void)buffer_printf(&facts, "\nTo take the files along, use \"faering volume move %s %s\" instead.",
-                                    name, call->arguments.items[1]);
+                                    shell_word(name).text, shell_word(call->arguments.items[1]).text);
         else if (is_empty && json_is_object(json_object_get(order.volume, "copy")))
                 (void)buffer_printf(&facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
-                                    name);
+                                    shell_word(name).text);
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
         if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);

@@ -1,5 +1,6 @@
 /* recover: starts from a copy when a volume's home is lost. It names all that this costs before it asks. */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/volume/volume.h"
 
 static bool is_home_away(const json_t *volume) {
@@ -19,7 +20,7 @@ static void name_other_data(const FleetGroup *group, const json_t *volume, const
                 (void)buffer_printf(facts,
                                     "\n%s still has files of %s. If they are newer than the copy, use them instead: "
                                     "\"%s adopt %s %s\".%s",
-                                    machine.text, name, group->program, name, machine.text,
+                                    machine.text, name, group->program, shell_word(name).text, machine.text,
                                     str_equals(json_text(place, "machine"), json_text(plan, "to"))
                                             ? " Otherwise they are kept as another copy."
                                             : "");

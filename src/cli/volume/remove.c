@@ -3,6 +3,7 @@
  * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
  */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/volume/volume.h"
 #include "dockerclient/tunnel.h"
 
@@ -55,7 +56,7 @@ static int check(FleetGroup *group, const json_t *volume) {
                 group,
                 "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
                 "for good, run \"%s abandon %s\" first",
-                name, buffer_string(&text) ?: "", group->program, name);
+                name, buffer_string(&text) ?: "", group->program, shell_word(name).text);
 }
 
 /* A copy is whole or absent, so it stays while one of its volumes does. */
@@ -126,7 +127,7 @@ static int delete_files(FleetGroup *group, const json_t *volume) {
         if (code != 0)
                 fleet_complain(group,
                                "volume %s is not removed yet. Repeat the command, or keep it with \"%s adopt %s %s\"",
-                               name, group->program, name, fleet_machine_label(machine).text);
+                               name, group->program, shell_word(name).text, fleet_machine_label(machine).text);
         return code;
 }
 

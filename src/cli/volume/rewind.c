@@ -1,5 +1,6 @@
 /* rewind: goes back to an earlier copy. What it replaces becomes a copy itself, so the same verb undoes it. */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/volume/volume.h"
 
 static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *copy, const json_t *order,
@@ -40,7 +41,7 @@ static int conclude(FleetGroup *group, const char *name, const json_t *copy, con
         volume_name_several(json_object_get(transfer, "volumes"), &text);
         printf("Rewound %s to %s\n", buffer_string(&text) ?: "", copies_time(copy).text);
         if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
-                printf("To undo this: %s rewind %s --to %s\n", group->program, name, replaced);
+                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
         return code;
 }
 
@@ -62,7 +63,7 @@ int volume_verb_rewind(void *group, VerbCall *call) {
                 return call->exit_code;
         if (!when)
                 return fleet_refuse(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
-                                    call->arguments.items[0]);
+                                    shell_word(call->arguments.items[0]).text);
         code = volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
                 return code;

@@ -1,6 +1,7 @@
 /* Turns what a person asks for into a transfer: finds its volumes, its copy and its machines, and refuses what cannot work. */
 #include <errno.h>
 
+#include "base/shell-word.h"
 #include "fleet/registry/copies.h"
 
 static const char *home_of(const Registry *registry, const char *name) {
@@ -165,9 +166,9 @@ static int check_turn(const Registry *registry, const RegistryTransfer *planned,
         if (transfer->kind == TRANSFER_RECOVER &&
             (!from || !from->present || (earlier->kind != TRANSFER_MOVE && (!to || !to->present))))
                 return 0;
-        return error_set(error, -EINVAL,
-                         "a %s of volume %s is under way. Wait for its end, or run \"faering volume cancel %s\"",
-                         transfer_kind_names[earlier->kind], known.volumes[0].name, known.volumes[0].name);
+        return error_set(
+                error, -EINVAL, "a %s of volume %s is under way. Wait for its end, or run \"faering volume cancel %s\"",
+                transfer_kind_names[earlier->kind], known.volumes[0].name, shell_word(known.volumes[0].name).text);
 }
 
 int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,

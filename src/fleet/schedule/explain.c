@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "base/shell-word.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/paths.h"
 #include "fleet/schedule/schedule.h"
@@ -196,7 +197,7 @@ static int explain_team(const Picture *picture, const PictureUnit *unit, Machine
         if (member)
                 return add(verdict, OBSTACLE_TOGETHER, picture_unit_name(member),
                            str_printf("it must run together with %s, and for that unit the machine %s", picture_unit_name(member), obstacle_phrase(kind)),
-                           str_printf("see \"faering fleet explain %s\"", picture_unit_name(member)));
+                           str_printf("see \"faering fleet explain %s\"", shell_word(picture_unit_name(member)).text));
         if (kind == OBSTACLE_MEMORY || kind == OBSTACLE_CPU)
                 return add(verdict, OBSTACLE_TOGETHER, "", str_printf("it %s for the whole group", obstacle_phrase(kind)),
                            strdup("move or stop other units, or lower the group's requests"));
@@ -247,7 +248,7 @@ static int explain_volumes(const Picture *picture, const PictureUnit *unit, Mach
                                 strdup("see \"faering volume list\""));
                 else if (!str_equals(home, machine->id))
                         r = add(verdict, OBSTACLE_VOLUME, name, str_printf("volume %s is on %s", name, home),
-                                str_printf("copy the data here, and run \"faering volume adopt %s %.8s\"", name, machine->id));
+                                str_printf("copy the data here, and run \"faering volume adopt %s %.8s\"", shell_word(name).text, machine->id));
                 if (r < 0)
                         return r;
         }

@@ -1,6 +1,8 @@
 /* Each text names the volume, the machines that matter, and the commands that end the wait. */
 #include "fleet/volume/describe.h"
 
+#include "base/shell-word.h"
+
 enum { MACHINES_NAMED_MAX = 8 };
 
 const char *volume_verdict_word(VolumeVerdictKind kind) {
@@ -87,11 +89,13 @@ static void describe_home(const VolumeCase *volume, const char *verb, Buffer *to
 
 static void describe_choice(const VolumeCase *volume, Buffer *to) {
         if (list_machines(volume, has_data, ". There is data on ", to) > 0)
-                (void)buffer_printf(to, ": \"faering volume adopt %s MACHINE\" uses it", volume->name);
+                (void)buffer_printf(to, ": \"faering volume adopt %s MACHINE\" uses it", shell_word(volume->name).text);
         if (volume->has_copy)
-                (void)buffer_printf(to, ". \"faering volume recover %s\" starts from a copy", volume->name);
+                (void)buffer_printf(to, ". \"faering volume recover %s\" starts from a copy",
+                                    shell_word(volume->name).text);
         else
-                (void)buffer_printf(to, ". \"faering volume abandon %s\" gives the data up", volume->name);
+                (void)buffer_printf(to, ". \"faering volume abandon %s\" gives the data up",
+                                    shell_word(volume->name).text);
 }
 
 static void describe_away(const VolumeCase *volume, Buffer *to) {
@@ -114,7 +118,7 @@ static void describe_unasked(const VolumeCase *volume, Buffer *to) {
         (void)buffer_printf(to,
                             ". \"faering volume confirm %s\" goes on without asking; \"faering volume forget\" does so "
                             "for machines that are gone for good",
-                            volume->name);
+                            shell_word(volume->name).text);
 }
 
 void volume_describe(const VolumeCase *volume, VolumeVerdictKind kind, Buffer *to) {
@@ -131,7 +135,7 @@ void volume_describe(const VolumeCase *volume, VolumeVerdictKind kind, Buffer *t
                     list_machines(volume, has_data, ". It cannot start empty where old data of it lies: on ", to) > 0)
                         (void)buffer_printf(
                                 to, ". Remove those files, or use them with \"faering volume adopt %s MACHINE\"",
-                                volume->name);
+                                shell_word(volume->name).text);
                 return;
         case VERDICT_ASKING:
                 (void)buffer_printf(to, "volume %s is being checked", volume->name);
@@ -186,7 +190,8 @@ void volume_describe(const VolumeCase *volume, VolumeVerdictKind kind, Buffer *t
                 return;
         case VERDICT_REMOVING:
                 describe_home(volume, "is being removed from", to);
-                (void)buffer_printf(to, ". If that was interrupted, repeat \"faering volume remove %s\"", volume->name);
+                (void)buffer_printf(to, ". If that was interrupted, repeat \"faering volume remove %s\"",
+                                    shell_word(volume->name).text);
                 return;
         case VERDICT_UNREADABLE:
                 (void)buffer_printf(to,

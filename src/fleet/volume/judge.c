@@ -23,6 +23,8 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/shell-word.h"
+
 void volume_case_deinit(VolumeCase *volume) {
         free(volume->witnesses);
         *volume = (VolumeCase){0};
@@ -205,7 +207,7 @@ static int order_confirm(const VolumeCase *volume, const Tally *sum, VolumeRecor
                 return error_set(
                         error, -EINVAL,
                         "several machines have data of %s. Choose one with \"faering volume adopt %s MACHINE\"",
-                        volume->name, volume->name);
+                        volume->name, shell_word(volume->name).text);
         if (verdict.kind == VERDICT_LOST)
                 return error_set(error, -EINVAL,
                                  "none of the machines that run has the latest data of %s. Wait for the others, or use "
@@ -247,7 +249,7 @@ static int order_remove(const VolumeCase *volume, VolumeRecord *next, Error *err
                 return error_set(error, -EINVAL,
                                  "the home of volume %s is away. If it is gone for good, run \"faering volume abandon "
                                  "%s\" first",
-                                 volume->name, volume->name);
+                                 volume->name, shell_word(volume->name).text);
         if (kind == VERDICT_ASKING || kind == VERDICT_WRITE)
                 return error_set(error, -EAGAIN, "not all machines have answered about %s yet", volume->name);
         if (kind == VERDICT_UNASKED || kind == VERDICT_SEVERAL || kind == VERDICT_DISPUTED)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "base/shell-word.h"
 #include "base/version.h"
 
 enum { ID_DIGITS = 16 };
@@ -226,7 +227,7 @@ int cluster_view_join(const ClusterView *view, const Bootstrap *bootstrap, const
                         "the running cluster has no member with the peer URL %s, which --initial-cluster gives to %s: "
                         "add it "
                         "first with \"faering store member add %s %s\", or correct the URL. Its members are %s",
-                        text, self->name, self->name, text, buffer_string(&all));
+                        text, self->name, shell_word(self->name).text, shell_word(text).text, buffer_string(&all));
         for (size_t i = 0; i < bootstrap->count; i++) {
                 const BootstrapMember *other = &bootstrap->members[i];
 

@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/protobuf.h"
+#include "base/shell-word.h"
 #include "os/file.h"
 #include "os/folder.h"
 #include "store/import/etcd-tree.h"
@@ -33,7 +34,7 @@ int etcd_data_check_free(const char *directory, Error *error) {
                         "%s has the data of an etcd, which this store cannot use in place. Import it with \"faering "
                         "store import %s --data-dir NEW\", and start with --data-dir NEW. For an empty store name "
                         "another --data-dir",
-                        directory, directory);
+                        directory, shell_word(directory).text);
         if (access(log, F_OK) == 0 && access(conf, F_OK) == 0)
                 return error_set(error, -EEXIST,
                                  "%s has the data of an etcd 0.4, which this store cannot read. Start an etcd 2 "

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/shell-word.h"
 #include "os/file.h"
 #include "store/log/disk-directory.h"
 
@@ -127,7 +128,7 @@ static int explain(const char *path, int r, Error *error) {
         return error_set(
                 error, r,
                 "%s cannot be used by the user %s: give that user the directory and its contents (as root: chown -R %s %s)",
-                path, name, user ? user->pw_name : "USER", path);
+                path, name, user ? user->pw_name : "USER", shell_word(path).text);
 }
 
 /* All at once at the start, instead of a failure in the middle of the work. */
