@@ -3,6 +3,7 @@
 
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-runs.h"
 #include "fleet/agent/agent-stays.h"
 #include "fleet/registry/text-guard.h"
 
@@ -179,8 +180,8 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         agent_network_follow(here);
         agent_files_steer(here, desired);
         delays_unload = agent_stay_delays_unload(here, wanted, desired);
+        agent_attempt_steer(here, desired); /* first, or it would take a hold for a wish to stop the unit */
         agent_hold_steer(here, wanted, desired);
-        agent_attempt_steer(here, desired);
         delays_stop = agent_network_delays_stop(here, wanted, desired);
         if (!delays_stop && !delays_unload)
                 return;
@@ -316,6 +317,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_disks(agent);
         agent_tend_paths(agent);
         agent_tend_attempts(agent);
+        agent_tend_runs(agent);
         agent_tend_network(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
