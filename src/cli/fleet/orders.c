@@ -44,7 +44,7 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
                                 matches++;
                         }
                 if (matches == 0 && machine_names_find_id(fleet_names(), wanted))
-                        return fleet_fail(group, "%s is off, or fleet does not run there; see \"faering status\"", wanted);
+                        return fleet_fail(group, "%s is off or was removed, or fleet does not run there; see \"faering status\"", wanted);
                 if (matches != 1)
                         return fleet_fail(group, matches ? "\"%s\" matches several machines: give more characters of the "
                                                            "ID"

@@ -39,9 +39,6 @@ bool recorder_lane_is_free(RecorderLane *lane);
 /* Creates the key, which is given without the prefix, or deletes it if `value` is NULL. `key` is NULL for want of memory. */
 void recorder_lane_send(RecorderLane *lane, const char *key, const char *value);
 
-/* The names of all machines, also of those that are gone. -ENOMEM. */
-int recorder_add_names(const Registry *registry, MachineNames *names);
-
 /* recorder-tidy.c: takes the next step, if there is one. */
 void recorder_tidy(Registry *registry, bool leads);
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "fleet/registry/internal.h"
+#include "fleet/registry/names.h"
 
 enum {
         LEADER_FIRST_SEC = 3,
@@ -88,7 +89,7 @@ static char *vet_batch(Registry *registry, const char *machine, const char *valu
         const json_t *row;
         size_t i;
 
-        if (recorder_add_names(registry, &names) < 0)
+        if (registry_add_names(registry, &names) < 0)
                 return NULL;
         label = machine_names_label(&names, machine);
         json_array_foreach (json_object_get(batch, "events"), i, row) {

@@ -117,20 +117,6 @@ void recorder_lane_send(RecorderLane *lane, const char *key, const char *value) 
 
 /* ---- names ---- */
 
-int recorder_add_names(const Registry *registry, MachineNames *names) {
-        if (registry_add_names(registry, names) < 0)
-                return -ENOMEM;
-        map_foreach (&registry->recorder.chronicle.latest, entry) {
-                const ChronicleBatch *batch = entry->value;
-
-                /* a machine that has taken over the name keeps it */
-                if (batch->hostname && !string_list_contains(&names->names, batch->hostname) &&
-                    machine_names_add(names, batch->machine, batch->hostname) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
 ApplicationName recorder_application_of(const char *unit_text) {
         const char *mark = strstr(unit_text ?: "", APPLICATION_MARK),
                    *value = mark ? mark + strlen(APPLICATION_MARK) : "";
@@ -241,7 +227,7 @@ void recorder_add_presence(Registry *registry, const Event *event) {
         if (latest && latest->hostname && !(machine && machine->present))
                 (void)machine_names_add(&names, id, latest->hostname);
         else
-                (void)recorder_add_names(registry, &names);
+                (void)registry_add_names(registry, &names);
         rows = json_pack("[o]", event_to_row(&whole, &names));
         more = json_pack("{ss,sI}", "hostname", machine_names_find(&names, id) ?: "", "registered",
                          (json_int_t)(machine && machine->present ? machine->registered : 0));
@@ -271,7 +257,7 @@ static void make_batch(Registry *registry) {
         json_auto_t *rows = json_array();
         size_t count = 0;
 
-        if (recorder_add_names(registry, &names) < 0)
+        if (registry_add_names(registry, &names) < 0)
                 return;
         for (size_t bytes = 0; count < recorder->ripe && class_at(recorder, count) == class && bytes < BATCH_BYTES;
              count++) {
