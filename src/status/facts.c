@@ -202,6 +202,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         (void)json_object_set(facts, "fleet", answer.json);
         r = add_resource(&fleet, "/faering/v1/volumes", facts, error)
                     ?: add_resource(&fleet, "/faering/v1/events?limit=5&routine=0", facts, error)
+                    ?: add_resource(&fleet, "/faering/v1/names", facts, error)
                     ?: add_resource(&fleet, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;

@@ -132,3 +132,18 @@ json_t *report_list_machines(const json_t *facts) {
                         return NULL;
         return take_ptr(rows);
 }
+
+int report_add_names(const json_t *facts, const json_t *machines, MachineNames *names) {
+        const json_t *item;
+        const char *id;
+        size_t i;
+
+        json_array_foreach (machines, i, item)
+                if (machine_names_add(names, json_text(item, "id"), json_text(item, "name")) < 0)
+                        return -ENOMEM;
+        json_object_foreach (json_object_get(json_object_get(facts, "names"), "names"), id, item)
+                if (!json_find(machines, "id", id) && !string_list_contains(&names->names, json_as_text(item)) &&
+                    machine_names_add(names, id, json_as_text(item)) < 0)
+                        return -ENOMEM;
+        return 0;
+}

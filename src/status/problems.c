@@ -287,9 +287,7 @@ static void judge_all(Judge *judge) {
                 judge->voters += json_flag(item, "votes");
                 judge->answering += json_flag(item, "votes") && json_flag(item, "answers");
         }
-        json_array_foreach (judge->machines, i, item)
-                judge->lacks_memory |=
-                        machine_names_add(&judge->names, json_text(item, "id"), json_text(item, "name")) < 0;
+        judge->lacks_memory |= report_add_names(judge->facts, judge->machines, &judge->names) < 0;
 
         judge_majority(judge);
         judge_daemons(judge);

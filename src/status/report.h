@@ -8,6 +8,7 @@
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
  *     volumes     the answer of /faering/v1/volumes
+ *     names       the answer of /faering/v1/names, which also has machines that were removed
  *     events      the answer of /faering/v1/events, with the last few
  *     entrance    the answer of /faering/v1/entrance
  *     changes     application, verb, failed and canGoBack, for each change that is unfinished and has no command
@@ -24,11 +25,16 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "base/machine-names.h"
+
 /* Where the store is on other machines, or is etcd, only fleet can tell whether it works. */
 bool report_has_majority(const json_t *facts);
 
 /* The machines of the cluster and of fleet as one list, in the order of their names. NULL without memory. */
 json_t *report_list_machines(const json_t *facts);
+
+/* Adds the names of that list, and then those of removed machines that no other has taken. -ENOMEM. */
+int report_add_names(const json_t *facts, const json_t *machines, MachineNames *names);
 
 /* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
 json_t *report_list_cut_off(const json_t *facts);
