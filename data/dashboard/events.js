@@ -66,11 +66,11 @@ function groupRows(group, earlier) {
  * A filter unfolds all.
  * @param {ClusterEvent[]} events the oldest first
  * @param {number} most
- * @param {boolean} [isExcerpt] there is no button for the rest
+ * @param {{isExcerpt?: boolean, isUnfolded?: boolean}} [style] An excerpt has no button for the rest.
  */
-export function eventList(events, most, isExcerpt) {
+export function eventList(events, most, {isExcerpt, isUnfolded} = {}) {
   if (events.length === 0) return empty('There are no events to show.');
-  const newest = [...events].reverse(), groups = state.inputs.filter ? newest.map(event => [event]) : fold(newest);
+  const newest = [...events].reverse(), groups = isUnfolded || state.inputs.filter ? newest.map(event => [event]) : fold(newest);
   return firstOf('events', isExcerpt ? groups.slice(0, most) : groups, most,
     some => h('ol.events', null, some.map((group, i) => groupRows(group, groups[i + 1]))));
 }
@@ -89,9 +89,13 @@ function readEvents(names) {
   return {value: [...earlier, ...all.value].sort((a, b) => a.time - b.time), error: all.error || error};
 }
 
-/** @param {string} name */
+/**
+ * On a unit's own page, its starts and placements are what one looks for.
+ * @param {string} name
+ */
 export function eventsCard(name) {
-  return card('Events', whenKnown(readEvents([name]), events => eventList(events, 8)));
+  const isUnfolded = view.units.some(unit => unit.name === name);
+  return card('Events', whenKnown(readEvents([name]), events => eventList(events, 8, {isUnfolded})));
 }
 
 export function eventsPage() {

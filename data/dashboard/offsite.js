@@ -34,18 +34,21 @@ function saved({time, failure}, isLate) {
 /**
  * The machine that holds the newest copy saves it. Notes of earlier settings are about another repository.
  * @param {Offsite} offsite
- * @param {Volume} volume
+ * @param {string} name
+ * @param {Copy[]} copies the newest first
  */
-export function offsiteState(offsite, {name, copy, copyState}) {
+export function offsiteState(offsite, name, copies) {
   if (!offsite.on) return muted('off');
   const {cluster, problems} = offsite;
   const notes = Object.values(offsite.machines ?? {}).filter(note => !cluster || note.settings === cluster.settings);
   const [note] = notes.filter(one => one.volumes?.includes(name)).sort((a, b) => (b.time ?? 0) - (a.time ?? 0));
+  const holder = offsite.machines?.[copies[0]?.machine]; // The note of a failed run names no volumes.
   const missed = (/** @type {string} */ why) => [badge('not saved', 'warn'), muted(` ${why}`)];
   if (Object.values(cluster?.untrusted ?? {}).flat().includes(name)) return missed('its copy’s machine gets no secrets');
   if (cluster?.away?.includes(name)) return missed('its copy’s machine was away');
+  if (holder?.failure && notes.includes(holder)) return [badge('failed'), muted(` on ${holder.machine}`)];
   if (note) return saved(note, problems.some(problem => problem.subject === note.machine));
-  if (!copy && copyState === 'none') return missed('it has no copy');
+  if (copies.length === 0) return missed('it has no copy');
   return problems.length > 0 ? badge('not saved', 'warn') : badge('pending');
 }
 

@@ -49,7 +49,7 @@ export function overviewPage() {
     attentionCard(problems) || h('div.card', null, allWell()),
     h('div.columns', null, card('Machines', machineTable(), h('a', {href: route('machines')}, 'Map')), survivalCard()),
     card('Applications', applicationTable(applications, 8)),
-    card('Latest events', eventList(view.report.events, 6, true), h('a', {href: route('events')}, 'All events')),
+    card('Latest events', eventList(view.report.events, 6, {isExcerpt: true}), h('a', {href: route('events')}, 'All events')),
     notes.length > 0 && card('Notes', h('ul.notes', null, notes.map(note => h('li', null, sentence(note)))), muted(`as of ${clock(state.reportTime)}`)),
   ];
 }

@@ -69,7 +69,7 @@ export function link(page, name, label = name) {
 /** @param {string} id */
 export function machineLink(id) {
   const machine = machineOf(id);
-  return machine ? link('machines', machine.name) : `${id.slice(0, 8)}…`;
+  return machine ? link('machines', machine.name) : view.names?.[id] ?? `${id.slice(0, 8)}…`;
 }
 
 /**

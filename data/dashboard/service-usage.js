@@ -47,8 +47,9 @@ export function total(units, figure) {
  */
 export function serviceGauges(unit) {
   const samples = history.of(unit.name), last = samples.at(-1);
-  if (!last || !['running', 'unhealthy', 'starting', 'crashing', 'unknown'].includes(unit.condition)) return null;
-  if (last.memory === null) return last.why !== unit.condition && muted('Its usage is not known: ', sentence(last.why), '.');
+  if (!last || ['stopped', 'scheduled', 'finished'].includes(unit.condition)) return null;
+  // A note of one word is a condition, which the badge shows.
+  if (last.memory === null) return last.why.includes(' ') && muted('Its usage is not known: ', sentence(last.why), '.');
   const cpuTop = Math.max(100, ...samples.map(row => row.cpuPercent ?? 0));
   const memoryTop = last.memoryLimit ?? HEADROOM * Math.max(...samples.map(row => row.memory ?? 0));
   return h('div.meters', {title: last.why || undefined},

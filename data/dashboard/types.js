@@ -34,8 +34,9 @@
 /** @typedef {{id: string, time: number, type: string, subject: string, action: string, text: string, reason: string, by: string}} ClusterEvent */
 /**
  * What the feed prints. `change` counts fleet's changes, and `surveyed` says whether the machines themselves were asked yet.
+ * `names` also has machines that were removed.
  * @typedef {{report: Report, units: Unit[], applications?: Application[], volumes?: VolumeDetails[], losses?: Loss[], lastEvent?: number,
- *   change: number, surveyed: boolean}} View
+ *   names?: Record<string, string>, change: number, surveyed: boolean}} View
  */
 /** @typedef {{place: string, readOnly: boolean, forwards?: {hostPort: number, address: string, port: number}[]}} About */
 

@@ -71,7 +71,7 @@ export function volumeTable(volumes, isShort) {
       'Last copy': lastCopy,
       Size: volume => !isShort && sizeOf(volume),
       Copies: volume => !isShort && detailsOf(volume).copies.length,
-      'Off-site': volume => offsite?.on && offsiteState(offsite, volume),
+      'Off-site': volume => offsite?.on && offsiteState(offsite, volume.name, detailsOf(volume).copies),
     })),
     volumes.every(volume => volume.copyState === 'none')
       && h('p.footnote', null, sentence('"faering deploy --copy-every 1h" keeps copies on another machine.')),
@@ -94,7 +94,7 @@ function copyTable(copies) {
   if (copies.length === 0) return empty('This volume has no copies.');
   return firstOf('copies', copies, 10, some => table(some, copy => copy.id + copy.machine, {
     Time: copy => h('time', null, clock(copy.at)),
-    Machine: copy => [place(machineOf(copy.machine)?.name ?? (copy.hostname || `${copy.machine.slice(0, 8)}…`)), !copy.present && [' ', badge('away')]],
+    Machine: copy => [place(machineOf(copy.machine)?.name ?? view.names?.[copy.machine] ?? (copy.hostname || `${copy.machine.slice(0, 8)}…`)), !copy.present && [' ', badge('away')]],
     Size: copy => copy.bytes !== undefined && bytes(copy.bytes),
     'Made for': copy => REASONS.get(copy.reason) ?? copy.reason,
     ID: copy => h('code', null, copy.id),
@@ -111,7 +111,7 @@ export function volumePage(name) {
     'Used by': volume.users.length > 0 ? commas(volume.users.map(unit => link('units', unit))) : muted('nothing'),
     Schedule: copyEverySec > 0 ? `a copy ${every(copyEverySec)}` : muted('no copies are asked for'),
     'Last copy': [lastCopy(volume), copyProblem && problems.length === 0 && muted(' · ', sentence(copyProblem))],
-    'Off-site': offsite ? offsiteState(offsite, volume) : muted(error ? sentence(error) : '…'),
+    'Off-site': offsite ? offsiteState(offsite, name, copies) : muted(error ? sentence(error) : '…'),
   };
   return [
     heading(name, ['Volume on ', place(volume.machine)], null, badge(volume.state)),

@@ -203,11 +203,30 @@ static void doubt_unit(json_t *unit, const json_t *machines) {
         }
 }
 
+/* The page itself knows only the machines that belong to the cluster. */
+static void name_machines(const MachineNames *names, json_t *rows) {
+        json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row) {
+                _cleanup_free_ char *why = machine_names_apply(names, json_text(row, "why"));
+
+                if (why)
+                        (void)json_string_set(json_object_get(row, "why"), why);
+        }
+}
+
 json_t *view_make(const json_t *facts) {
         json_auto_t *report = report_make(facts), *units = json_deep_copy(member_of(facts, "fleet", "list"));
         json_t *losses = member_of(facts, "losses", "losses"), *item;
+        json_auto_t *volumes = json_object_get(facts, "volumes") ? list_volumes(facts) : NULL;
+        _cleanup_machine_names_ MachineNames names = {0};
         size_t i;
 
+        if (report_add_names(facts, json_object_get(report, "machines"), &names) < 0)
+                return NULL;
+        name_machines(&names, units);
+        name_machines(&names, volumes);
         json_array_foreach (units, i, item)
                 doubt_unit(item, json_object_get(report, "machines"));
         json_array_foreach (json_object_get(report, "volumes"), i, item) {
@@ -216,8 +235,8 @@ json_t *view_make(const json_t *facts) {
 
                 (void)json_object_set(item, "users", json_object_get(volume, "users"));
         }
-        return json_pack("{s:O, s:O*, s:O*, s:O*, s:o*, s:o*}", "report", report, "units", units, "losses", losses,
-                         "lastEvent", member_of(facts, "events", "cursor"), "applications",
-                         json_object_get(facts, "heads") ? list_applications(facts) : NULL, "volumes",
-                         json_object_get(facts, "volumes") ? list_volumes(facts) : NULL);
+        return json_pack("{s:O, s:O*, s:O*, s:O*, s:O*, s:O*, s:o*}", "report", report, "units", units, "losses",
+                         losses, "volumes", volumes, "names", member_of(facts, "names", "names"), "lastEvent",
+                         member_of(facts, "events", "cursor"), "applications",
+                         json_object_get(facts, "heads") ? list_applications(facts) : NULL);
 }

@@ -137,6 +137,24 @@ def test_many_copies_do_not_push_other_events_off_the_page(page: Browser, machin
     page.sees("200 routine events 200 scheduled copies .*notes.service was started.*Application shop was deployed", "main")
 
 
+def test_restarts_and_the_last_failure_are_shown(page: Browser, machines: Machines) -> None:
+    with Application(machines, "flaky", {"worker": on("m1", service("until test -e /signs/crash; do sleep 0.1; done; rm /signs/crash; exit 3",
+                                                                    volumes=["/srv/signs:/signs"], restart="always"))}) as flaky:
+        machines.sh("m1", "mkdir -p /srv/signs")
+        flaky.deploy()
+        machines.sh("m1", "touch /srv/signs/crash")
+        page.visit("applications/flaky")
+        page.sees("^flaky-worker@1.service running m1 .*1 restart · last failure: .*status 3 CPU", ".instances li")
+        check_looks(page)
+        assert top(machines, "flaky")["worker"]["restarts"] == 1
+        page.use("flaky-worker@1.service")
+        page.sees("1 restart · last failure: .*status 3", ".heading")
+        page.use("Units")
+        page.sees("^flaky-worker@1.service running m1 flaky .* 1 last failure", "tr")
+        page.use("Overview")
+        page.sees("^flaky running 1 of 1 1 1 ", "tr")
+
+
 def test_a_machine_that_cannot_be_asked_is_named_and_counts_as_unknown(page: Browser, machines: Machines) -> None:
     machines.pull_plug("m2")
     rows = top(machines, "shop", code=1)

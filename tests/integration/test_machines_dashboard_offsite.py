@@ -27,6 +27,6 @@ def test_each_volume_says_whether_it_is_saved_off_site(tmp_path: Path) -> None:
             check_looks(page)
             with site.wrapped("echo 'the server is away' >&2; exit 1"):
                 site.offsite("run", code=1)
-                page.sees("^/srv/photos .* failed last saved ", "tr")
-                page.sees("^Off-site .*has failed on m1: .*the server is away.* backup failed", "section")
+                page.sees("^/srv/photos .* failed on m1$", "tr")
+                page.sees("^Off-site .*has failed on m1: .*the server is away.* backup failed last saved", "section")
             assert page.errors == []
