@@ -99,6 +99,21 @@ static char *unit_folder(const CgroupPlace *place, const CgroupPlace *own, const
         return slice_dup(usage_unit_folder(place->own, unit));
 }
 
+static bool names_unit(const char *folder, const char *unit) {
+        return folder && str_equals(strrchr(folder, '/') + 1, unit); /* a folder is an absolute path */
+}
+
+/* Where both versions are mounted, a container has its own groups in version 1, and stays in the engine's of version 2. */
+static bool has_own_legacy_group(const UsageReader *reader, const CgroupPlaces *places, const char *unit) {
+        for (int part = 0; part < CGROUP_PARTS; part++) {
+                _cleanup_free_ char *folder = unit_folder(&places->legacy[part], &reader->own.legacy[part], unit);
+
+                if (names_unit(folder, unit))
+                        return true;
+        }
+        return false;
+}
+
 static int read_number(const char *folder, const char *file, uint64_t *ret) {
         _cleanup_free_ char *path = str_printf("%s/%s", folder, file), *text = NULL;
         int r = path ? read_text(path, TEXT_MAX, &text) : -ENOMEM;
@@ -191,6 +206,8 @@ int usage_read(const UsageReader *reader, const char *unit, pid_t main_pid, Unit
         if (r < 0)
                 return r == -ENOENT ? -ESRCH : r;
         unified = unit_folder(&places.unified, &reader->own.unified, unit);
+        if (!names_unit(unified, unit) && has_own_legacy_group(reader, &places, unit))
+                free(take_ptr(unified));
         if (unified)
                 read_counters(unified, true, CGROUP_TRACKING, &usage);
         for (int part = 0; part < CGROUP_PARTS; part++) {
