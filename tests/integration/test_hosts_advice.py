@@ -74,7 +74,7 @@ def test_whatif_tells_voters_from_workers_and_non_voting_members(hosts: Hosts) -
 
 def test_a_read_only_laptop_sees_what_services_use(hosts: Hosts) -> None:
     ash, _, _, laptop = hosts
-    ash.sh(f"faering machine allow-secrets cedar\n{BUSYBOX}")
+    ash.sh(f"faering machine allow-secrets cedar\n{BUSYBOX}")  # before the cluster has a key
     ash.write("/root/shop/compose.yaml", json.dumps({"services": {name: service(mem_limit="64m") | {"x-faering": {"machines": name}} for name in NAMES}}))
     ash.sh("cd /root/shop; faering deploy --yes")
     rows = json.loads(keyholder(laptop, "app", "top", "--sort", "name", "-o", "json"))

@@ -103,7 +103,7 @@ static int find_lacking(Deploy *deploy) {
         return 0;
 }
 
-/* Counts the machines of the list that may have secrets; with `ids` NULL, all that may. */
+/* Counts the machines of the list that may have secrets. */
 static int count_trusted(App *app, const StringList *ids, size_t *ret) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *machine;
@@ -113,7 +113,7 @@ static int count_trusted(App *app, const StringList *ids, size_t *ret) {
 
         *ret = 0;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
-                *ret += json_flag(machine, "secrets") && (!ids || string_list_contains(ids, json_text(machine, "id")));
+                *ret += json_flag(machine, "secrets") && string_list_contains(ids, json_text(machine, "id"));
         return code;
 }
 
@@ -124,14 +124,18 @@ static int begin_sealing(App *app, bool dry) {
         _cleanup_json_answer_ JsonAnswer made = {0}, answer = {0};
         _cleanup_string_list_ StringList voters = {0};
         size_t count;
-        int code = count_trusted(app, NULL, &count);
+        int code = app_list_image_servers(app, &voters);
 
+        if (code != 0)
+                return code;
+        /* A worker can be allowed secrets before there is a key. */
+        code = count_trusted(app, &voters, &count);
         app->lacks_key = dry && count == 0;
         if (code != 0 || count > 0 || dry)
                 return code;
         code = app_request(app, "POST", body, &made, "/faering/v1/files/%s.", app->name)
-                       ?: app_request(app, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
-                       ?: app_list_image_servers(app, &voters);
+                       ?: app_request(app, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name,
+                                      json_text(made.json, "version"));
         while (code == 0 && (code = app_look(app) ?: count_trusted(app, &voters, &count)) == 0 &&
                count < voters.length && clock_monotonic() < end)
                 code = app_wait(app, end);
