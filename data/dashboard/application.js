@@ -101,7 +101,8 @@ export function applicationPage(name) {
     sampleServices([name]),
     card('Services', services.length > 0
       ? [dependencyGraph(application), services.map(service => serviceBlock(application, service, rows))] : unitTable(units, 15)),
-    h('div.columns', null, publishedCard(application, rows), card('Volumes', volumes.length > 0 ? volumeTable(volumes, true) : empty('This application keeps no data.'))),
+    h('div.columns', null, publishedCard(application, rows),
+      card('Volumes', volumes.length > 0 ? volumeTable(volumes, true) : empty('This application keeps no data.'))),
     versionCards(application),
     eventsCard(name),
   ];

@@ -66,7 +66,7 @@ function groupRows(group, earlier) {
  * A filter unfolds all.
  * @param {ClusterEvent[]} events the oldest first
  * @param {number} most
- * @param {{isExcerpt?: boolean, isUnfolded?: boolean}} [style] An excerpt has no button for the rest.
+ * @param {{isExcerpt?: boolean, isUnfolded?: boolean}} style An excerpt has no button for the rest.
  */
 export function eventList(events, most, {isExcerpt, isUnfolded} = {}) {
   if (events.length === 0) return empty('There are no events to show.');

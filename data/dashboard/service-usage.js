@@ -55,7 +55,8 @@ export function serviceGauges(unit) {
   return h('div.meters', {title: last.why || undefined},
     h('div.gauge', null, h('p', null, muted('CPU'), h('b', null, last.cpuPercent === null ? '–' : percent(last.cpuPercent))),
       graph(samples, row => (row.cpuPercent ?? NaN) / cpuTop, false)),
-    h('div.gauge', null, h('p', null, muted('Memory'), h('span', null, h('b', null, bytes(last.memory)), last.memoryLimit && muted(` of ${bytes(last.memoryLimit)}`))),
+    h('div.gauge', null, h('p', null, muted('Memory'),
+      h('span', null, h('b', null, bytes(last.memory)), last.memoryLimit && muted(` of ${bytes(last.memoryLimit)}`))),
       graph(samples, row => (row.memory ?? NaN) / memoryTop, last.memoryLimit !== null)));
 }
 

@@ -5,8 +5,8 @@ import {eventsCard} from './events.js';
 import {ago, bytes, clock, compareNames, count, every} from './format.js';
 import {offsiteCard, offsiteState, readOffsite} from './offsite.js';
 import {attentionCard} from './overview.js';
-import {badge, card, commas, empty, filtered, filterField, firstOf, heading, link, muted, notFound, noUnits, remark, sentence, severity, table, toneOf}
-  from './parts.js';
+import {badge, card, commas, empty, filtered, filterField, firstOf, heading, link, machineLink, muted, notFound, noUnits, remark, sentence, severity,
+  table, toneOf} from './parts.js';
 import {machineOf, state, view} from './state.js';
 
 const REASONS = new Map([['schedule', 'its schedule'], ['request', 'a request'], ['deploy', 'a deploy'], ['export', 'an export'],
@@ -89,12 +89,17 @@ export function volumesPage() {
   ];
 }
 
+/** @param {Copy} copy */
+function holderOf({machine, hostname}) {
+  return machineOf(machine) || view.names?.[machine] || !hostname ? machineLink(machine) : hostname;
+}
+
 /** @param {Copy[]} copies */
 function copyTable(copies) {
   if (copies.length === 0) return empty('This volume has no copies.');
   return firstOf('copies', copies, 10, some => table(some, copy => copy.id + copy.machine, {
     Time: copy => h('time', null, clock(copy.at)),
-    Machine: copy => [place(machineOf(copy.machine)?.name ?? view.names?.[copy.machine] ?? (copy.hostname || `${copy.machine.slice(0, 8)}…`)), !copy.present && [' ', badge('away')]],
+    Machine: copy => [holderOf(copy), !copy.present && [' ', badge('away')]],
     Size: copy => copy.bytes !== undefined && bytes(copy.bytes),
     'Made for': copy => REASONS.get(copy.reason) ?? copy.reason,
     ID: copy => h('code', null, copy.id),
