@@ -2,6 +2,7 @@
  * Each problem has an entry. It becomes "active" when it has lasted, and stops being so when it has been gone for a while.
  * "told" is what the receiver believes, and "news" is the time since which there is something to tell. All news go into one
  * message, which stays in the outbox until it has arrived. Meanwhile news collect in the entries, so no queue grows.
+ * A message that was refused stays only until there are news.
  *
  * Flapping is damped at the end of a problem, never at its beginning: each time that a problem returns, it must stay away
  * for longer before it counts as over.
@@ -174,6 +175,10 @@ static void tell(Step *step, json_t *message, const NotifyTopic *topic, const ch
         count_up(step, entry, "ends");
 }
 
+static bool is_refused(const json_t *ledger) {
+        return json_equal(json_object_get(ledger, "refused"), json_object_get(json_object_get(ledger, "outbox"), "id"));
+}
+
 /* Makes a message of all news, if it is time. Returns when that will be, or NOTIFY_NEVER. */
 static int64_t fill_outbox(Step *step) {
         const int64_t now = step->look->now, cost = PACES_PER_MESSAGE * step->pace;
@@ -199,6 +204,10 @@ static int64_t fill_outbox(Step *step) {
                 json_object_foreach (step->entries, key, entry)
                         if (notify_topic_of(key) == topic)
                                 tell(step, message, topic, key, entry);
+        if (is_refused(step->ledger))
+                put(step, message, "missedCount",
+                    notify_number(json_object_get(step->ledger, "outbox"), "missedCount") + 1);
+        put(step, step->ledger, "retry", 0);
         step->lacks_memory |= json_object_set_new(step->ledger, "outbox", message) < 0;
         return NOTIFY_NEVER;
 }
@@ -208,19 +217,24 @@ int notify_ledger_observe(json_t *ledger, const NotifyLook *look, int64_t *ret_n
                      .ledger = ledger,
                      .pace = min_of(look->after, (int64_t)PACE_MAX_SEC),
                      .next = NOTIFY_NEVER};
-        int64_t next;
+        int64_t next = NOTIFY_NEVER;
 
         if (!json_is_object(json_object_get(ledger, "entries")) &&
             json_object_set_new(ledger, "entries", json_object()) < 0)
                 return -ENOMEM;
         step.entries = json_object_get(ledger, "entries");
-        limit(&step, ledger, "retry", RETRY_AFTER_MAX_SEC);
+        limit(&step, ledger, "retry", notify_number(ledger, "failedAt") > look->now ? 0 : RETRY_AFTER_MAX_SEC);
+        limit(&step, ledger, "failedAt", 0);
         limit(&step, ledger, "paid", step.pace * PACES_PER_MESSAGE * NOTIFY_BURST);
         see_all(&step);
-        next = json_is_object(json_object_get(ledger, "outbox")) ? notify_number(ledger, "retry") : fill_outbox(&step);
+        limit(&step, ledger, "shortenedAt", 0);
+        if (!json_is_object(json_object_get(ledger, "outbox")) || is_refused(ledger))
+                next = fill_outbox(&step);
         if (step.lacks_memory)
                 return -ENOMEM;
-        *ret_next = next > look->now ? min_of(next, step.next) : step.next;
+        if (json_is_object(json_object_get(ledger, "outbox")) && notify_number(ledger, "retry") > look->now)
+                next = min_of(next, (int64_t)notify_number(ledger, "retry"));
+        *ret_next = min_of(next, step.next);
         return 0;
 }
 
@@ -232,26 +246,83 @@ const json_t *notify_ledger_due(const json_t *ledger, int64_t now) {
         return json_is_object(message) && notify_number(ledger, "retry") <= now ? message : NULL;
 }
 
-int notify_ledger_settle(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now) {
-        static const char *const of_attempts[] = {"outbox", "retry", "failures", "failure", "failedOn"};
+static int note_arrival(json_t *ledger, int64_t now) {
+        static const char *const of_attempts[] = {"outbox",   "retry",   "failures",    "failure", "failedOn",
+                                                  "failedAt", "refused", "testFailure", "testedOn"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(of_attempts); i++)
+                (void)json_object_del(ledger, of_attempts[i]);
+        return json_object_set_new(ledger, "delivered", json_integer(now)) < 0 ? -ENOMEM : 0;
+}
+
+static int note_failure(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now) {
         const json_int_t failures = notify_number(ledger, "failures");
         const int64_t asked = min_of(outcome->retry_after, (int64_t)RETRY_AFTER_MAX_SEC);
         int64_t pause = RETRY_FIRST_SEC;
+        json_t *members;
 
-        if (strncmp(json_text(json_object_get(ledger, "outbox"), "id"), outcome->id, sizeof(outcome->id) - 1) != 0)
-                return 0;
-        if (!*outcome->failure) {
-                for (size_t i = 0; i < ARRAY_SIZE(of_attempts); i++)
-                        (void)json_object_del(ledger, of_attempts[i]);
-                return json_object_set_new(ledger, "delivered", json_integer(now)) < 0 ? -ENOMEM : 0;
-        }
         for (json_int_t i = 0; i < failures && pause < RETRY_MAX_SEC; i++)
                 pause = min_of(2 * pause, (int64_t)RETRY_MAX_SEC);
         pause = max_of(pause, asked + 1); /* `now` is rounded down */
-        return json_object_update_new(ledger,
-                                      json_pack("{s:I, s:I, s:o, s:o}", "retry", (json_int_t)now + pause, "failures",
-                                                failures + 1, "failure", notify_clean_text(outcome->failure),
-                                                "failedOn", notify_clean_text(machine))) < 0
-                       ? -ENOMEM
-                       : 0;
+        members = json_pack("{s:I, s:I, s:I, s:o, s:o}", "retry", (json_int_t)now + pause, "failedAt", (json_int_t)now,
+                            "failures", failures + 1, "failure", notify_clean_text(outcome->failure), "failedOn",
+                            notify_clean_text(machine));
+        return json_object_update_new(ledger, members) < 0 ? -ENOMEM : 0;
+}
+
+/* What remains has only numbers and our own words, so the receiver still learns that something is wrong. */
+static int shorten(json_t *message) {
+        json_t *members = json_pack("{s:b, s:[], s:[]}", "shortened", true, "problems", "over");
+
+        return json_object_update_new(message, members) < 0 ? -ENOMEM : 0;
+}
+
+int notify_ledger_settle(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now) {
+        json_t *message = json_object_get(ledger, "outbox");
+
+        if (strncmp(json_text(message, "id"), outcome->id, sizeof(outcome->id) - 1) != 0)
+                return 0;
+        if (!*outcome->failure) {
+                if (json_flag(message, "shortened") &&
+                    json_object_set_new(ledger, "shortenedAt", json_integer(now)) < 0)
+                        return -ENOMEM;
+                return note_arrival(ledger, now);
+        }
+        if (outcome->refusal != NOTIFY_NOT_REFUSED &&
+            json_object_set_new(ledger, "refused", json_string(json_text(message, "id"))) < 0)
+                return -ENOMEM;
+        if (outcome->refusal == NOTIFY_REFUSED_CONTENT && message && !json_flag(message, "shortened") &&
+            (shorten(message) < 0 ||
+             json_object_set_new(ledger, "shortenedFor", notify_clean_text(outcome->failure)) < 0))
+                return -ENOMEM;
+        return note_failure(ledger, outcome, machine, now);
+}
+
+int notify_ledger_note_test(json_t *ledger, const NotifyOutcome *outcome, const char *machine) {
+        json_t *members;
+
+        (void)json_object_del(ledger, "testFailure");
+        (void)json_object_del(ledger, "testedOn");
+        if (!*outcome->failure)
+                return 0;
+        members = json_pack("{s:o, s:o}", "testFailure", notify_clean_text(outcome->failure), "testedOn",
+                            notify_clean_text(machine));
+        return json_object_update_new(ledger, members) < 0 ? -ENOMEM : 0;
+}
+
+/* ---- heartbeats ---- */
+
+/* A call that has failed is repeated sooner, but never later: silence raises the monitor's alarm. */
+int64_t notify_ledger_next_beat(const json_t *ledger, int64_t every, int64_t now) {
+        const int64_t called = notify_number(ledger, "called");
+
+        if (called > now) /* a clock was ahead */
+                return now;
+        return min_of(called + every, (int64_t)notify_number(ledger, "retry") ?: NOTIFY_NEVER);
+}
+
+int notify_ledger_settle_beat(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t began) {
+        if (json_object_set_new(ledger, "called", json_integer(began)) < 0)
+                return -ENOMEM;
+        return *outcome->failure ? note_failure(ledger, outcome, machine, began) : note_arrival(ledger, began);
 }

@@ -31,15 +31,31 @@ int notify_ledger_observe(json_t *ledger, const NotifyLook *look, int64_t *ret_n
 /* The message to send now, or NULL. Borrowed. Save the ledger first, so that a repeated message keeps its ID. */
 const json_t *notify_ledger_due(const json_t *ledger, int64_t now);
 
+typedef enum NotifyRefusal {
+        NOTIFY_NOT_REFUSED,     /* it has arrived, or the failure may pass by itself */
+        NOTIFY_REFUSED,         /* for a reason that may hold for any message, such as a wrong token */
+        NOTIFY_REFUSED_CONTENT, /* for its length or its words */
+} NotifyRefusal;
+
 typedef struct NotifyOutcome {
         char id[17];         /* of the message */
         char failure[256];   /* "": it has arrived */
         bool has_answer;     /* the receiver was reached */
         int64_t retry_after; /* the seconds that the receiver has asked for, or 0 */
+        NotifyRefusal refusal;
 } NotifyOutcome;
 
 /* Notes how an attempt has ended, unless another machine has delivered that message meanwhile. */
 int notify_ledger_settle(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now);
+
+/* Notes how a test has ended. Its failure stays until a test or a message arrives. -ENOMEM. */
+int notify_ledger_note_test(json_t *ledger, const NotifyOutcome *outcome, const char *machine);
+
+/* The ledger of a heartbeat has no entries. Returns when the next call is due; `every` is their interval. */
+int64_t notify_ledger_next_beat(const json_t *ledger, int64_t every, int64_t now);
+
+/* Notes how the call that began at `began` has ended. -ENOMEM. */
+int notify_ledger_settle_beat(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t began);
 
 /* A message of "faering notify test". NULL without memory. */
 json_t *notify_ledger_make_test(const NotifyLook *look);

@@ -1,6 +1,6 @@
-libnotify = static_library('notify', 'ledger.c', 'message.c', 'records.c', 'sight.c',
+libnotify = static_library('notify', 'answer.c', 'ledger.c', 'message.c', 'records.c', 'sight.c',
                            include_directories: source_root, dependencies: [base_dep, jansson])
 notify_dep = declare_dependency(link_with: libnotify, dependencies: [base_dep, jansson])
 
-unit_tests += [{'folder': 'notify', 'dependencies': [notify_dep], 'names': ['ledger', 'message', 'sight']}]
+unit_tests += [{'folder': 'notify', 'dependencies': [notify_dep], 'names': ['answer', 'ledger', 'message', 'sight']}]
 fuzzers += [{'name': 'notify', 'dependencies': [notify_dep]}]

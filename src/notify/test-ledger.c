@@ -20,7 +20,8 @@ typedef struct World {
         uint64_t ids;
         unsigned attempts;
         bool is_down;
-        Random *crashes; /* may be NULL */
+        NotifyRefusal refusal; /* while it is down */
+        Random *crashes;       /* may be NULL */
 } World;
 
 static World world_make(void) {
@@ -53,7 +54,7 @@ static json_t *last(const World *world) {
 }
 
 static void attempt(World *world, const json_t *message) {
-        NotifyOutcome outcome = {.retry_after = world->retry_after};
+        NotifyOutcome outcome = {.retry_after = world->retry_after, .refusal = world->refusal};
 
         world->attempts++;
         TEXT_COPY(outcome.id, json_text(message, "id"));
@@ -255,8 +256,72 @@ static void test_simulation(void **state) {
         }
 }
 
+static void test_a_refused_message_makes_way_for_the_next(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        world.is_down = true;
+        world.refusal = NOTIFY_REFUSED;
+        (void)set(&world, "problems", "unit/a", true);
+        assert_int_equal(pass(&world, HOUR), 0);
+        (void)set(&world, "problems", "unit/b", true);
+        assert_int_equal(pass(&world, MINUTE), 0);
+        world.is_down = false;
+        assert_int_equal(pass(&world, 1), 1);
+        assert_non_null(json_find(json_object_get(last(&world), "problems"), "subject", "unit/b"));
+        assert_int_equal(json_int(last(&world), "missedCount"), 1);
+        assert_int_equal(json_int(last(&world), "openCount"), 2);
+}
+
+static void test_refused_words_are_left_out(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        world.is_down = true;
+        world.refusal = NOTIFY_REFUSED_CONTENT;
+        (void)set(&world, "problems", "unit/a", true);
+        assert_int_equal(pass(&world, MINUTE + 1), 0);
+        world.is_down = false;
+        assert_int_equal(pass(&world, 2), 1);
+        assert_true(json_flag(last(&world), "shortened") && json_int(last(&world), "problemCount") == 1);
+        assert_int_equal(json_array_size(json_object_get(last(&world), "problems")), 0);
+        assert_string_equal(json_text(world.ledger, "shortenedFor"), "down");
+}
+
+static void test_no_pause_outlasts_a_clock_that_was_ahead(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        world.is_down = true;
+        (void)set(&world, "problems", "unit/a", true);
+        assert_int_equal(pass(&world, MINUTE + 1), 0);
+        world.is_down = false;
+        world.now -= HOUR;
+        assert_int_equal(pass(&world, 1), 1);
+}
+
+static void test_a_heartbeat_keeps_its_interval(void **state) {
+        json_auto_t *ledger = json_object();
+        const NotifyOutcome failure = {.failure = "down"}, busy = {.failure = "busy", .retry_after = HOUR};
+
+        (void)state;
+        assert_true(notify_ledger_next_beat(ledger, MINUTE, START) <= START);
+        assert_int_equal(notify_ledger_settle_beat(ledger, &failure, "m1", START), 0);
+        assert_int_equal(notify_ledger_next_beat(ledger, MINUTE, START), START + 2);
+        assert_int_equal(notify_ledger_settle_beat(ledger, &busy, "m1", START), 0);
+        assert_int_equal(notify_ledger_next_beat(ledger, MINUTE, START), START + MINUTE);
+        assert_int_equal(notify_ledger_settle_beat(ledger, &(NotifyOutcome){0}, "m1", START), 0);
+        assert_int_equal(notify_ledger_next_beat(ledger, MINUTE, START + 5), START + MINUTE);
+        assert_int_equal(notify_ledger_next_beat(ledger, MINUTE, START - HOUR), START - HOUR);
+        assert_null(json_object_get(ledger, "failures"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_refused_message_makes_way_for_the_next),
+                cmocka_unit_test(test_refused_words_are_left_out),
+                cmocka_unit_test(test_no_pause_outlasts_a_clock_that_was_ahead),
+                cmocka_unit_test(test_a_heartbeat_keeps_its_interval),
                 cmocka_unit_test(test_problem_and_its_end_must_last),
                 cmocka_unit_test(test_day_of_flapping_sends_few),
                 cmocka_unit_test(test_dead_machine_and_its_units_share_a_message),
