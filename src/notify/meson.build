@@ -1,4 +1,4 @@
-libnotify = static_library('notify', 'answer.c', 'ledger.c', 'message.c', 'records.c', 'sight.c',
+libnotify = static_library('notify', 'answer.c', 'forms.c', 'ledger.c', 'mail.c', 'message.c', 'records.c', 'sight.c',
                            include_directories: source_root, dependencies: [base_dep, jansson])
 notify_dep = declare_dependency(link_with: libnotify, dependencies: [base_dep, jansson])
 

@@ -1,30 +1,15 @@
-/* The three forms of a message. Names and reasons come from users, and must stay text in each of them. */
+/* The words of a message. They are cut to a receiver's limit by whole lines, so never within a character. */
 #include "notify/message.h"
-
-#include <errno.h>
-#include <stdio.h>
-#include <time.h>
 
 #include "base/encode.h"
 #include "base/json.h"
 #include "notify/fields.h"
 
-enum { LINE_BYTES_MAX = 500, ADVISED_MAX = 3, COUNTS_BYTES = 150 };
-
-void notify_request_deinit(NotifyRequest *request) {
-        string_list_deinit(&request->headers);
-        free(request->body);
-}
-
-bool notify_form_is_known(const char *form) {
-        return slice_find_word(slice_from("json ntfy slack"), ' ', slice_from(form)) >= 0;
-}
-
-const char *notify_form_guess(const char *host) {
-        if (strcasecmp(host, "hooks.slack.com") == 0)
-                return "slack";
-        return strncasecmp(host, "ntfy.", strlen("ntfy.")) == 0 ? "ntfy" : "json";
-}
+enum {
+        LINE_BYTES_MAX = 500,
+        ADVISED_MAX = 3,
+        CLOSING_LENGTH = 260, /* for the lines with counts, and for what a form puts after the text */
+};
 
 json_t *notify_clean_text(const char *text) {
         char line[LINE_BYTES_MAX + 4]; /* the last character may reach beyond the limit */
@@ -51,23 +36,27 @@ TimeText notify_time(int64_t seconds) {
         return time_text_utc(seconds, "%F %R UTC");
 }
 
-/* ---- the words ---- */
-
 static bool has_status(const json_t *message, const char *status) {
         return str_equals(json_text(message, "status"), status);
 }
 
-static json_t *make_title(const json_t *message) {
+json_t *notify_message_title(const json_t *message) {
         const bool is_over = has_status(message, "over");
         const json_t *first = json_array_get(json_object_get(message, is_over ? "over" : "problems"), 0);
-        const json_int_t more = notify_number(message, is_over ? "overCount" : "problemCount") - 1;
+        const json_int_t count = notify_number(message, is_over ? "overCount" : "problemCount");
         _cleanup_buffer_ Buffer title = BUFFER_INIT;
 
-        (void)buffer_printf(&title, "[%s] %s%s",
+        (void)buffer_printf(&title, "[%s] %s",
                             *json_text(message, "cluster") ? json_text(message, "cluster") : "faering",
-                            is_over ? "Over: " : "", has_status(message, "test") ? "Test" : json_text(first, "title"));
-        if (more > 0)
-                (void)buffer_printf(&title, ", and %lld more", more);
+                            is_over ? "Over: " : "");
+        if (has_status(message, "test"))
+                (void)buffer_append_string(&title, "Test");
+        else if (!first)
+                (void)buffer_printf(&title, "%lld problem%s", count, count == 1 ? "" : "s");
+        else if (count > 1)
+                (void)buffer_printf(&title, "%s, and %lld more", json_text(first, "title"), count - 1);
+        else
+                (void)buffer_append_string(&title, json_text(first, "title"));
         return buffer_failed(&title) ? NULL : notify_clean_text(text_of(&title));
 }
 
@@ -84,127 +73,76 @@ static void write_item(const json_t *item, bool advises, Buffer *to) {
                                     *next ? " " : "", next, since.text);
 }
 
+/* Services count characters, or units of UTF-16, of which a character beyond U+FFFF has two. */
+static size_t count_utf16(Slice text) {
+        size_t count = 0;
+
+        for (size_t i = 0; i < text.length; i++)
+                count += (((uint8_t)text.data[i] & 0xc0) != 0x80) + ((uint8_t)text.data[i] >= 0xf0);
+        return count;
+}
+
+/* Returns false, and appends nothing, if the text does not fit. */
+static bool append_if_it_fits(const char *text, const NotifyRoom *room, Buffer *to) {
+        const size_t before = buffer_length(to);
+
+        room->append(text, to);
+        if ((room->counts_bytes ? buffer_length(to) : count_utf16(buffer_text(to))) + CLOSING_LENGTH <= room->limit)
+                return true;
+        buffer_truncate(to, before);
+        return false;
+}
+
 /* Writes as many as fit, and returns their number. */
-static json_int_t write_items(const json_t *items, Buffer *to) {
+static json_int_t write_items(const json_t *items, const NotifyRoom *room, Buffer *to) {
         const json_t *item;
         size_t i;
 
         json_array_foreach (items, i, item) {
-                const size_t before = buffer_length(to);
+                _cleanup_buffer_ Buffer line = BUFFER_INIT;
 
-                write_item(item, i < ADVISED_MAX, to);
-                if (buffer_length(to) > NOTIFY_TEXT_MAX - COUNTS_BYTES) {
-                        buffer_truncate(to, before);
+                write_item(item, i < ADVISED_MAX, &line);
+                if (buffer_failed(&line) || !append_if_it_fits(text_of(&line), room, to))
                         break;
-                }
         }
         return (json_int_t)i;
 }
 
-static char *make_text(const json_t *message) {
-        const json_int_t begun = notify_number(message, "problemCount"), open = notify_number(message, "openCount");
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static void write_news(const json_t *message, const NotifyRoom *room, Buffer *to) {
+        const json_int_t begun = notify_number(message, "problemCount"), ended = notify_number(message, "overCount");
         json_int_t left;
 
-        if (has_status(message, "test"))
-                return str_printf("This is a test. %s sends the cluster's messages at present.",
-                                  json_text(message, "sender"));
-        left = begun - write_items(json_object_get(message, "problems"), &text);
+        if (json_flag(message, "shortened")) {
+                (void)buffer_printf(to,
+                                    "The full message was refused. Problems that have begun: %lld, and that have "
+                                    "ended: %lld. \"faering status --all\" has the details.\n",
+                                    begun, ended);
+                return;
+        }
+        left = begun - write_items(json_object_get(message, "problems"), room, to);
         if (left > 0)
-                (void)buffer_printf(&text, "And %lld more; \"faering status --all\" lists them.\n", left);
-        left = notify_number(message, "overCount") - write_items(json_object_get(message, "over"), &text);
+                (void)buffer_printf(to, "And %lld more; \"faering status --all\" lists them.\n", left);
+        left = ended - write_items(json_object_get(message, "over"), room, to);
         if (left > 0)
-                (void)buffer_printf(&text, "Over: %lld more.\n", left);
-        if (open > begun)
-                (void)buffer_printf(&text, "%lld earlier problem%s on.\n", open - begun,
-                                    open - begun == 1 ? " goes" : "s go");
-        if (buffer_length(&text) > 0)
-                buffer_truncate(&text, buffer_length(&text) - 1);
-        return buffer_steal_string(&text, NULL);
+                (void)buffer_printf(to, "Over: %lld more.\n", left);
 }
 
-/* ---- the forms ---- */
+int notify_message_write(const json_t *message, const NotifyRoom *room, Buffer *to) {
+        const json_int_t earlier = notify_number(message, "openCount") - notify_number(message, "problemCount");
+        const json_int_t missed = notify_number(message, "missedCount");
+        const size_t before = buffer_length(to);
 
-/* ntfy decodes RFC 2047 in headers. A title that is always encoded arrives as it is, even if it looks encoded itself. */
-static int make_ntfy(const json_t *message, const char *title, const char *text, NotifyRequest *request) {
-        const bool is_problem = has_status(message, "problem");
-        _cleanup_buffer_ Buffer header = BUFFER_INIT;
-
-        (void)buffer_append_string(&header, "X-Title: =?UTF-8?B?");
-        (void)encode_base64(&header, BASE64_STANDARD, title, strlen(title));
-        (void)buffer_append_string(&header, "?=");
-        request->body = strdup(text);
-        if (!request->body || string_list_take(&request->headers, buffer_steal_string(&header, NULL)) < 0 ||
-            string_list_add(&request->headers, is_problem ? "X-Priority: 4" : "X-Priority: 3") < 0 ||
-            string_list_add(&request->headers, is_problem ? "X-Tags: warning" : "X-Tags: white_check_mark") < 0)
-                return -ENOMEM;
-        return string_list_add(&request->headers, "Content-Type: text/plain; charset=utf-8");
-}
-
-/* Slack reads mentions and links between < and >, and wants exactly these three characters escaped. */
-static void escape_for_slack(const char *text, Buffer *to) {
-        for (; *text; text++)
-                if (strchr("&<>", *text))
-                        (void)buffer_append_string(to, *text == '&' ? "&amp;" : *text == '<' ? "&lt;" : "&gt;");
-                else
-                        (void)buffer_append_byte(to, *text);
-}
-
-static json_t *make_slack(const char *title, const char *text) {
-        _cleanup_buffer_ Buffer all = BUFFER_INIT;
-
-        escape_for_slack(title, &all);
-        (void)buffer_append_byte(&all, '\n');
-        escape_for_slack(text, &all);
-        return buffer_failed(&all) ? NULL
-                                   : json_pack("{s:s, s:b, s:b, s:b}", "text", buffer_string(&all), "mrkdwn", false,
-                                               "unfurl_links", false, "unfurl_media", false);
-}
-
-static json_t *make_plain(const json_t *message, const char *title, const char *text) {
-        json_auto_t *body = json_pack("{s:s, s:s}", "title", title, "text", text);
-
-        return json_object_update_new(body, json_deep_copy(message)) < 0 ? NULL : take_ptr(body);
-}
-
-int notify_request_make(const json_t *message, const char *form, NotifyRequest *request) {
-        json_auto_t *title = make_title(message), *body = NULL;
-        _cleanup_free_ char *text = make_text(message);
-
-        if (!title || !text)
-                return -ENOMEM;
-        if (str_equals(form, "ntfy"))
-                return make_ntfy(message, json_string_value(title), text, request);
-        body = str_equals(form, "slack") ? make_slack(json_string_value(title), text)
-                                         : make_plain(message, json_string_value(title), text);
-        request->body = body ? json_dumps(body, JSON_COMPACT) : NULL;
-        return request->body ? string_list_add(&request->headers, "Content-Type: application/json") : -ENOMEM;
-}
-
-const char *notify_explain_refusal(long status, Slice body) {
-        static const char *const of_slack[] = {"action_prohibited",
-                                               "channel_is_archived",
-                                               "channel_not_found",
-                                               "invalid_payload",
-                                               "invalid_token",
-                                               "no_active_hooks",
-                                               "no_service",
-                                               "no_service_id",
-                                               "no_team",
-                                               "no_text",
-                                               "posting_to_general_channel_denied",
-                                               "team_disabled"};
-
-        for (size_t i = 0; i < ARRAY_SIZE(of_slack); i++)
-                if (slice_equals(slice_trim(body), slice_from(of_slack[i])))
-                        return of_slack[i];
-        if (status / 100 == 3)
-                return "a redirect, which is not followed: add the URL that it leads to";
-        if (status == 401 || status == 403)
-                return "the URL's password or token is missing or wrong";
-        if (status == 404 || status == 410)
-                return "it does not know the URL";
-        if (status == 429)
-                return "too many messages";
-        return status >= 500 ? "it has a fault of its own" : "it refuses the message: check the URL and --format";
+        if (has_status(message, "test")) {
+                (void)buffer_append_string(to, "This is a test. ");
+                (void)append_if_it_fits(json_text(message, "sender"), room, to);
+                return buffer_append_string(to, " sends the cluster's messages at present.");
+        }
+        write_news(message, room, to);
+        if (earlier > 0)
+                (void)buffer_printf(to, "%lld earlier problem%s on.\n", earlier, earlier == 1 ? " goes" : "s go");
+        if (missed > 0)
+                (void)buffer_printf(to, "%lld earlier message%s refused.\n", missed, missed == 1 ? " was" : "s were");
+        if (buffer_length(to) > before)
+                buffer_truncate(to, buffer_length(to) - 1);
+        return buffer_failed(to);
 }

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "notify/fields.h"
+#include "notify/forms.h"
 #include "notify/message.h"
 
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
@@ -49,7 +50,7 @@ int notify_records_check(const json_t *records, const json_t *receiver, Error *e
         if (format > NOTIFY_FORMAT)
                 return error_set(error, -ENOTSUP, "its records have format %lld, and this release reads format %d",
                                  format, NOTIFY_FORMAT);
-        if (!notify_name_is_valid(json_text(receiver, "id")) || !notify_form_is_known(json_text(receiver, "form")) ||
+        if (!notify_name_is_valid(json_text(receiver, "id")) || notify_form_format(json_text(receiver, "form")) != 1 ||
             notify_number(receiver, "after") == 0)
                 return error_set(error, -EBADMSG, "its key below " NOTIFY_RECEIVERS " is damaged");
         return 0;

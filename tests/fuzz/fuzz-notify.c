@@ -1,10 +1,12 @@
-/* The input is read as a receiver, as its ledger, and as a problem's text. Whatever they hold, a message can be made. */
+/* The input is read as a receiver, as its ledger, as a problem's text, and as an answer. Whatever they hold, a message can be made. */
 #include <assert.h>
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "notify/answer.h"
 #include "notify/fields.h"
 #include "notify/ledger.h"
+#include "notify/mail.h"
 #include "notify/message.h"
 #include "notify/records.h"
 
@@ -12,13 +14,25 @@ enum { NOW = 1800000000, STEPS = 3, STEP_SEC = 4000 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
-static void check_forms(const json_t *message) {
-        _cleanup_(notify_request_deinit) NotifyRequest ntfy = {0}, slack = {0}, plain = {0};
+static NotifyRequest make(const json_t *message, const char *form) {
+        const NotifyTarget target = {form, "https://host/sendMessage?chat_id=1", "a@host", "b@host"};
+        NotifyRequest request = {0};
 
-        assert(notify_request_make(message, "ntfy", &ntfy) == 0);
-        assert(strlen(ntfy.body) <= NOTIFY_TEXT_MAX && utf8_is_valid(slice_from(ntfy.body)));
-        assert(notify_request_make(message, "slack", &slack) == 0 && !strpbrk(slack.body, "<>"));
-        assert(notify_request_make(message, "json", &plain) == 0);
+        assert(notify_request_make(message, &target, &request) == 0 && utf8_is_valid(slice_from(request.body)));
+        return request;
+}
+
+static void check_forms(const json_t *message) {
+        _cleanup_(notify_request_deinit) NotifyRequest ntfy = make(message, "ntfy"), slack = make(message, "slack"),
+                                                       discord = make(message, "discord"),
+                                                       plain = make(message, "json"), mail = make(message, "email");
+        json_auto_t *posted = json_loads(discord.body, 0, NULL);
+        const char *content = json_string_value(json_object_get(posted, "content"));
+
+        assert(strlen(ntfy.body) <= NOTIFY_TEXT_MAX && !strpbrk(slack.body, "<>") && plain.body[0] == '{');
+        assert(str_width(content) <= 2000 && str_equals(strstr(content + strlen("```"), "```"), "```"));
+        for (const char *line = mail.body; *line; line = strstr(line, "\r\n") + 2)
+                assert(str_starts_with(line + strcspn(line, "\r\n"), "\r\n"));
 }
 
 static void check_ledger(json_t *ledger, const char *text) {
@@ -38,7 +52,8 @@ static void check_ledger(json_t *ledger, const char *text) {
                         continue;
                 check_forms(message);
                 TEXT_COPY(outcome.id, json_text(message, "id"));
-                TEXT_COPY(outcome.failure, i == 0 ? text : "");
+                if (i == 0)
+                        notify_answer_read_http("telegram", strlen(text) % 2 ? 200 : 400, slice_from(text), &outcome);
                 assert(notify_ledger_settle(ledger, &outcome, text, look.now) == 0);
         }
 }
@@ -53,6 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 assert(string_list_add(&paths, keys[i]) == 0 && string_list_add(&values, text) == 0);
         records = notify_records_parse(&paths, &values);
         assert(records && notify_records_judge(records, problems) == 0);
+        assert(!notify_mail_addresses_are_valid(text, 2) || !strpbrk(text, " <>\r\n"));
         check_ledger(json_object_get(json_object_get(records, "ledgers"), "a"), text);
         return 0;
 }

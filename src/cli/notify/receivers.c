@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "cli/notify/verbs.h"
+#include "notify/forms.h"
 #include "notify/message.h"
 #include "notify/service/post.h"
 #include "offsite/notes.h"
@@ -89,7 +90,7 @@ static int check_input(Adding *adding, const char *argument, Error *error) {
                 return error_set(error, -EINVAL,
                                  "--name: expected up to %d lower-case letters, digits, - and _, such as on-call",
                                  NOTIFY_NAME_MAX);
-        if (adding->form && !notify_form_is_known(adding->form))
+        if (adding->form && notify_form_format(adding->form) != 1)
                 return error_set(error, -EINVAL, "--format: expected json, ntfy or slack");
         if (!service_read_span(adding->after_text, 1, AFTER_MAX_SEC, &adding->after))
                 return error_set(error, -EINVAL, "--after: expected a time from 1s to 1d, such as 5min");

@@ -8,8 +8,9 @@
 
 #include "base/json.h"
 #include "base/version.h"
+#include "notify/answer.h"
 #include "notify/fields.h"
-#include "notify/message.h"
+#include "notify/forms.h"
 #include "notify/service/wake.h"
 #include "os/libcurl.h"
 
@@ -48,7 +49,7 @@ int post_check_url(const char *url, const char **ret_form, Error *error) {
         libcurl.url_cleanup(parts);
         if (code != CURLUE_OK)
                 return error_set(error, -EINVAL, "the URL is not valid: %s", libcurl.url_strerror(code));
-        *ret_form = notify_form_guess(host);
+        *ret_form = notify_form_guess(url, host);
         libcurl.free(host);
         return 0;
 }
@@ -116,9 +117,8 @@ static void *run(void *userdata) {
         if (status < 200)
                 (void)explain_silence(post->curl, code, &error);
         else if (status >= 300)
-                (void)error_set(&error, -EIO, "the receiver answers with HTTP status %ld (%s)", status,
-                                notify_explain_refusal(status, (Slice){post->answer, post->answer_length}));
-        finish(post, error.text);
+                notify_answer_read_http("json", status, (Slice){post->answer, post->answer_length}, &post->outcome);
+        finish(post, status >= 300 ? post->outcome.failure : error.text);
         return NULL;
 }
 
@@ -160,7 +160,7 @@ Post *post_start(const json_t *message, const char *form, const char *url, const
                 return take_ptr(post);
         }
         post->curl = libcurl.easy_init();
-        if (!post->curl || notify_request_make(message, form, &request) < 0 || set_options(post, url, &request) < 0)
+        if (!post->curl || notify_request_make(message, &(NotifyTarget){.form = form, .url = url}, &request) < 0 || set_options(post, url, &request) < 0)
                 return NULL;
         post->has_thread = pthread_create(&post->thread, NULL, run, post) == 0;
         return post->has_thread ? take_ptr(post) : NULL;
