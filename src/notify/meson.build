@@ -2,5 +2,5 @@ libnotify = static_library('notify', 'answer.c', 'forms.c', 'ledger.c', 'mail.c'
                            include_directories: source_root, dependencies: [base_dep, jansson])
 notify_dep = declare_dependency(link_with: libnotify, dependencies: [base_dep, jansson])
 
-unit_tests += [{'folder': 'notify', 'dependencies': [notify_dep], 'names': ['answer', 'ledger', 'message', 'sight']}]
+unit_tests += [{'folder': 'notify', 'dependencies': [notify_dep], 'names': ['answer', 'ledger', 'message', 'records', 'sight']}]
 fuzzers += [{'name': 'notify', 'dependencies': [notify_dep]}]

@@ -22,7 +22,8 @@
 #define NOTIFY_UNIT "faering-notify.service"
 
 enum {
-        NOTIFY_FORMAT = 1,
+        NOTIFY_FORMAT = 2, /* the latest; a receiver has the earliest that its form allows */
+        NOTIFY_LEDGER_FORMAT = 1,
         NOTIFY_NAME_MAX = 40,
         NOTIFY_FAILURES_MANY = 3, /* so many attempts in a row make a failure worth reporting */
 };
@@ -38,6 +39,20 @@ json_t *notify_records_ledger(const json_t *records, const json_t *receiver);
 
 /* Whether this release can send to the receiver. -ENOTSUP for a later format, or -EBADMSG. */
 int notify_records_check(const json_t *records, const json_t *receiver, Error *error);
+
+bool notify_is_heartbeat(const json_t *receiver);
+
+/* Whether a receiver needs a later release than the sender runs. */
+bool notify_records_outdate_sender(const json_t *records);
+
+/* Why messages to the receiver have failed last, or "". Borrowed. */
+const char *notify_records_failure(const json_t *records, const json_t *receiver);
+
+/* Whether no receiver of messages is known to fail. Heartbeats wait otherwise. */
+bool notify_records_can_deliver(const json_t *records);
+
+/* Appends the sentences of "faering status" that need no attention. `records` may be NULL. -ENOMEM. */
+int notify_records_note(const json_t *records, int64_t now, json_t *notes);
 
 /* Appends what needs attention to `problems`, as docs/status.md has them. `records` may be NULL. -ENOMEM. */
 int notify_records_judge(const json_t *records, json_t *problems);

@@ -68,6 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 assert(string_list_add(&paths, keys[i]) == 0 && string_list_add(&values, text) == 0);
         records = notify_records_parse(&paths, &values);
         assert(records && notify_records_judge(records, problems) == 0);
+        assert(notify_records_note(records, NOW, problems) == 0);
         assert(!notify_mail_addresses_are_valid(text, 2) || !strpbrk(text, " <>\r\n"));
         check_ledger(json_object_get(json_object_get(records, "ledgers"), "a"), text);
         return 0;

@@ -73,7 +73,7 @@ def test_bad_input_is_refused_without_the_url(host: Host) -> None:
     url = f"http://127.0.0.1:9/{SECRET}"
     for words, text in [([], "one URL"), ([SECRET], "must begin with"), ([f"http:///{SECRET}"], "no host"), ([f"{url} x"], "%20"),
                         ([f"http://127.0.0.1:{SECRET}/"], "Port"), ([url * 200], "longer"), ([url, url], "too many"), (["--name", url], "--name"),
-                        ([url, "--format", "xml"], "json, ntfy or slack"), ([url, "--after", "5"], "5min")]:
+                        ([url, "--format", "xml"], "json, ntfy, slack"), ([url, "--after", "5"], "5min")]:
         assert text in refused(host, "add", *words, code=2)
     assert "one line" in refused(host, "add", code=2, typed=f"{url}\n{url}\n")
     assert "no receiver" in refused(host, "test") and "no receiver" in refused(host, "remove", url)
@@ -83,6 +83,7 @@ def test_bad_input_is_refused_without_the_url(host: Host) -> None:
 def test_the_page(reader: Reader, host: Host) -> None:
     reader.follow("notifications")
     assert published(host, "cluster-k7w2q9")[0]["title"].endswith("] Test") and published(host, "ping")
+    host.sh("faering notify remove heartbeat")
 
 
 def test_ntfy_takes_passwords_and_tokens(host: Host) -> None:
@@ -170,9 +171,9 @@ def test_names_bundles_and_later_formats(host: Host, receiver: Receiver) -> None
     assert "add the URL again" in refused(host, "test")
     assert re.match("Updated .* 5min", host.sh(f"faering notify add {receiver.url()}"))
     assert "json-2" in host.sh(f"faering files replace-key; faering notify add {receiver.url('other')}; faering notify test")
-    host.sh("""faering store set /_faering/notify/receivers/later '{"format":2}'""")
+    host.sh("""faering store set /_faering/notify/receivers/later '{"format":3}'""")
     for text in (host.sh("faering status"), refused(host, "test"), refused(host, "remove", "later")):
-        assert "format 2, and this release reads format 1" in text
+        assert "format 3, and this release reads format 2" in text
     host.sh("faering store rm /_faering/notify/receivers/later")
     remove_all(host)
 

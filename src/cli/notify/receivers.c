@@ -1,16 +1,16 @@
-/* "faering notify add" and "remove". The first receiver brings the unit, and the last takes it away. Both can be repeated after an interruption. */
+/* "faering notify add", "start" and "remove". The first receiver brings the unit, and the last takes it away. All can be repeated after an interruption. */
 #include <errno.h>
 
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "cli/containers/login.h"
 #include "cli/notify/verbs.h"
-#include "notify/forms.h"
-#include "notify/message.h"
+#include "notify/mail.h"
 #include "notify/service/post.h"
 #include "offsite/notes.h"
 
-enum { AFTER_DEFAULT_SEC = 60, AFTER_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
+enum { SPAN_DEFAULT_SEC = 60, SPAN_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
 
 /* Each URL is a version of this bundle. No unit names it, so no worker can get it. */
 #define URL_BUNDLE "faering-notify.url"
@@ -48,9 +48,10 @@ static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
 typedef struct Adding {
         FleetGroup *group;
         NotifyStore store;
-        char *name, *form, *after_text, *url, *bundle;
+        char *name, *form, *after_text, *every_text, *from, *to, *user, *url, *bundle;
+        bool password_on_stdin;
         const char *guessed_form;
-        json_int_t after;
+        json_int_t after, every;
 } Adding;
 
 static void adding_deinit(Adding *adding) {
@@ -58,6 +59,10 @@ static void adding_deinit(Adding *adding) {
         free(adding->name);
         free(adding->form);
         free(adding->after_text);
+        free(adding->every_text);
+        free(adding->from);
+        free(adding->to);
+        free(adding->user);
         free(adding->bundle);
         secret_freep(&adding->url);
 }
@@ -82,20 +87,79 @@ static int read_url(char **ret, Error *error) {
         return *ret ? 0 : -ENOMEM;
 }
 
+static int check_mail_options(const Adding *adding, const char *argument, Error *error) {
+        if (!notify_is_mail_url(adding->url))
+                return adding->from || adding->to || adding->user || adding->password_on_stdin
+                               ? error_set(error, -EINVAL,
+                                           "--from, --to, --user and --password-stdin need a URL with smtps:// or "
+                                           "smtp://")
+                               : 0;
+        if (strchr(adding->url, '@'))
+                return error_set(error, -EINVAL,
+                                 "a mail server's URL takes no user and no password: give --user, and the password is "
+                                 "asked for");
+        if (!adding->from || !notify_mail_addresses_are_valid(adding->from, 1))
+                return error_set(error, -EINVAL, "--from: expected one address in ASCII, such as cluster@example.org");
+        if (!adding->to || !notify_mail_addresses_are_valid(adding->to, NOTIFY_RECIPIENTS_MAX))
+                return error_set(error, -EINVAL,
+                                 "--to: expected up to %d addresses in ASCII, such as a@example.org,b@example.org",
+                                 NOTIFY_RECIPIENTS_MAX);
+        if (adding->user ? !*adding->user : adding->password_on_stdin)
+                return error_set(error, -EINVAL, "--user: expected the name with which to log in");
+        if (adding->user && !adding->password_on_stdin && !isatty(STDIN_FILENO))
+                return error_set(error, -EINVAL, "cannot ask for a password without a terminal: give --password-stdin");
+        if (adding->password_on_stdin && str_equals(argument, "-"))
+                return error_set(error, -EINVAL, "with --password-stdin, the URL must be an argument");
+        return 0;
+}
+
+static int check_times(const Adding *adding, const char *form, Error *error) {
+        if (str_equals(form, "heartbeat") ? adding->after : adding->every)
+                return error_set(error, -EINVAL, "a heartbeat takes --every, and all other formats take --after");
+        return 0;
+}
+
 /* No error repeats a value, because the URL may have slipped into its place. */
 static int check_input(Adding *adding, const char *argument, Error *error) {
+        const char *form;
         int r;
 
         if (adding->name && !notify_name_is_valid(adding->name))
                 return error_set(error, -EINVAL,
                                  "--name: expected up to %d lower-case letters, digits, - and _, such as on-call",
                                  NOTIFY_NAME_MAX);
-        if (adding->form && notify_form_format(adding->form) != 1)
-                return error_set(error, -EINVAL, "--format: expected json, ntfy or slack");
-        if (!service_read_span(adding->after_text, 1, AFTER_MAX_SEC, &adding->after))
+        if (adding->form && notify_form_format(adding->form) == 0)
+                return error_set(error, -EINVAL, "--format: expected " NOTIFY_FORM_NAMES);
+        if (!service_read_span(adding->after_text, 1, SPAN_MAX_SEC, &adding->after))
                 return error_set(error, -EINVAL, "--after: expected a time from 1s to 1d, such as 5min");
+        if (!service_read_span(adding->every_text, 1, SPAN_MAX_SEC, &adding->every))
+                return error_set(error, -EINVAL, "--every: expected a time from 1s to 1d, such as 5min");
+        if (adding->every && option_default(&adding->form, "heartbeat") < 0)
+                return -ENOMEM;
         r = str_equals(argument, "-") ? read_url(&adding->url, error) : option_default(&adding->url, argument);
-        return r < 0 ? r : post_check_url(adding->url, &adding->guessed_form, error);
+        if (r < 0)
+                return r;
+        r = post_check_url(adding->url, &adding->guessed_form, error);
+        if (r < 0)
+                return r;
+        form = adding->form ?: adding->guessed_form;
+        if (notify_form_check_url(form, adding->url, error) < 0 || check_times(adding, form, error) < 0)
+                return -EINVAL;
+        return check_mail_options(adding, argument, error);
+}
+
+/* The log-in is sealed as a part of the URL. Returns an exit code. */
+static int add_login(Adding *adding) {
+        _cleanup_secret_text_ char *password = NULL, *bare = take_ptr(adding->url);
+        const int code =
+                login_complete(adding->group->program, adding->password_on_stdin, CLI_USAGE, &adding->user, &password);
+
+        if (code != CLI_OK)
+                return code;
+        if (strpbrk(password, "\r\n"))
+                return fleet_refuse(adding->group, "expected the password as one line");
+        adding->url = post_add_login(bare, adding->user, password);
+        return adding->url ? CLI_OK : ui_fail(fleet_ui(adding->group), "out of memory");
 }
 
 /* Equal URLs have the same bundle. Without --name, a new receiver is called after its form. */
@@ -114,7 +178,8 @@ static int choose_name(const Adding *adding, Key *ret, Error *error) {
         if (json_object_get(receivers, adding->name))
                 return remove_bundle(adding->group, adding->bundle, error)
                                ?: error_set(error, -EINVAL,
-                                            "the receiver %s has another URL; choose another name, or run \"faering "
+                                            "the receiver %s has another URL or password; choose another name, or run "
+                                            "\"faering "
                                             "notify remove %s\" first",
                                             adding->name, adding->name);
         TEXT_COPY(ret->text, adding->name ?: form);
@@ -123,30 +188,50 @@ static int choose_name(const Adding *adding, Key *ret, Error *error) {
         return 0;
 }
 
+/* `before` may be NULL. A heartbeat's ledger is of no use for messages, so the ID changes with the kind. */
+static json_t *make_record(const Adding *adding, const char *form, const json_t *before) {
+        const bool is_heartbeat = str_equals(form, "heartbeat");
+        const char *span = is_heartbeat ? "every" : "after";
+        const json_int_t seconds = max_of(adding->after, adding->every) ?: notify_number(before, span);
+        const Key id = notify_make_id();
+
+        return json_pack("{s:i, s:s, s:s, s:s, s:I, s:s*, s:s*}", "format", notify_form_format(form), "id",
+                         before && notify_is_heartbeat(before) == is_heartbeat ? json_text(before, "id") : id.text,
+                         "bundle", adding->bundle, "form", form, span, seconds ?: SPAN_DEFAULT_SEC, "from",
+                         adding->from, "to", adding->to);
+}
+
+static void print_stored(const char *name, const json_t *receiver, bool is_new) {
+        printf("%s the receiver %s. ", is_new ? "Added" : "Updated", name);
+        if (notify_is_heartbeat(receiver))
+                printf("It is called every %s while the cluster has a majority and can deliver its messages.\n",
+                       offsite_interval(notify_number(receiver, "every")).text);
+        else
+                printf("It gets a message in the format %s when a problem has lasted %s.\n",
+                       json_text(receiver, "form"), offsite_interval(notify_number(receiver, "after")).text);
+        printf("\"faering notify test %s\" tries it.\n", name);
+}
+
 /* -EEXIST: another command has written that receiver meanwhile. */
 static int store_receiver(Adding *adding, Error *error) {
-        const Key id = notify_make_id();
         json_auto_t *receiver = NULL;
         const json_t *before;
+        const char *form;
         Key name;
         int r = notify_store_read(&adding->store, READ_QUORUM, error) ?: choose_name(adding, &name, error);
 
         if (r < 0)
                 return r;
         before = json_object_get(notify_store_receivers(&adding->store), name.text);
-        r = before ? notify_records_check(adding->store.records, before, error) : 0;
+        form = adding->form ?: before ? json_text(before, "form") : adding->guessed_form;
+        r = before ? notify_records_check(adding->store.records, before, error) ?: check_times(adding, form, error) : 0;
         if (r < 0)
                 return error_prefix(error, r, "cannot change the receiver %s", name.text);
-        receiver = json_pack("{s:i, s:s, s:s, s:s, s:I}", "format", NOTIFY_FORMAT, "id", before ? json_text(before, "id") : id.text,
-                             "bundle", adding->bundle, "form", adding->form ?: before ? json_text(before, "form") : adding->guessed_form,
-                             "after", adding->after ?: notify_number(before, "after") ?: AFTER_DEFAULT_SEC);
+        receiver = make_record(adding, form, before);
         r = notify_store_swap(&adding->store, key_in(NOTIFY_RECEIVERS, name.text).text, receiver, 0, error);
         if (r < 0)
                 return r;
-        printf("%s the receiver %s. It gets a message in the format %s when a problem has lasted %s.\n"
-               "\"faering notify test %s\" tries it.\n",
-               before ? "Updated" : "Added", name.text, json_text(receiver, "form"),
-               offsite_interval(notify_number(receiver, "after")).text, name.text);
+        print_stored(name.text, receiver, !before);
         return 0;
 }
 
@@ -184,10 +269,17 @@ int notify_verb_add(void *group, VerbCall *call) {
                 {"name", 0, OPTION_STRING, "NAME", NULL, "the receiver's name (default: that of its format)",
                  &adding.name, NULL},
                 {"format", 0, OPTION_STRING, "FORMAT", NULL,
-                 "json, ntfy or slack (default: slack for hooks.slack.com, ntfy for ntfy.*, else json)", &adding.form,
-                 NULL},
+                 NOTIFY_FORM_NAMES " (default: by the URL's host, else json)", &adding.form, NULL},
                 {"after", 0, OPTION_STRING, "TIME", NULL,
                  "report a problem when it has lasted this long (default: 1min)", &adding.after_text, NULL},
+                {"every", 0, OPTION_STRING, "TIME", NULL, "make it a heartbeat with this interval (default: 1min)",
+                 &adding.every_text, NULL},
+                {"from", 0, OPTION_STRING, "ADDRESS", NULL, "the sender of e-mails", &adding.from, NULL},
+                {"to", 0, OPTION_STRING, "ADDRESS,…", NULL, "the recipients of e-mails", &adding.to, NULL},
+                {"user", 0, OPTION_STRING, "NAME", NULL, "log in to the mail server, and ask for the password",
+                 &adding.user, NULL},
+                {"password-stdin", 0, OPTION_SWITCH, NULL, NULL, "read that password from standard input",
+                 &adding.password_on_stdin, NULL},
                 {0},
         };
         Error error = ERROR_NONE;
@@ -198,7 +290,34 @@ int notify_verb_add(void *group, VerbCall *call) {
         r = check_input(&adding, call->arguments.length > 0 ? call->arguments.items[0] : "-", &error);
         if (r == -EINVAL)
                 return fleet_refuse(group, "%s", error.text);
-        return ui_check(fleet_ui(group), r ?: add(&adding, &error), &error);
+        if (r < 0)
+                return ui_check(fleet_ui(group), r, &error);
+        r = adding.user ? add_login(&adding) : CLI_OK;
+        return r != CLI_OK ? r : ui_check(fleet_ui(group), add(&adding, &error), &error);
+}
+
+/* ---- start ---- */
+
+static int start(FleetGroup *group, Error *error) {
+        _cleanup_notify_store_ NotifyStore store = {0};
+        int r = notify_store_open(&store, &group->client, READ_QUORUM, error)
+                        ?: notify_store_check_name(&store, NULL, error);
+
+        if (r < 0)
+                return r;
+        r = start_unit(group, error) ?: await_sender(&store, error);
+        if (r < 0)
+                return r;
+        printf("%s sends the messages.\n", json_text(json_object_get(store.records, "sender"), "machine"));
+        return 0;
+}
+
+int notify_verb_start(void *group, VerbCall *call) {
+        Error error = ERROR_NONE;
+
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), start(group, &error), &error);
 }
 
 /* ---- remove ---- */

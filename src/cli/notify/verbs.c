@@ -22,12 +22,14 @@ static json_t *describe_receivers(const NotifyStore *store) {
                 Error error = ERROR_NONE;
                 const char *failure = notify_records_check(store->records, receiver, &error) < 0
                                               ? error.text
-                                              : json_text(ledger, "failure");
+                                              : notify_records_failure(store->records, receiver);
 
-                if (json_array_append_new(
-                            rows, json_pack("{s:s, s:s, s:I, s:O?, s:s}", "name", name, "format",
-                                            json_text(receiver, "form"), "afterSec", notify_number(receiver, "after"),
-                                            "delivered", json_object_get(ledger, "delivered"), "failure", failure)) < 0)
+                if (json_array_append_new(rows, json_pack("{s:s, s:s, s:I, s:O?, s:s, s:O*, s:O*}", "name", name,
+                                                          "format", json_text(receiver, "form"), "afterSec",
+                                                          notify_number(receiver, "after"), "delivered",
+                                                          json_object_get(ledger, "delivered"), "failure", failure,
+                                                          "everySec", json_object_get(receiver, "every"), "to",
+                                                          json_object_get(receiver, "to"))) < 0)
                         return NULL;
         }
         return json_pack("{s:O?, s:O}", "sender", json_object_get(json_object_get(store->records, "sender"), "machine"),
@@ -35,7 +37,11 @@ static json_t *describe_receivers(const NotifyStore *store) {
 }
 
 static void write_after(const Cell *cell) {
-        cell_put(cell, offsite_interval(json_integer_value(cell->value)).text);
+        const json_int_t every = notify_number(cell->row, "everySec");
+
+        if (every > 0)
+                cell_put(cell, "every ");
+        cell_put(cell, offsite_interval(every ?: json_integer_value(cell->value)).text);
 }
 
 static void write_delivered(const Cell *cell) {
@@ -199,6 +205,7 @@ const Verb notify_verbs[] = {
         {"list", "", "list the receivers, and whether messages reach them", verb_list, "list", 0},
         {"test", "[NAME]", "have the cluster send a test message to one receiver, or to all", verb_test, "test phone",
          0},
+        {"start", "", "start " NOTIFY_UNIT " again after it was stopped or destroyed", notify_verb_start, "start", 0},
         {"remove", "NAME", "stop sending to a receiver, and forget its URL", notify_verb_remove, "remove phone", 0},
         {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", verb_serve, "serve", 0},
         {0},

@@ -7,20 +7,24 @@
 #include <stdatomic.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "base/version.h"
 #include "notify/answer.h"
 #include "notify/fields.h"
-#include "notify/forms.h"
+#include "notify/mail.h"
 #include "notify/service/wake.h"
 #include "os/libcurl.h"
 
 struct Post {
         CURL *curl;
-        struct curl_slist *headers;
+        char form[16];
+        NotifyRequest request;
+        Slice unsent;            /* of an e-mail */
+        struct curl_slist *list; /* HTTP's headers, or SMTP's recipients */
         pthread_t thread;
         bool has_thread;
         atomic_bool is_done, is_cancelled;
-        char answer[64]; /* the beginning of the body */
+        char answer[1024]; /* the beginning of the body */
         size_t answer_length;
         NotifyOutcome outcome;
 };
@@ -32,8 +36,8 @@ int post_check_url(const char *url, const char **ret_form, Error *error) {
         CURLUcode code;
         CURLU *parts;
 
-        if (!str_starts_with(url, "https://") && !str_starts_with(url, "http://"))
-                return error_set(error, -EINVAL, "the URL must begin with https:// or http://");
+        if (!str_starts_with(url, "https://") && !str_starts_with(url, "http://") && !notify_is_mail_url(url))
+                return error_set(error, -EINVAL, "the URL must begin with https://, http://, smtps:// or smtp://");
         if (strlen(url) > POST_URL_MAX)
                 return error_set(error, -EINVAL, "the URL is longer than %d bytes", POST_URL_MAX);
         if (strstr(url, "://")[strlen("://")] == '/') /* libcurl would take the path for the host */
@@ -54,7 +58,33 @@ int post_check_url(const char *url, const char **ret_form, Error *error) {
         return 0;
 }
 
-/* A longer body ends the transfer, since the status is all that counts. */
+static void append_escaped(const char *text, Buffer *to) {
+        for (; *text; text++)
+                (void)buffer_printf(to, "%%%02X", (uint8_t)*text);
+}
+
+char *post_add_login(const char *url, const char *user, const char *password) {
+        const char *host = strstr(url, "://") + strlen("://");
+        _cleanup_secret_ Buffer whole = BUFFER_INIT;
+
+        (void)buffer_append(&whole, url, (size_t)(host - url));
+        append_escaped(user, &whole);
+        (void)buffer_append_byte(&whole, ':');
+        append_escaped(password, &whole);
+        (void)buffer_printf(&whole, "@%s", host);
+        return buffer_steal_string(&whole, NULL);
+}
+
+static size_t on_room(char *bytes, size_t size, size_t count, void *userdata) {
+        Post *post = userdata;
+        const size_t length = min_of(size * count, post->unsent.length);
+
+        memcpy(bytes, post->unsent.data, length);
+        post->unsent = (Slice){post->unsent.data + length, post->unsent.length - length};
+        return length;
+}
+
+/* A longer body ends the transfer, since refusals are short. */
 static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
         Post *post = userdata;
         const size_t length = min_of(size * count, sizeof(post->answer) - post->answer_length);
@@ -74,13 +104,14 @@ static int on_progress(void *userdata, curl_off_t to_get, curl_off_t got, curl_o
 
 /* libcurl's detailed text names the host, which is the secret part of some URLs. */
 static int explain_silence(CURL *curl, CURLcode code, Error *error) {
+        curl_off_t connected = 0;
         long number = 0;
 
         switch (code) {
         case CURLE_OPERATION_TIMEDOUT:
-                (void)libcurl.easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &number);
+                (void)libcurl.easy_getinfo(curl, CURLINFO_CONNECT_TIME_T, &connected);
                 return error_set(error, -EIO, "%s within %d s",
-                                 number > 0 ? "the receiver has not answered" : "no connection was made",
+                                 connected > 0 ? "the receiver has not answered" : "no connection was made",
                                  POST_TIMEOUT_SEC);
         case CURLE_COULDNT_RESOLVE_HOST:
                 return error_set(error, -EIO, "the URL's host name cannot be resolved");
@@ -92,52 +123,113 @@ static int explain_silence(CURL *curl, CURLcode code, Error *error) {
                 return error_set(error, -EIO, "the receiver's certificate is not trusted: %s",
                                  number > X509_V_ERR_UNSPECIFIED ? X509_verify_cert_error_string(number)
                                                                  : "it is for another name, or of an unknown CA");
+        case CURLE_USE_SSL_FAILED:
+                return error_set(error, -EIO,
+                                 "the mail server does not offer STARTTLS, and nothing is sent without TLS");
+        case CURLE_SSL_CONNECT_ERROR:
+                return error_set(error, -EIO, "the TLS handshake fails: check the URL's scheme and port");
+        case CURLE_LOGIN_DENIED:
+                return error_set(error, -EIO, "the mail server offers no way to log in with a password");
         default:
                 return error_set(error, -EIO, "%s", libcurl.easy_strerror(code));
         }
 }
 
-static void finish(Post *post, const char *failure) {
-        TEXT_COPY(post->outcome.failure, failure);
+static void finish(Post *post) {
         post->is_done = true;
         wake_up();
+}
+
+/* These two return whether the server has answered. */
+static bool read_http_answer(Post *post, long status) {
+        curl_off_t retry_after = 0;
+
+        if (status < 200)
+                return false;
+        (void)libcurl.easy_getinfo(post->curl, CURLINFO_RETRY_AFTER, &retry_after);
+        post->outcome.retry_after = retry_after;
+        notify_answer_read_http(post->form, status, (Slice){post->answer, post->answer_length}, &post->outcome);
+        return true;
+}
+
+static bool read_smtp_answer(Post *post, CURLcode code, long reply) {
+        NotifyMailStep step = post->unsent.length == 0 ? NOTIFY_MAIL_CONTENT : NOTIFY_MAIL_ENVELOPE;
+
+        if (code == CURLE_OK) {
+                post->outcome.has_answer = true;
+                return true;
+        }
+        if (reply < 400 || code == CURLE_USE_SSL_FAILED)
+                return false;
+        if (code == CURLE_LOGIN_DENIED)
+                step = NOTIFY_MAIL_LOGIN;
+        notify_answer_read_smtp(step, reply, &post->outcome);
+        return true;
 }
 
 static void *run(void *userdata) {
         Post *post = userdata;
         const CURLcode code = libcurl.easy_perform(post->curl);
         Error error = ERROR_NONE;
-        curl_off_t retry_after = 0;
         long status = 0;
 
         (void)libcurl.easy_getinfo(post->curl, CURLINFO_RESPONSE_CODE, &status);
-        (void)libcurl.easy_getinfo(post->curl, CURLINFO_RETRY_AFTER, &retry_after);
-        post->outcome.has_answer = status >= 200;
-        post->outcome.retry_after = retry_after;
-        if (status < 200)
+        if (!(post->unsent.data ? read_smtp_answer(post, code, status) : read_http_answer(post, status))) {
                 (void)explain_silence(post->curl, code, &error);
-        else if (status >= 300)
-                notify_answer_read_http("json", status, (Slice){post->answer, post->answer_length}, &post->outcome);
-        finish(post, status >= 300 ? post->outcome.failure : error.text);
+                TEXT_COPY(post->outcome.failure, error.text);
+        }
+        finish(post);
         return NULL;
 }
 
-static int set_options(Post *post, const char *url, const NotifyRequest *request) {
+static int add_to_list(Post *post, const char *text) {
+        struct curl_slist *longer = text ? libcurl.slist_append(post->list, text) : NULL;
+
+        if (!longer)
+                return -ENOMEM;
+        post->list = longer;
+        return 0;
+}
+
+static int set_http_options(Post *post) {
+        for (size_t i = 0; i < post->request.headers.length; i++)
+                if (add_to_list(post, post->request.headers.items[i]) < 0)
+                        return -ENOMEM;
+        if (libcurl.easy_setopt(post->curl, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
+            libcurl.easy_setopt(post->curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK)
+                return -ENOMEM;
+        if (post->request.body)
+                (void)libcurl.easy_setopt(post->curl, CURLOPT_POSTFIELDS, post->request.body);
+        (void)libcurl.easy_setopt(post->curl, CURLOPT_HTTPHEADER, post->list);
+        return 0;
+}
+
+static int set_smtp_options(Post *post, const NotifyTarget *target) {
+        Slice rest = slice_from(target->to), address;
+
+        while (slice_split(&rest, ',', &address)) {
+                _cleanup_free_ char *recipient = slice_dup(address);
+
+                if (add_to_list(post, recipient) < 0)
+                        return -ENOMEM;
+        }
+        if (libcurl.easy_setopt(post->curl, CURLOPT_PROTOCOLS_STR, "smtp,smtps") != CURLE_OK ||
+            libcurl.easy_setopt(post->curl, CURLOPT_USE_SSL, (long)CURLUSESSL_ALL) != CURLE_OK ||
+            libcurl.easy_setopt(post->curl, CURLOPT_MAIL_FROM, target->from) != CURLE_OK)
+                return -ENOMEM;
+        post->unsent = slice_from(post->request.body);
+        (void)libcurl.easy_setopt(post->curl, CURLOPT_MAIL_RCPT, post->list);
+        (void)libcurl.easy_setopt(post->curl, CURLOPT_UPLOAD, 1L);
+        (void)libcurl.easy_setopt(post->curl, CURLOPT_READFUNCTION, on_room);
+        (void)libcurl.easy_setopt(post->curl, CURLOPT_READDATA, post);
+        return 0;
+}
+
+static int set_options(Post *post, const NotifyTarget *target) {
         CURL *curl = post->curl;
 
-        for (size_t i = 0; i < request->headers.length; i++) {
-                struct curl_slist *longer = libcurl.slist_append(post->headers, request->headers.items[i]);
-
-                if (!longer)
-                        return -ENOMEM;
-                post->headers = longer;
-        }
-        if (libcurl.easy_setopt(curl, CURLOPT_URL, url) != CURLE_OK ||
-            libcurl.easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
-            libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK ||
-            libcurl.easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, request->body) != CURLE_OK)
+        if (libcurl.easy_setopt(curl, CURLOPT_URL, post->request.url) != CURLE_OK)
                 return -ENOMEM;
-        (void)libcurl.easy_setopt(curl, CURLOPT_HTTPHEADER, post->headers);
         (void)libcurl.easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
         (void)libcurl.easy_setopt(curl, CURLOPT_TIMEOUT, (long)POST_TIMEOUT_SEC);
         (void)libcurl.easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
@@ -145,22 +237,25 @@ static int set_options(Post *post, const char *url, const NotifyRequest *request
         (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
         (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFODATA, post);
         (void)libcurl.easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-        return 0;
+        /* Otherwise post_free() would wait for the answer to SMTP's QUIT, in the service's own thread. */
+        (void)libcurl.easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
+        return str_equals(target->form, "email") ? set_smtp_options(post, target) : set_http_options(post);
 }
 
-Post *post_start(const json_t *message, const char *form, const char *url, const char *why_not) {
-        _cleanup_(notify_request_deinit) NotifyRequest request = {0};
+Post *post_start(const json_t *message, const NotifyTarget *target, const char *why_not) {
         _cleanup_(post_freep) Post *post = calloc(1, sizeof(*post));
 
         if (!post)
                 return NULL;
         TEXT_COPY(post->outcome.id, json_text(message, "id"));
-        if (!url) {
-                finish(post, why_not);
+        TEXT_COPY(post->form, target->form);
+        if (!target->url) {
+                TEXT_COPY(post->outcome.failure, why_not);
+                finish(post);
                 return take_ptr(post);
         }
         post->curl = libcurl.easy_init();
-        if (!post->curl || notify_request_make(message, &(NotifyTarget){.form = form, .url = url}, &request) < 0 || set_options(post, url, &request) < 0)
+        if (!post->curl || notify_request_make(message, target, &post->request) < 0 || set_options(post, target) < 0)
                 return NULL;
         post->has_thread = pthread_create(&post->thread, NULL, run, post) == 0;
         return post->has_thread ? take_ptr(post) : NULL;
@@ -177,7 +272,8 @@ Post *post_free(Post *post) {
         if (post->has_thread)
                 (void)pthread_join(post->thread, NULL);
         libcurl.easy_cleanup(post->curl);
-        libcurl.slist_free_all(post->headers);
+        libcurl.slist_free_all(post->list);
+        notify_request_deinit(&post->request);
         free(post);
         return NULL;
 }

@@ -38,7 +38,7 @@ static int unseal_url(const char *reference, char **ret, Error *error) {
 }
 
 static json_t *new_ledger(void) {
-        return json_pack("{s:i}", "format", NOTIFY_FORMAT);
+        return json_pack("{s:i}", "format", NOTIFY_LEDGER_FORMAT);
 }
 
 static Key own_path(const Receiver *receiver) {
@@ -128,9 +128,12 @@ void receivers_sweep_files(const json_t *records) {
 
 /* Starts to send, unless there is no message or the slot is in use. */
 static int send_message(const Receiver *receiver, const json_t *message, Post **slot) {
+        const NotifyTarget target = {json_text(receiver->record, "form"), receiver->url,
+                                     json_text(receiver->record, "from"), json_text(receiver->record, "to")};
+
         if (!message || *slot)
                 return 0;
-        *slot = post_start(message, json_text(receiver->record, "form"), receiver->url, receiver->url_error.text);
+        *slot = post_start(message, &target, receiver->url_error.text);
         return *slot ? 0 : -ENOMEM;
 }
 
@@ -171,7 +174,7 @@ int receiver_serve_own(Receiver *receiver, NotifyLook look, int64_t *next) {
         const NotifyOutcome *outcome = post_outcome(receiver->own_post);
         json_t *ledger;
 
-        if (!receiver->own_ledger)
+        if (!receiver->own_ledger || notify_is_heartbeat(receiver->record))
                 return 0;
         ledger = advance(receiver, receiver->own_ledger, outcome, look, next);
         if (!ledger)
@@ -205,12 +208,35 @@ static int save_ledger(const NotifyStore *store, const char *id, const json_t *l
         return secret_store_swap(&secrets, key.text, reply.node ? reply.node->modified : 0, text, error);
 }
 
+/* Adds what this voter has found out about the receiver apart from messages, and saves the ledger. */
+static int complete_ledger(Receiver *receiver, const NotifyStore *store, json_t *ledger, const char *machine,
+                           Error *error) {
+        int r;
+
+        if (!ledger || (receiver->has_tested && notify_ledger_note_test(ledger, &receiver->tested, machine) < 0))
+                return -ENOMEM;
+        if (receiver->url)
+                (void)json_object_del(ledger, "unusable");
+        else if (json_object_set_new(ledger, "unusable", notify_clean_text(receiver->url_error.text)) < 0)
+                return -ENOMEM;
+        r = save_ledger(store, json_text(receiver->record, "id"), ledger, error);
+        if (r < 0)
+                return r;
+        receiver->has_tested = false;
+        return 0;
+}
+
+/* After a test has arrived, what waits is tried at once. */
+static bool works_again(const Receiver *receiver) {
+        return receiver->has_tested && !*receiver->tested.failure;
+}
+
 int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error) {
         const NotifyOutcome *outcome = post_outcome(receiver->cluster_post);
         json_auto_t *ledger =
                 advance(receiver, notify_records_ledger(store->records, receiver->record), outcome, look, next);
-        const int r = save_ledger(store, json_text(receiver->record, "id"), ledger, error);
-        const json_t *message = notify_ledger_due(ledger, receiver->works_again ? NOTIFY_NEVER : look.now);
+        const json_t *message = notify_ledger_due(ledger, works_again(receiver) ? NOTIFY_NEVER : look.now);
+        const int r = complete_ledger(receiver, store, ledger, look.machine, error);
 
         if (r < 0) /* the outcome waits for the next round */
                 return r;
@@ -218,8 +244,38 @@ int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook lo
                 receiver->unreached = outcome->has_answer ? 0 : receiver->unreached + 1;
                 end_post(receiver, outcome, &receiver->cluster_post);
         }
-        receiver->works_again = false;
         return send_message(receiver, message, &receiver->cluster_post);
+}
+
+int receiver_serve_heartbeat(Receiver *receiver, NotifyStore *store, NotifyLook look, bool may_call, int64_t *next,
+                             Error *error) {
+        const NotifyOutcome *outcome = post_outcome(receiver->cluster_post);
+        const json_t *before = notify_records_ledger(store->records, receiver->record);
+        json_auto_t *ledger = before ? json_deep_copy(before) : new_ledger(), *call = json_object();
+        const bool hurries = works_again(receiver) && notify_number(before, "failures") > 0;
+        int64_t due;
+        int r;
+
+        if (!call || (outcome && notify_ledger_settle_beat(ledger, outcome, look.machine, receiver->beat_began) < 0))
+                return -ENOMEM;
+        r = complete_ledger(receiver, store, ledger, look.machine, error);
+        if (r < 0)
+                return r;
+        if (outcome) {
+                if (*outcome->failure)
+                        ui_complain(receiver->ui, "the heartbeat %s has failed: %s", receiver->name, outcome->failure);
+                receiver->unreached = outcome->has_answer ? 0 : receiver->unreached + 1;
+                receiver->cluster_post = post_free(receiver->cluster_post);
+        }
+        if (!may_call || receiver->cluster_post)
+                return 0;
+        due = notify_ledger_next_beat(ledger, notify_number(receiver->record, "every"), look.now);
+        if (due > look.now && !hurries) {
+                *next = min_of(*next, due);
+                return 0;
+        }
+        receiver->beat_began = look.now;
+        return send_message(receiver, call, &receiver->cluster_post);
 }
 
 int receiver_serve_tests(Receiver *receiver, NotifyStore *store, NotifyLook look, Error *error) {
@@ -235,7 +291,8 @@ int receiver_serve_tests(Receiver *receiver, NotifyStore *store, NotifyLook look
 
                 if (r < 0)
                         return r;
-                receiver->works_again = !*outcome->failure;
+                receiver->tested = *outcome;
+                receiver->has_tested = true;
                 end_post(receiver, outcome, &receiver->test_post);
                 return 0;
         }

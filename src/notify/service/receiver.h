@@ -1,7 +1,8 @@
 #pragma once
 /*
  * One receiver as the service on a voter has it. Three kinds of messages go there, independently of each other: those about
- * the cluster and the tests while this voter is the sender, and at any time those about its own majority.
+ * the cluster and the tests while this voter is the sender, and at any time those about its own majority. A heartbeat has
+ * its calls in place of the first kind, and none of the last.
  */
 #include "notify/service/notify.h"
 #include "notify/service/post.h"
@@ -16,7 +17,9 @@ typedef struct Receiver {
         json_t *own_ledger; /* of this voter's majority; NULL: its file has a later format */
         Post *cluster_post, *own_post, *test_post;
         Key test_key;
-        bool works_again;   /* a test has arrived, so a message that waits is tried at once */
+        NotifyOutcome tested; /* of the last test, until the ledger has it */
+        bool has_tested;
+        int64_t beat_began;
         unsigned unreached; /* attempts in a row in which this machine got no answer */
 } Receiver;
 
@@ -31,5 +34,9 @@ Receiver *receiver_free(Receiver *receiver); /* returns the next one */
 /* These fill in `after` and `random` of the look, and lower *next to the time at which they want another. */
 int receiver_serve_own(Receiver *receiver, NotifyLook look, int64_t *next);
 int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error);
+
+/* Without `may_call` it only notes how the last call has ended. */
+int receiver_serve_heartbeat(Receiver *receiver, NotifyStore *store, NotifyLook look, bool may_call, int64_t *next,
+                             Error *error);
 
 int receiver_serve_tests(Receiver *receiver, NotifyStore *store, NotifyLook look, Error *error);

@@ -72,16 +72,21 @@ static NotifyLook make_look(const Server *server, const json_t *sight, int64_t w
 /* Takes or renews the key. -EEXIST: this voter is not the sender. */
 static int hold_key(Server *server, Error *error) {
         const json_t *sender = json_object_get(server->store.records, "sender");
-        json_auto_t *own = json_pack("{s:s, s:s}", "id", server->id, "machine", server->name);
+        json_auto_t *own =
+                json_pack("{s:s, s:s, s:i}", "id", server->id, "machine", server->name, "reads", NOTIFY_FORMAT);
         const int64_t now = uptime();
         int r;
 
         server->vacant_since = sender ? 0 : server->vacant_since ?: now;
-        if (!server->receivers || (sender && !str_equals(json_text(sender, "id"), server->id)))
+        if (!server->receivers)
+                return -EEXIST;
+        /* A voter with an earlier release would leave the receivers that it does not know without their messages. */
+        if (sender && !str_equals(json_text(sender, "id"), server->id) &&
+            !notify_records_outdate_sender(server->store.records))
                 return -EEXIST;
         if (!sender && server->yielded && now < server->yielded + SHY_SEC && now < server->vacant_since + YIELD_SEC)
                 return -EEXIST;
-        if (sender && server->renewed && now < server->renewed + RENEW_SEC)
+        if (str_equals(json_text(sender, "id"), server->id) && server->renewed && now < server->renewed + RENEW_SEC)
                 return 0;
         r = notify_store_swap(&server->store, NOTIFY_SENDER, own, LEASE_SEC, error);
         if (r < 0)
@@ -134,6 +139,27 @@ static int see_cluster(Server *server, json_t **ret, Error *error) {
         return *ret ? 0 : -ENOMEM;
 }
 
+/* A call says that this voter has a majority, sees the cluster, and would get a message through. */
+static int serve_heartbeats(Server *server, int64_t *next, Error *error) {
+        NotifyStore *store = &server->store;
+
+        for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                int r;
+
+                if (!notify_is_heartbeat(receiver->record))
+                        continue;
+                r = notify_store_read(store, READ_QUORUM, error); /* the look has changed the ledgers */
+                if (r < 0)
+                        return r;
+                r = receiver_serve_heartbeat(receiver, store, make_look(server, NULL, 0),
+                                             !server->blind_since && notify_records_can_deliver(store->records), next,
+                                             error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 static int look_at_cluster(Server *server, Error *error) {
         json_auto_t *sight = NULL;
         const char *id;
@@ -151,11 +177,16 @@ static int look_at_cluster(Server *server, Error *error) {
                 return -ENOMEM;
         next = notify_now() + (server->has_glimpsed ? CHANGE_SEC : server->blind_since ? RENEW_SEC : LOOK_SEC);
         for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                if (notify_is_heartbeat(receiver->record))
+                        continue;
                 r = receiver_serve_cluster(receiver, &server->store, make_look(server, sight, server->majority_since),
                                            &next, error);
                 if (r < 0)
                         return r;
         }
+        r = serve_heartbeats(server, &next, error);
+        if (r < 0)
+                return r;
         server->next_look = uptime() + min_of(next - notify_now(), (int64_t)LOOK_SEC);
         json_object_foreach (json_object_get(server->store.records, "ledgers"), id, ledger)
                 if (notify_records_is_orphan(server->store.records, id))
@@ -177,7 +208,7 @@ static int act_as_sender(Server *server, Error *error) {
                 r = receiver_serve_tests(receiver, &server->store, make_look(server, NULL, 0), error);
                 if (r < 0)
                         return r;
-                must_look |= receiver->works_again || post_outcome(receiver->cluster_post);
+                must_look |= receiver->has_tested || post_outcome(receiver->cluster_post);
         }
         return must_look ? look_at_cluster(server, error) ?: yield_if_unfit(server, error) : 0;
 }
