@@ -350,6 +350,8 @@ static void judge_all(Judge *judge) {
         judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;
         judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
+        judge->lacks_memory |= notify_records_note(json_object_get(judge->facts, "notify"),
+                                                   json_int(judge->facts, "now"), judge->notes) < 0;
 }
 
 json_t *report_make(const json_t *facts) {
