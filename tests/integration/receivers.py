@@ -22,6 +22,8 @@ SECRET = "s3cr3t-t0ken"
 RULES = ROOT / "data/prometheus/faering-alerts.yml"
 SECONDS = 180
 
+Answer = tuple[int, dict, str]
+
 
 @functools.cache
 def program(name: str) -> str:
@@ -33,12 +35,18 @@ def program(name: str) -> str:
 class Handler(BaseHTTPRequestHandler):
     server: "Receiver"
 
+    def do_GET(self) -> None:  # pylint: disable=invalid-name
+        self.answer({})
+
     def do_POST(self) -> None:  # pylint: disable=invalid-name
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+
+    def answer(self, body: dict) -> None:
         name = self.path.split("/")[1]
-        status, headers, answer = self.server.answers.get(name, (200, {}, "ok"))
-        self.server.requests.append((name, status, body | {"arrived": time.monotonic(), "from": self.client_address[0]}))
-        print(time.strftime("%T"), name, status, body.get("sender"), body.get("title"), "|", body["text"][:500])
+        chosen = self.server.answers.get(name, (200, {}, "ok"))
+        status, headers, answer = chosen(body) if callable(chosen) else chosen
+        self.server.requests.append((name, status, body | {"arrived": time.monotonic(), "from": self.client_address[0], "path": self.path}))
+        print(time.strftime("%T"), name, status, body.get("sender"), body.get("title"), "|", body.get("text", "")[:500])
         if not status:
             self.rfile.read()  # hangs until the client gives up
             return
@@ -53,14 +61,15 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class Receiver(ThreadingHTTPServer):
-    """It stands for any number of receivers, by the first part of the path. `answers` has the status, headers and body of those that refuse."""
+    """It stands for any number of receivers, by the first part of the path. `answers` has the status, headers and body of those that refuse,
+    or a function that finds these for a message."""
 
     def __init__(self, address: str, pair: Pair | None = None):
         super().__init__((address, 0), Handler, bind_and_activate=False)
         self.socket.bind((address, 0))  # the server's own way would look its name up
         self.socket.listen(64)
         self.base = f"http{'s' if pair else ''}://{address}:{self.socket.getsockname()[1]}"
-        self.answers: dict[str, tuple[int, dict, str]] = {}
+        self.answers: dict[str, Answer | Callable[[dict], Answer]] = {}
         self.requests: list[tuple[str, int, dict]] = []
         if pair:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
