@@ -15,6 +15,7 @@ typedef struct EntranceChoice {
 EntranceChoice entrance_choose(const json_t *state, const char *host, int64_t now);
 
 typedef struct EntrancePlan {
+        bool redates;    /* the local CA or its certificate for unknown names is not valid now */
         StringList sign; /* hosts that need a certificate of the local CA */
         StringList drop; /* hosts whose records are of no more use */
         char *order;     /* the host whose order has been due for longest, or NULL */

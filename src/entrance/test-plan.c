@@ -144,8 +144,41 @@ static void test_an_unpublished_name_keeps_its_ordered_certificate(void **state)
         assert_int_equal(plan_at(f, NOW + 90 * DAY)->drop.length, 1);
 }
 
+static void test_what_a_clock_has_dated_ahead_is_made_again(void **state) {
+        Fixture *f = *state;
+        json_auto_t *summary = NULL;
+
+        succeed(f);
+        assert_int_equal(json_object_set_new(
+                                 f->state, "authority",
+                                 json_pack("{so,so}", "ca", certificate("", 3000), "fallback", certificate("", 3000))),
+                         0);
+        assert_false(plan_at(f, NOW - 60)->redates || f->plan.order || f->plan.sign.length > 0);
+        assert_true(plan_at(f, NOW - DAY)->redates && f->plan.order && f->plan.sign.length == 1);
+        summary = entrance_summarize(f->state, f->routes, NOW - DAY);
+        assert_int_equal(json_int(json_object_get(json_object_get(summary, "certificates"), HOST), "begins"), NOW);
+
+        assert_int_equal(entrance_note_failure(f->record, f->acme, "why", NOW), 0);
+        assert_null(plan_at(f, NOW)->order);
+        assert_non_null(plan_at(f, NOW - DAY)->order);
+}
+
+static void test_a_valid_certificate_comes_before_an_early_one(void **state) {
+        Fixture *f = *state;
+        json_t *early = json_pack("{s[s],si,si}", "names", HOST, "from", NOW + DAY, "until", NOW + 900 * DAY);
+
+        assert_int_equal(json_object_set_new(json_object_get(f->state, "own"), HOST, early), 0);
+        assert_ptr_equal(entrance_choose(f->state, HOST, NOW).certificate, early);
+        assert_non_null(plan_at(f, NOW)->order);
+        succeed(f);
+        assert_string_equal(entrance_choose(f->state, HOST, NOW).source, "acme");
+        assert_ptr_equal(entrance_choose(f->state, HOST, plan_at(f, NOW)->next).certificate, early);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(test_what_a_clock_has_dated_ahead_is_made_again, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_valid_certificate_comes_before_an_early_one, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_certificates_are_renewed_after_two_thirds, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_failures_pause_until_something_changes, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_an_order_that_a_person_waits_for_comes_first, set_up, tear_down),

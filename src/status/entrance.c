@@ -1,5 +1,6 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
+#include "base/time-text.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
 #include "status/amounts.h"
@@ -37,6 +38,26 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
                                                    chosen));
 }
 
+static void judge_dates(Judge *judge, const char *host, const json_t *certificate) {
+        const char *problem = json_text(certificate, "problem");
+        const json_int_t begins = json_int(certificate, "begins");
+        const bool is_own = str_equals(json_text(certificate, "source"), "own");
+
+        if (begins > 0)
+                judge_add_problem(
+                        judge, "certificate", host,
+                        str_printf("%s: %s. It begins at %s.", host, problem, time_text_utc(begins, "%F %R UTC").text),
+                        strdup(is_own ? "Check the voters' clocks. If they are right, add another one with "
+                                        "\"faering entrance add-cert\", or remove it."
+                                      : "Check the voters' clocks. If they are right, it is replaced."));
+        else
+                judge_add_problem(
+                        judge, "certificate", host, str_printf("%s: %s.", host, problem),
+                        strdup(json_flag(certificate, "unsigned")
+                                       ? "It is signed anew. If this lasts, check the voters' clocks."
+                                       : "Add a newer one with \"faering entrance add-cert\", or remove it."));
+}
+
 static void judge_certificate(Judge *judge, const char *host, const json_t *certificate) {
         const json_int_t now = json_int(judge->facts, "now");
         const json_int_t pause = json_int(certificate, "retry") - now;
@@ -46,8 +67,7 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
         if (!*problem)
                 return;
         if (!str_equals(json_text(certificate, "order"), "failed")) {
-                judge_add_problem(judge, "certificate", host, str_printf("%s: %s.", host, problem),
-                                  strdup("Add a newer one with \"faering entrance add-cert\", or remove it."));
+                judge_dates(judge, host, certificate);
                 return;
         }
         judge_add_problem(judge, "certificate", host,

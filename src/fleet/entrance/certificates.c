@@ -20,6 +20,8 @@ CLEANUP_DEFINE(GENERAL_NAMES, GENERAL_NAMES_free)
 CLEANUP_DEFINE(X509_EXTENSION, X509_EXTENSION_free)
 CLEANUP_DEFINE(X509_REQ, X509_REQ_free)
 
+#define UNKNOWN_HOST "entrance.invalid"
+
 enum {
         DAY = 24 * 3600,
         CA_DAYS = 20 * 365,
@@ -187,6 +189,9 @@ static bool fill_for_host(X509 *made, X509 *ca, const char *host) {
                extend(made, ca, NID_authority_key_identifier, "keyid");
 }
 
+/* People import the CA once, so its beginning depends on no clock. */
+#define CA_BEGINS ((time_t)0)
+
 /* Without `signer` and `host` it makes a CA. */
 static int sign(const json_t *signer, const char *host, int64_t now, int days, json_t **ret, Error *error) {
         _cleanup_(X509_freep) X509 *made = X509_new(), *ca = NULL;
@@ -203,7 +208,7 @@ static int sign(const json_t *signer, const char *host, int64_t now, int days, j
         random_secret(&serial, sizeof(serial));
         if (!made || !key || X509_set_version(made, X509_VERSION_3) != 1 || X509_set_pubkey(made, key) != 1 ||
             ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) != 1 ||
-            !ASN1_TIME_set(X509_getm_notBefore(made), (time_t)(now - DAY)) ||
+            !ASN1_TIME_set(X509_getm_notBefore(made), ca ? (time_t)(now - DAY) : CA_BEGINS) ||
             !ASN1_TIME_set(X509_getm_notAfter(made), (time_t)(now + (int64_t)days * DAY)) ||
             !(ca ? fill_for_host(made, ca, host) : fill_for_ca(made, serial)) ||
             !extend(made, ca ?: made, NID_subject_key_identifier, "hash") ||
@@ -212,6 +217,32 @@ static int sign(const json_t *signer, const char *host, int64_t now, int days, j
             X509_sign(made, ca_key ?: key, EVP_sha256()) <= 0)
                 return pem_fail(error, -EIO, "the local CA cannot sign");
         return pem_write_certificate(made, &chain) ?: describe(made, &chain, key, ret);
+}
+
+int certificate_redate_authority(json_t *record, int64_t now, Error *error) {
+        const json_t *before = json_object_get(record, "ca");
+        const int64_t until = max_of((int64_t)json_int(before, "until"), now + (int64_t)CA_DAYS * DAY);
+        _cleanup_(X509_freep) X509 *made = pem_read_certificate(slice_from(json_text(before, "chain")), error);
+        _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = pem_read_key(slice_from(json_text(before, "key")), error);
+        _cleanup_buffer_ Buffer chain = BUFFER_INIT;
+        json_auto_t *ca = NULL, *fallback = NULL;
+        uint64_t serial;
+        int r;
+
+        if (!made || !key)
+                return error_prefix(error, -EBADMSG, "the local CA is damaged");
+        random_secret(&serial, sizeof(serial));
+        if (ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) != 1 ||
+            !ASN1_TIME_set(X509_getm_notBefore(made), CA_BEGINS) ||
+            !ASN1_TIME_set(X509_getm_notAfter(made), (time_t)until) || X509_sign(made, key, EVP_sha256()) <= 0)
+                return pem_fail(error, -EIO, "the local CA cannot sign");
+        r = pem_write_certificate(made, &chain) ?: describe(made, &chain, key, &ca);
+        if (r < 0)
+                return r;
+        r = sign(ca, UNKNOWN_HOST, now, CA_DAYS, &fallback, error);
+        if (r < 0)
+                return r;
+        return json_object_update_new(record, json_pack("{sO,sO}", "ca", ca, "fallback", fallback)) < 0 ? -ENOMEM : 0;
 }
 
 int certificate_sign_locally(const json_t *authority, const char *host, int64_t now, json_t **ret, Error *error) {
@@ -245,7 +276,7 @@ int certificate_make_authority(json_t *record, int64_t now, Error *error) {
 
         if (!account)
                 return pem_fail(error, -EIO, "cannot make the key of an ACME account");
-        r = sign(NULL, NULL, now, CA_DAYS, &ca, error) ?: sign(ca, "entrance.invalid", now, CA_DAYS, &fallback, error)
+        r = sign(NULL, NULL, now, CA_DAYS, &ca, error) ?: sign(ca, UNKNOWN_HOST, now, CA_DAYS, &fallback, error)
                     ?: pem_write_key(account, &key) ?: write_thumbprint(account, &thumbprint);
         if (r < 0)
                 return r;

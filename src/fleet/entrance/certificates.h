@@ -14,6 +14,9 @@ int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error 
 /* Fills the record "authority": a new local CA, the certificate for unknown names, and a new ACME account's key. */
 int certificate_make_authority(json_t *record, int64_t now, Error *error);
 
+/* Makes the record's two certificates valid at `now`. The CA keeps its name and key, so all that it has signed stays good. */
+int certificate_redate_authority(json_t *record, int64_t now, Error *error);
+
 int certificate_sign_locally(const json_t *authority, const char *host, int64_t now, json_t **ret, Error *error);
 
 /* Appends a new key, and a request to certify it for the host. */

@@ -1,5 +1,6 @@
 /* Follows the entrance's records, keeps this machine's HAProxy in step with them, and reports how that went. */
 #include <errno.h>
+#include <signal.h>
 
 #include "base/files-paths.h"
 #include "base/log.h"
@@ -11,7 +12,8 @@
 enum {
         PATIENT_FAILURES = 3,      /* before one is logged */
         READ_USEC_PER_NAME = 2000, /* between readings, so that many orders do not keep all machines reloading */
-        WALL_SECONDS_MAX = 3600,   /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
+        REBIND_SECONDS = 2,        /* HAProxy makes its sockets again at each reload */
+        WALL_SECONDS_MAX = 60,     /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
 };
 
 bool entrance_may(Entrance *entrance, const Attempt *attempt) {
@@ -134,7 +136,8 @@ static void make_plan(Entrance *entrance) {
         const int64_t wall = time(NULL);
         int64_t seconds;
 
-        if (entrance->needs_plan || entrance->plan.next <= wall) {
+        if (entrance->needs_plan || entrance->plan.next <= wall || wall < entrance->planned) {
+                entrance->planned = wall;
                 entrance_plan_deinit(&entrance->plan);
                 entrance->plan = (EntrancePlan){0};
                 entrance->needs_plan =
@@ -252,6 +255,23 @@ static void steer(Entrance *entrance) {
                                   NULL);
 }
 
+/* Without its sockets HAProxy takes no changes, and only a new master makes them again. The unit restarts it. */
+static void restart_if_unreachable(Entrance *entrance) {
+        if (access(ENTRANCE_MASTER_SOCKET, F_OK) == 0 || errno != ENOENT) {
+                entrance->listening_pid = entrance->pid;
+                entrance->restart = (Attempt){0};
+                return;
+        }
+        if (entrance->listening_pid != entrance->pid) /* it still waits for its first configuration */
+                return;
+        entrance->restart.not_before = entrance->restart.not_before ?: entrance->now + REBIND_SECONDS * USEC_PER_SEC;
+        if (!entrance_may(entrance, &entrance->restart))
+                return;
+        log_warning(ENTRANCE_MASTER_SOCKET " was deleted, so HAProxy is restarted");
+        entrance->listening_pid = 0;
+        (void)kill(entrance->pid, SIGTERM);
+}
+
 /* No key stays on a machine that no longer runs the entrance. */
 static void clear(Entrance *entrance) {
         entrance->loading = entrance_task_cancel(entrance->loading);
@@ -288,8 +308,10 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
                         entrance_lead_unit(entrance, false);
                 return;
         }
-        if (entrance->pid > 0)
+        if (entrance->pid > 0) {
+                restart_if_unreachable(entrance);
                 steer(entrance);
+        }
         follow(entrance);
         if (!entrance->state)
                 return;

@@ -26,11 +26,13 @@ struct Entrance {
         Attempt watching, fetch;
         EntrancePlan plan;
         bool needs_plan;
+        int64_t planned; /* when the plan was made, by the wall clock */
 
         /* this machine's HAProxy */
         bool needs_load, needs_steering, has_files;
-        pid_t pid;
+        pid_t pid, listening_pid; /* of its master; of the last one whose socket was seen */
         EntranceTask *loading, *steering;
+        Attempt restart; /* its pause runs while the master's socket is missing */
         Attempt load, reporting;
         char *report; /* what the store should have; NULL: nothing */
         bool needs_report;

@@ -23,6 +23,15 @@ static int make_authority(json_t *record, void *userdata, Error *error) {
         return json_object_size(record) > 0 ? 0 : certificate_make_authority(record, time(NULL), error);
 }
 
+static int redate_authority(json_t *record, void *userdata, Error *error) {
+        (void)userdata;
+        return certificate_redate_authority(record, time(NULL), error);
+}
+
+static int run_redate(SecretStore *secrets, SecretJob *job) {
+        return secret_store_change_entrance(secrets, "authority", NULL, redate_authority, NULL, &job->error);
+}
+
 static int set_local(json_t *record, void *certificate, Error *error) {
         (void)error;
         return json_object_set(record, "local", certificate) < 0 ? -ENOMEM : 0;
@@ -171,6 +180,8 @@ void entrance_lead_certificates(Entrance *entrance) {
         if (entrance->order && !entrance->ordering)
                 entrance->tending =
                         entrance_submit(entrance, run_store_order, on_tended, json_deep_copy(entrance->order));
+        else if (plan->redates)
+                entrance->tending = entrance_submit(entrance, run_redate, on_tended, NULL);
         else if (plan->sign.length > 0 || (plan->drop.length > 0 && authority))
                 entrance->tending =
                         entrance_submit(entrance, run_tend, on_tended,
