@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "fleet/copy/keep.h"
+#include "fleet/unit/application-keys.h"
 
 typedef struct CopyList {
         const RegistryNote **items;
@@ -105,6 +106,23 @@ static const char *state_of(const CopyGroup *group, const char *home, const Regi
         return str_equals(copy->machine, home) ? "local" : "fresh";
 }
 
+/* The IDs of the machines that CopyTo= names, or null without that option. */
+static void write_named_holders(JsonWriter *json, const Registry *registry, const CopyGroup *group) {
+        if (group->to.length == 0) {
+                json_key(json, "copyTo");
+                json_write_null(json);
+                return;
+        }
+        json_field_array(json, "copyTo");
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (machine_names_admit(&group->to, registry_hostname(registry, machine)))
+                        json_write_string(json, slice_from(machine->id));
+        }
+        json_end_array(json);
+}
+
 int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture *picture, const char *name) {
         const char *home = registry_volume(registry, name)->record.machine, *problem;
         const RegistryNote *copy = registry_best_copy(registry, name, false), *job;
@@ -121,6 +139,7 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
                                    : why_left_out(registry, &group, name);
         json_field_strings(json, "group", &group.volumes);
         json_field_u64(json, "copyEverySec", group.every / USEC_PER_SEC);
+        write_named_holders(json, registry, &group);
         is_left_out = !copy && *why_left_out(registry, &group, name);
         json_field_string(json, "copyState", is_left_out ? "none" : state_of(&group, home, copy, *problem));
         json_field_string(json, "copyProblem", problem);

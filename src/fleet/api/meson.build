@@ -28,6 +28,7 @@ fleet_api_sources = files(
   'orders.c',
   'overview.c',
   'own-states.c',
+  'readiness.c',
   'paths.c',
   'programs.c',
   'relay.c',

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/api/readiness.h"
 #include "net/url.h"
 #include "supervisor/unit-usage.h"
 
@@ -123,6 +124,7 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         write_cpu(json);
         write_memory(json);
         json_field_bool(json, "memoryLimits", can_limit_memory());
+        fleet_write_readiness(json, api->state_dir);
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
         json_field_array(json, "disks");
