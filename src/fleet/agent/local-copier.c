@@ -20,6 +20,8 @@
 
 enum { NEWS_MAX = 64 << 10, UNPROTECTED = 0 };
 
+#define READ_AGAIN (60 * USEC_PER_SEC) /* a change within a copy does not show in the time of the shelf */
+
 struct LocalCopier {
         Copier base;
         uv_loop_t *loop;
@@ -30,6 +32,7 @@ struct LocalCopier {
         json_t *copies;          /* as last listed; NULL: never */
         struct timespec changed; /* of the directory then */
         bool settled;            /* that time was long enough ago to differ from any later change */
+        Usec read_again;
 };
 
 struct CopierJob {
@@ -223,7 +226,20 @@ static void cancel_job(CopierJob *job, bool unheard) {
         kill_job(job);
 }
 
-static json_t *read_copies(const char *shelf) {
+/* A copy whose files somebody has deleted must not pass for one, nor put the next one off. */
+static bool is_emptied(const char *shelf, const CopyManifest *copy) {
+        _cleanup_free_ char *path = str_printf("%s/%s/data", shelf, copy->id);
+        _cleanup_(closedirp) DIR *data = path ? opendir(path) : NULL;
+        size_t entries = 0;
+
+        if (!data)
+                return path && errno == ENOENT;
+        while (readdir(data))
+                entries++;
+        return entries <= 2; /* "." and ".." */
+}
+
+static json_t *read_copies(const char *shelf, bool warns) {
         _cleanup_(closedirp) DIR *folder = opendir(shelf);
         const struct dirent *entry;
         json_t *copies;
@@ -237,9 +253,11 @@ static json_t *read_copies(const char *shelf) {
                 _cleanup_copy_manifest_ CopyManifest manifest = {0};
                 const int r = copy_manifest_read(json, &manifest);
 
+                if (r >= 0 && copy_is_regular(&manifest) && is_emptied(shelf, &manifest))
+                        continue;
                 if (r >= 0 && str_equals(manifest.id, entry->d_name))
                         (void)json_object_set(copies, entry->d_name, json);
-                else if (copy_id_is_valid(entry->d_name) && path && access(path, F_OK) == 0)
+                else if (warns && copy_id_is_valid(entry->d_name) && path && access(path, F_OK) == 0)
                         log_warning("%s is left alone: %s", path,
                                     r == -EPROTONOSUPPORT ? "a later release wrote it" : "it is damaged");
         }
@@ -250,15 +268,18 @@ static json_t *list_copies(Copier *base, bool *ret_changed) {
         LocalCopier *copier = container_of(base, LocalCopier, base);
         struct stat status = {0};
         json_t *copies;
+        bool is_same;
 
         (void)stat(copier->shelf, &status); /* one that is missing has the time 0 */
         *ret_changed = false;
-        if (copier->copies && copier->settled && status.st_ctim.tv_sec == copier->changed.tv_sec &&
-            status.st_ctim.tv_nsec == copier->changed.tv_nsec)
+        is_same = copier->copies && copier->settled && status.st_ctim.tv_sec == copier->changed.tv_sec &&
+                  status.st_ctim.tv_nsec == copier->changed.tv_nsec;
+        if (is_same && clock_monotonic() < copier->read_again)
                 return copier->copies;
+        copier->read_again = clock_monotonic() + READ_AGAIN;
         copier->changed = status.st_ctim;
         copier->settled = clock_wall() / (WallUsec)USEC_PER_SEC != status.st_ctim.tv_sec;
-        copies = read_copies(copier->shelf);
+        copies = read_copies(copier->shelf, !is_same);
         *ret_changed = !json_equal(copies, copier->copies);
         json_decref(copier->copies);
         copier->copies = copies;
