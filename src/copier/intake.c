@@ -13,6 +13,7 @@
 #include "copier/rsync.h"
 #include "copier/shelf.h"
 #include "copier/view.h"
+#include "fleet/agent/rsync-path.h"
 #include "os/file.h"
 #include "os/folder.h"
 
@@ -138,6 +139,8 @@ static int open_session(Session *session, const char *from, json_t **ret, Error 
                 *ret = json_pack("{sb}", "complete", true);
                 return 0;
         }
+        if (!rsync_is_installed()) /* the sender can still choose another machine */
+                return error_set(error, -ENOENT, "rsync is not installed there");
         r = (keeps ? 0 : file_remove_tree(session->data, error)) ?: file_make_folder(session->data, 0700, error);
         r = r ?: session->generation ? intake_open_volumes(session, error) : 0;
         if (r < 0)
