@@ -1,5 +1,7 @@
 /* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
+#include "base/encode.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
 #include "status/judge.h"
@@ -27,6 +29,12 @@ static char *name_group(const json_t *volume) {
         return str_printf("volume %s", json_text(volume, "name"));
 }
 
+/* For a command in advice. */
+static const char *quote_name(const json_t *volume, Buffer *room) {
+        (void)shell_quote_if_needed(json_text(volume, "name"), room);
+        return text_of(room);
+}
+
 static MachineLabel label_of(const Judge *judge, const json_t *place) {
         return copies_place(&judge->names, place);
 }
@@ -45,6 +53,7 @@ static bool is_down(const Judge *judge, const char *id) {
 static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {
         const json_t *copy = copies_spare(volume, &(StringList){0});
         const char *name = json_text(volume, "name");
+        _cleanup_buffer_ Buffer quoted = BUFFER_INIT;
 
         if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
                 return;
@@ -53,13 +62,13 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
                                      label_of(judge, volume).text, group, label_of(judge, copy).text,
                                      copies_age(copy).text),
                           str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
-                                     label_of(judge, volume).text, name));
+                                     label_of(judge, volume).text, quote_name(volume, &quoted)));
 }
 
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
         const char *name = json_text(volume, "name"), *problem = json_text(volume, "copyProblem");
         const json_t *copy = json_object_get(volume, "copy");
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT, quoted = BUFFER_INIT;
 
         if (str_equals(json_text(volume, "copyState"), "overdue")) {
                 (void)buffer_printf(&text, "The copy of %s is overdue: one is due every %s, and ", group,
@@ -73,10 +82,12 @@ static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
         } else if (*problem) {
                 (void)buffer_printf(&text, "The last copy of %s had a problem: %s.", group, problem);
         } else {
+                judge_next_copy(judge, volume, group);
                 return;
         }
         judge_add_problem(judge, "copy", name, buffer_steal_string(&text, NULL),
-                          str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", name));
+                          str_printf("\"faering volume copy %s\" tries it now, and shows what happens.",
+                                     quote_name(volume, &quoted)));
 }
 
 static bool has_troubled_user(const Judge *judge, const json_t *volume) {
@@ -94,7 +105,7 @@ static bool has_troubled_user(const Judge *judge, const json_t *volume) {
 static void judge_transfer(Judge *judge, const json_t *volume, const json_t *transfer) {
         const char *problem = json_text(transfer, "problem"), *name = json_text(volume, "name");
         const bool proves = str_equals(json_text(transfer, "step"), "proving");
-        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT;
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT, quoted = BUFFER_INIT;
 
         fleet_transfer_name_with(&judge->names, transfer, &what);
         fleet_transfer_progress(transfer, &progress);
@@ -110,7 +121,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
                 judge_add_problem(judge, "transfer", name,
                                   str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
                                   str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
-                                             name, proves ? ", and keeps the old data" : ""));
+                                             quote_name(volume, &quoted), proves ? ", and keeps the old data" : ""));
         else
                 judge_add_note(judge, "%s is under way: %s.", buffer_string(&what), buffer_string(&progress) ?: "");
 }
@@ -203,4 +214,5 @@ void judge_data(Judge *judge) {
         json_array_foreach (volumes_of(judge->facts), i, volume)
                 judge_volume(judge, volume, told, spoken);
         note_costs(judge, rows);
+        judge_next_backup(judge);
 }

@@ -20,6 +20,10 @@ void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
 
+/* These add a problem if the next copy of the volume's group would fail, or a machine's next regular backup. */
+void judge_next_copy(Judge *judge, const json_t *volume, const char *group);
+void judge_next_backup(Judge *judge);
+
 /* Adds those about other containers that write to volumes of applications. */
 void judge_writers(Judge *judge);
 

@@ -7,6 +7,7 @@ status_sources = files(
   'images.c',
   'machines.c',
   'network.c',
+  'outlook.c',
   'problems.c',
   'writers.c',
 )
@@ -14,4 +15,4 @@ status_dependencies = [offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 
-unit_tests += [{'folder': 'status', 'dependencies': [status_dep], 'names': ['report']}]
+unit_tests += [{'folder': 'status', 'dependencies': [status_dep], 'names': ['outlook', 'report']}]

@@ -1,0 +1,51 @@
+/* Which machines count as able to take the next copy. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/json.h"
+#include "status/judge.h"
+
+static json_t *machine(const char *name, const char *role, const char *state) {
+        return json_pack("{s:s, s:s, s:s, s:s}", "id", name, "name", name, "role", role, "state", state);
+}
+
+static void test_who_takes_the_next_copy(void **state) {
+        static const struct {
+                const char *role, *state, *usage, *copy_to, *problem; /* of m2, beside the home m1 */
+        } cases[] = {
+                {"voter", "up", "{}", "null", ""},
+                {"voter", "down", "{}", "null", ""},
+                {"voter", "draining", "{}", "null", "m2 is cordoned."},
+                {"worker", "up", "{}", "null", "m2 is a worker."},
+                {"worker", "cordoned", "{}", "[\"m2\"]", ""},
+                {"voter", "cordoned", "{}", "an earlier release", ""},
+                {"voter", "up", "{\"copyRoom\":false}", "[\"m2\"]", "m2 has no room"},
+                {"voter", "up", "{\"rsync\":false}", "[\"m1\",\"m2\"]", ""},
+                {"voter", "up", "{}", "[]", "names no machine"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *problems = json_array();
+                json_auto_t *facts = json_pack("{s:{s:o}}", "usage", "m2", json_loads(cases[i].usage, 0, NULL));
+                json_auto_t *machines = json_pack("[o, o]", machine("m1", "leader", "up"),
+                                                  machine("m2", cases[i].role, cases[i].state));
+                json_auto_t *volume = json_pack("{s:s, s:s, s:o*}", "name", "db", "machine", "m1", "copyTo",
+                                                json_loads(cases[i].copy_to, JSON_DECODE_ANY, NULL));
+                Judge judge = {.facts = facts, .machines = machines, .problems = problems};
+
+                judge_next_copy(&judge, volume, "volume db");
+                assert_int_equal(json_array_size(problems), *cases[i].problem != '\0');
+                assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), cases[i].problem));
+        }
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy)};
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
