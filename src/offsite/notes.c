@@ -12,7 +12,7 @@
 #include "offsite/schedule.h"
 #include "offsite/settings.h"
 
-enum { RETRY_SEC = 600, GRACE_SEC = 900 };
+enum { RETRY_SEC = 600, GRACE_SEC = 900, FLEET_SEC = 5 };
 
 /* Numbers are cut to a range in which sums do not overflow. */
 static int64_t number(const json_t *object, const char *key) {
@@ -75,13 +75,30 @@ int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error 
         return 0;
 }
 
+void offsite_notes_add_unit(json_t *notes, FleetClient *fleet) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (!*json_text(json_object_get(notes, "settings"), "bundle") ||
+            fleet_client_get(fleet, "/fleet/v1/units/" OFFSITE_UNIT, NULL, FLEET_SEC * USEC_PER_SEC, &answer, NULL) < 0)
+                return;
+        if (answer.status == 404)
+                (void)json_object_set_new(notes, "stopped", json_string("destroyed"));
+        else if (answer.status == 200 && !str_equals(json_text(answer.json, "desiredState"), "launched"))
+                (void)json_object_set_new(notes, "stopped", json_string("stopped"));
+}
+
 json_t *offsite_notes_peek(System *system, bool should_answer) {
+        _cleanup_fleet_client_ FleetClient fleet = {0};
         json_auto_t *notes = NULL;
         Error error = {"out of memory"};
 
         if (offsite_notes_read(system, READ_LOCAL, &notes, &error) < 0)
                 return should_answer ? json_pack("{s:s}", "unread", error.text) : NULL;
-        return json_object_get(notes, "settings") ? take_ptr(notes) : NULL;
+        if (!json_object_get(notes, "settings"))
+                return NULL;
+        if (should_answer && fleet_client_open(&fleet, &error) >= 0)
+                offsite_notes_add_unit(notes, &fleet);
+        return take_ptr(notes);
 }
 
 /* ---- the schedule ---- */
@@ -112,23 +129,28 @@ bool offsite_has_answered(const json_t *request, const json_t *note) {
 int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, int64_t now) {
         const int64_t pause = *json_text(note, "failure") ? min_of(every, (int64_t)RETRY_SEC) : every;
 
-        /* A note from the far future is of a clock that was wrong. */
-        if (!offsite_has_answered(request, note) || number(note, "began") > now + every)
+        if (!offsite_has_answered(request, note) ||
+            number(note, "began") > now + min_of(every, (int64_t)OFFSITE_SKEW_SEC))
                 return now;
         return number(note, "began") + pause;
 }
 
-static int64_t verified_time(const json_t *notes) {
-        const json_t *verified = json_object_get(notes, "verified");
-
-        return is_current(json_object_get(notes, "request"), verified) ? number(verified, "time") : 0;
+/* 0 for a time in the future, which would hide for that long that something is overdue. */
+static int64_t past_time(const json_t *object, const char *key, int64_t now) {
+        return number(object, key) > now + OFFSITE_SKEW_SEC ? 0 : number(object, key);
 }
 
-int64_t offsite_proof_time(const json_t *notes) {
+static int64_t verified_time(const json_t *notes, int64_t now) {
+        const json_t *verified = json_object_get(notes, "verified");
+
+        return is_current(json_object_get(notes, "request"), verified) ? past_time(verified, "time", now) : 0;
+}
+
+int64_t offsite_proof_time(const json_t *notes, int64_t now) {
         const json_t *request = json_object_get(notes, "request"), *cluster = json_object_get(notes, "cluster");
 
-        return max_of(is_current(request, cluster) ? number(json_object_get(cluster, "check"), "time") : 0,
-                      verified_time(notes));
+        return max_of(is_current(request, cluster) ? past_time(json_object_get(cluster, "check"), "time", now) : 0,
+                      verified_time(notes, now));
 }
 
 /* ---- judging ---- */
@@ -275,7 +297,7 @@ static void judge_damage(Judging *judging) {
 /* A note without "check" is of a release that made none. */
 static void judge_proof(Judging *judging, const json_t *check) {
         const int64_t every = offsite_check_every(json_object_get(judging->notes, "settings"));
-        const int64_t time = offsite_proof_time(judging->notes), since = time ?: number(check, "since");
+        const int64_t time = offsite_proof_time(judging->notes, judging->now), since = time ?: number(check, "since");
 
         if (!check)
                 return;
@@ -284,8 +306,9 @@ static void judge_proof(Judging *judging, const json_t *check) {
         else
                 add_remark(judging,
                            json_sprintf("The last off-site proof was %s ago: %s.", span_since(judging, time).text,
-                                        time == verified_time(judging->notes) ? "a trial restore"
-                                                                              : "a check of the repository"));
+                                        time == verified_time(judging->notes, judging->now)
+                                                ? "a trial restore"
+                                                : "a check of the repository"));
         if (*json_text(check, "failure"))
                 add_remark(judging,
                            json_sprintf("The last off-site check could not run: %s.", json_text(check, "failure")));
@@ -320,6 +343,14 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
                 add_problem(&judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
                             json_string("\"faering offsite restore\" brings the data back. After that, \"faering "
                                         "offsite run\" resumes the saving."));
+                return judging.lacks_memory ? -ENOMEM : 0;
+        }
+        if (json_object_get(notes, "stopped")) {
+                add_problem(&judging, "",
+                            json_sprintf("Nothing is saved off-site, because " OFFSITE_UNIT " was %s.",
+                                         json_text(notes, "stopped")),
+                            json_string("\"faering offsite run\" starts it again. If you want no off-site copies, run "
+                                        "\"faering offsite off\"."));
                 return judging.lacks_memory ? -ENOMEM : 0;
         }
         judge_note(&judging, cluster, "the cluster's backup", "", json_object_get(notes, "turn"));

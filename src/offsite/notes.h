@@ -6,6 +6,7 @@
  *     settings, request, cluster   the values of those keys
  *     verified                     likewise
  *     turn, pruning                true while that key exists
+ *     stopped                      "stopped" or "destroyed" if the unit is that; see offsite_notes_add_unit()
  *     unread                       why the store has not given the others
  *     machines                     machine's ID → its note
  *     busy                         machine's ID → true
@@ -13,6 +14,7 @@
 #include <jansson.h>
 
 #include "cluster/rules/system.h"
+#include "fleetclient/client.h"
 #include "fleetclient/copies.h"
 
 #define OFFSITE_KEYS "/_faering/offsite"
@@ -36,6 +38,9 @@ int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error 
 /* The same from the nearest store. NULL: it is off, or a store that is known to be away does not answer. */
 json_t *offsite_notes_peek(System *system, bool should_answer);
 
+/* Asks fleet whether the unit is meant to run. "faering status" reports it elsewhere if fleet does not answer. */
+void offsite_notes_add_unit(json_t *notes, FleetClient *fleet);
+
 /* ---- pure ---- */
 
 /* Adds one key of the store. -ENOMEM. */
@@ -51,7 +56,7 @@ bool offsite_has_answered(const json_t *request, const json_t *note);
 int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, int64_t now);
 
 /* When the repository of the present settings has last passed a proof, in seconds since 1970. 0: never. */
-int64_t offsite_proof_time(const json_t *notes);
+int64_t offsite_proof_time(const json_t *notes, int64_t now);
 
 /* Appends what needs attention to `problems`, as docs/status.md has them, and other sentences to `remarks`. -ENOMEM. */
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks);

@@ -123,6 +123,9 @@ int offsite_read_snapshots(OffsiteReading *reading, Error *error);
 /* The same, but it fails if the snapshots are of several clusters. */
 int offsite_read_one_cluster(OffsiteReading *reading, Error *error);
 
+/* Without `when`, a snapshot from the future is refused: it may be stale, or this machine's clock may be behind. */
+int offsite_check_newest(const OffsiteReading *reading, Error *error);
+
 /* Brings copies and built images back to this machine, and says how to start from each copy. */
 int offsite_restore(OffsiteReading *reading, Error *error);
 

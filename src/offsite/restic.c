@@ -178,6 +178,10 @@ static int try_to_open(const Restic *restic, unsigned seconds, Error *error) {
                           (ResticOutput){0}, error);
 }
 
+int restic_probe(const Restic *restic, Error *error) {
+        return try_to_open(restic, GLANCE_SEC, error);
+}
+
 /* Version 0.14 has one exit code for all failures. "init" refuses a repository that exists, so trying it does no harm. */
 int restic_provide_repository(const Restic *restic, Error *error) {
         Error first = ERROR_NONE;

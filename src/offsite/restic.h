@@ -43,6 +43,9 @@ int restic_run_faering(const Restic *restic, const char *const *arguments, const
 /* Runs a program of the system, with the same ticks. */
 int restic_run_other(const Restic *restic, const char *const *argv, Buffer *output, Error *error);
 
+/* Whether restic runs, and the repository opens. It changes nothing. */
+int restic_probe(const Restic *restic, Error *error);
+
 /* Makes sure that the repository opens, and creates it if there is none. 1: it was created. */
 int restic_provide_repository(const Restic *restic, Error *error);
 

@@ -46,6 +46,18 @@ int offsite_read_snapshots(OffsiteReading *reading, Error *error) {
         return restic_snapshots(&offsite->restic, reading->cluster ?: (*own ? own : NULL), &reading->snapshots, error);
 }
 
+int offsite_check_newest(const OffsiteReading *reading, Error *error) {
+        const json_t *newest = json_array_get(reading->snapshots, 0);
+
+        if (reading->when || json_int(newest, "at") <= offsite_now() + OFFSITE_SKEW_SEC)
+                return 0;
+        return error_set(
+                error, -EINVAL,
+                "a snapshot is dated %s, which is in the future. If this machine's clock is right, \"--at 1s\" "
+                "passes over it. If the clock is behind, \"--at latest\" takes it",
+                offsite_snapshot_time(newest).text);
+}
+
 int offsite_read_one_cluster(OffsiteReading *reading, Error *error) {
         const int r = offsite_read_snapshots(reading, error);
         json_auto_t *names = json_array();
@@ -317,7 +329,7 @@ int offsite_restore(OffsiteReading *reading, Error *error) {
         r = offsite_read_notes(offsite, READ_LOCAL, !reading->env_file, error);
         if (r < 0)
                 return r;
-        r = offsite_read_one_cluster(reading, error);
+        r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
         if (r < 0)
                 return r;
         r = fleet_client_get_volumes(offsite->fleet, &all, error) ?: choose_copies(reading, all, chosen, error);

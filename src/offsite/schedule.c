@@ -20,8 +20,7 @@ bool offsite_check_has_answered(const json_t *request, const json_t *check) {
 int64_t offsite_check_due(const json_t *settings, const json_t *request, const json_t *check, int64_t now) {
         const int64_t every = offsite_check_every(settings), ended = json_int(check, "ended");
 
-        /* An end in the far future is of a clock that was wrong. */
-        if (!offsite_check_has_answered(request, check) || ended > now + every)
+        if (!offsite_check_has_answered(request, check) || ended > now + min_of(every, (int64_t)OFFSITE_SKEW_SEC))
                 return now;
         return ended + (*json_text(check, "failure") ? min_of(every, (int64_t)RETRY_SEC) : every);
 }

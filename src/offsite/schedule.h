@@ -7,6 +7,9 @@
 /* restic chooses a pack's part by the first byte of its name. */
 enum { OFFSITE_PARTS_MAX = 256 };
 
+/* A time that is further ahead than this is of a clock that was wrong. */
+enum { OFFSITE_SKEW_SEC = 300 };
+
 typedef struct CheckPart {
         unsigned number, count; /* from 1 to `count` */
 } CheckPart;

@@ -27,6 +27,8 @@ enum {
         IDLE_WAIT_SEC = 600,
         NOTE_SEC = 7 * 24 * 3600,
         HELD_MAX = 2,
+        PROBES_PER_RUN = 12,
+        PROBE_MIN_SEC = 60,
 };
 
 typedef struct Server {
@@ -36,6 +38,8 @@ typedef struct Server {
         const char *held[HELD_MAX]; /* the keys that are renewed while restic runs */
         size_t n_held;
         bool has_waited; /* the last step has failed, and a pause has followed */
+        Usec probed;     /* when restic has last been tried */
+        int64_t alarm;   /* when a probe has failed; a run that began before that is repeated */
 } Server;
 
 static int wake_fd = -1;
@@ -253,6 +257,8 @@ static int prune_if_due(Server *server, json_t *note) {
 }
 
 static int64_t due(const Server *server, const json_t *note) {
+        if (!*json_text(note, "failure") && json_int(note, "began") < server->alarm && server->alarm <= offsite_now())
+                return server->alarm;
         return offsite_due(json_object_get(server->offsite.notes, "request"), note,
                            json_int(server->offsite.settings, "every"), offsite_now());
 }
@@ -360,6 +366,7 @@ static int run_holding(Server *server, const char *key, int (*run)(Server *, Err
         if (r < 0)
                 return r == -EEXIST ? 0 : r;
         r = run(server, error);
+        server->probed = clock_monotonic();
         release(server);
         return r;
 }
@@ -369,6 +376,24 @@ static bool is_voter(const Server *server) {
         _cleanup_self_ Self self = {0};
 
         return self_read(server->offsite.system, &self, NULL) < 0 || self.own.role != MACHINE_WORKER;
+}
+
+/* A repository that is lost between two runs must not wait for the next to be noticed. Returns the seconds to the next probe. */
+static int64_t probe_if_due(Server *server) {
+        const int64_t share = json_int(server->offsite.settings, "every") / PROBES_PER_RUN;
+        const int64_t every = min_of(max_of(share, (int64_t)PROBE_MIN_SEC), (int64_t)SLEEP_MAX_SEC);
+        const int64_t left = every - (int64_t)((clock_monotonic() - server->probed) / USEC_PER_SEC);
+        Error failure = ERROR_NONE;
+
+        if (left > 0)
+                return left;
+        /* The run has more patience, and it is its result that counts. */
+        if (restic_probe(&server->offsite.restic, &failure) < 0) {
+                ui_complain(server->offsite.ui, "cannot open the repository: %s", failure.text);
+                server->alarm = offsite_now();
+        }
+        server->probed = clock_monotonic();
+        return 0;
 }
 
 /* Does one thing that is due. *ret_pause: the seconds until the next look, unless the store changes before. */
@@ -394,6 +419,10 @@ static int step(Server *server, int64_t *ret_pause, Error *error) {
                 return run_holding(server, OFFSITE_TURN_KEY, run_check, error);
         *ret_pause = min_of(copies > 0 ? copies : HOLD_SEC, cluster > 0 ? cluster : HOLD_SEC);
         *ret_pause = min_of(*ret_pause, check > 0 ? check : HOLD_SEC);
+        if (is_voter(server) ||
+            json_array_size(
+                    json_object_get(json_object_get(json_object_get(notes, "machines"), server->id), "volumes")) > 0)
+                *ret_pause = min_of(*ret_pause, probe_if_due(server));
         return 0;
 }
 
@@ -441,7 +470,7 @@ static int prepare(Server *server, const char *directory, Error *error) {
 }
 
 int offsite_serve(FleetClient *fleet, const Ui *ui, const char *directory, Error *error) {
-        Server server = {.offsite = {.fleet = fleet, .ui = ui}};
+        Server server = {.offsite = {.fleet = fleet, .ui = ui}, .probed = clock_monotonic()};
         int r = prepare(&server, directory, error);
 
         if (r < 0) {

@@ -225,6 +225,7 @@ static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
                 {"{\"settings\":\"s\",\"request\":2,\"began\":4000}", 7600},
                 {"{\"settings\":\"s\",\"request\":2,\"began\":4900,\"failure\":\"x\"}", 5500},
                 {"{\"settings\":\"s\",\"request\":2,\"began\":99999}", 5000},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":6000}", 5000},
         };
         json_auto_t *request = json_pack("{s:s, s:i}", "settings", "s", "request", 2);
 
@@ -282,6 +283,7 @@ static void test_what_needs_attention(void **state) {
                 {GOOD ",\"check\":{\"since\":1,\"time\":9400}}", NULL, "proof was 10 min ago", 0},
                 {GOOD ",\"check\":{\"time\":9400,\"failure\":\"away\"}}", NULL, "could not run: away", 0},
                 {GOOD ",\"check\":{\"since\":1,\"ended\":9999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"since\":1,\"time\":99999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
                 {GOOD ",\"check\":{\"time\":9400,\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 1},
                 {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
                 {GOOD "}", GOOD ",\"verify\":{\"request\":6,\"damage\":\"it differs\"}}", "has failed: it differs", 1},

@@ -112,7 +112,7 @@ int offsite_verb_list(void *group, VerbCall *call) {
 static int fetch(OffsiteReading *reading, const char *path, Error *error) {
         _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
         const json_t *snapshot;
-        int r = offsite_read_one_cluster(reading, error);
+        int r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
 
         if (r < 0)
                 return r;

@@ -86,7 +86,9 @@ static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
                         "This cluster was restored from a backup. From now on it saves to the repository in the "
                         "place of the original, which must no longer run.",
                         yes, error);
-        r = r ?: offsite_request_run(offsite, NULL, error);
+        if (r < 0)
+                return r;
+        r = offsite_revive_unit(offsite, error) ?: offsite_request_run(offsite, NULL, error);
         if (r < 0 || no_block)
                 return r;
         return wait_for_machines(offsite, error) ?: report(offsite, error);
@@ -123,7 +125,7 @@ static int ask_for_proof(Offsite *offsite, const char *proof, json_t **ret_reque
                 return error_set(
                         error, -EPERM,
                         "saving is paused, because this cluster was restored; \"faering offsite run\" resumes it");
-        r = offsite_request_run(offsite, proof, error);
+        r = offsite_revive_unit(offsite, error) ?: offsite_request_run(offsite, proof, error);
         if (r < 0)
                 return r;
         *ret_request = json_incref(json_object_get(offsite->notes, "request"));

@@ -25,6 +25,20 @@ enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY };
         "KillSignal=SIGINT\nRestart=always\nRestartSec=10s\nNice=10\n\n"                                               \
         "[X-Fleet]\nGlobal=true\nFiles=%s\n"
 
+int offsite_revive_unit(Offsite *offsite, Error *error) {
+        _cleanup_free_ char *unit =
+                str_printf(UNIT_TEXT, json_text(json_object_get(offsite->notes, "settings"), "bundle"));
+        bool is_destroyed;
+
+        if (!unit)
+                return -ENOMEM;
+        offsite_notes_add_unit(offsite->notes, offsite->fleet);
+        if (!json_object_get(offsite->notes, "stopped"))
+                return 0;
+        is_destroyed = str_equals(json_text(offsite->notes, "stopped"), "destroyed");
+        return fleet_client_put_unit(offsite->fleet, OFFSITE_UNIT, is_destroyed ? unit : NULL, "launched", error);
+}
+
 /* ---- bundles ---- */
 
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */

@@ -83,7 +83,7 @@ static char *name_repository(Offsite *offsite) {
 
 static int print_json(const Offsite *offsite, const char *repository) {
         const json_t *settings = json_object_get(offsite->notes, "settings");
-        const json_int_t proven = offsite_proof_time(offsite->notes);
+        const json_int_t proven = offsite_proof_time(offsite->notes, offsite_now());
         json_auto_t *problems = json_array(), *remarks = json_array(), *all = NULL;
 
         if (offsite_judge(offsite->notes, offsite_now(), problems, remarks) < 0)
@@ -109,6 +109,7 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
                 return r;
         settings = json_object_get(offsite->notes, "settings");
         repository = name_repository(offsite);
+        offsite_notes_add_unit(offsite->notes, offsite->fleet);
         if (as_json)
                 return print_json(offsite, repository);
         if (!settings) {

@@ -20,6 +20,9 @@ static inline Offsite offsite_of_group(FleetGroup *group) {
 
 enum { OFFSITE_KEEP_MIN = 24 * 3600, OFFSITE_KEEP_MAX = 50 * 366 * OFFSITE_KEEP_MIN };
 
+/* Brings the unit back, with the settings of the notes, if somebody has stopped or destroyed it. */
+int offsite_revive_unit(Offsite *offsite, Error *error);
+
 /* Prints what the machines have noted, and what needs attention. Returns how much that is, or -ENOMEM. */
 int offsite_print_state(const Offsite *offsite);
 
