@@ -172,8 +172,13 @@ int notify_request_make(const json_t *message, const NotifyTarget *target, Notif
         const Form *form = find_form(target->form);
         json_auto_t *title = notify_message_title(message);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        NotifyRoom room;
 
         assert(form);
+        room = form->room;
+        if (str_equals(form->name, "slack") &&
+            str_ends_with(target->url, "/slack")) /* Discord's address for that form */
+                room.limit = find_form("discord")->room.limit;
         request->url = strdup(target->url);
         if (!title || !request->url)
                 return -ENOMEM;
@@ -184,8 +189,7 @@ int notify_request_make(const json_t *message, const NotifyTarget *target, Notif
                 form->room.append(json_as_text(title), &text);
                 (void)buffer_append_byte(&text, '\n');
         }
-        if (notify_message_write(message, &form->room, &text) < 0 ||
-            buffer_append_string(&text, form->closing ?: "") < 0)
+        if (notify_message_write(message, &room, &text) < 0 || buffer_append_string(&text, form->closing ?: "") < 0)
                 return -ENOMEM;
         return form->make(&(Making){message, target, json_as_text(title), text_of(&text),
                                     str_equals(json_text(message, "status"), "problem")},

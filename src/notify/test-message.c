@@ -11,9 +11,9 @@
 #include "notify/mail.h"
 #include "notify/message.h"
 
-static NotifyRequest make(const char *form, const char *text, int count) {
+static NotifyRequest make_for(const char *url, const char *form, const char *text, int count) {
         json_auto_t *message = json_pack("{s:s, s:i, s:[]}", "status", "problem", "problemCount", count, "problems");
-        const NotifyTarget target = {form, "https://host/sendMessage?a=b&chat_id=-12", "a@host", "b@host,c@host"};
+        const NotifyTarget target = {form, url, "a@host", "b@host,c@host"};
         NotifyRequest request = {0};
 
         for (int i = 0; i < count; i++)
@@ -21,6 +21,18 @@ static NotifyRequest make(const char *form, const char *text, int count) {
                                             json_pack("{s:s, s:o}", "title", text, "text", notify_clean_text(text)));
         assert_int_equal(notify_request_make(message, &target, &request), 0);
         return request;
+}
+
+static NotifyRequest make(const char *form, const char *text, int count) {
+        return make_for("https://host/sendMessage?a=b&chat_id=-12", form, text, count);
+}
+
+static void test_discord_has_its_limit_also_for_the_form_of_slack(void **state) {
+        _cleanup_free_ char *text = str_printf("%100s", "");
+        _cleanup_(notify_request_deinit) NotifyRequest request = make_for("https://host/1/a/slack", "slack", text, 50);
+
+        (void)state;
+        assert_in_range(strlen(request.body), 1500, 2000);
 }
 
 static void test_slack_gets_no_markup(void **state) {
@@ -166,6 +178,7 @@ static void test_form_is_guessed_from_the_url(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_discord_has_its_limit_also_for_the_form_of_slack),
                 cmocka_unit_test(test_slack_gets_no_markup),
                 cmocka_unit_test(test_ntfy_gets_no_header_and_no_attachment),
                 cmocka_unit_test(test_text_becomes_one_valid_line),
