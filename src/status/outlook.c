@@ -4,6 +4,9 @@
 #include "status/amounts.h"
 #include "status/judge.h"
 
+/* A cordon is meant to end, so it stands only in the way of a copy that is due within this time. */
+enum { CORDON_SEC = 24 * 3600 };
+
 static const json_t *usage_of(const Judge *judge, const char *id) {
         return json_object_get(json_object_get(judge->facts, "usage"), id);
 }
@@ -14,12 +17,12 @@ static bool lacks(const Judge *judge, const char *id, const char *what) {
 }
 
 /* NULL: nothing is known against it. A machine that is away is a problem of its own. */
-static const char *find_holder_obstacle(const Judge *judge, const json_t *machine, bool is_chosen) {
+static const char *find_holder_obstacle(const Judge *judge, const json_t *machine, bool is_chosen, bool is_soon) {
         const char *id = json_text(machine, "id"), *state = json_text(machine, "state");
 
         if (!is_chosen && str_equals(json_text(machine, "role"), "worker"))
                 return "is a worker";
-        if (!is_chosen && (str_equals(state, "cordoned") || str_equals(state, "draining")))
+        if (!is_chosen && is_soon && (str_equals(state, "cordoned") || str_equals(state, "draining")))
                 return "is cordoned";
         if (lacks(judge, id, "rsync"))
                 return "has no rsync";
@@ -30,11 +33,13 @@ static const char *find_holder_obstacle(const Judge *judge, const json_t *machin
 static bool explain_lack_of_holders(const Judge *judge, const json_t *volume, Buffer *why) {
         const json_t *named = json_object_get(volume, "copyTo"), *machine;
         const bool is_alone = json_array_size(judge->machines) == 1;
+        const bool is_soon =
+                json_int(volume, "copyEverySec") - json_int(json_object_get(volume, "copy"), "ageSec") <= CORDON_SEC;
         size_t i;
 
         json_array_foreach (judge->machines, i, machine) {
                 const bool is_home = str_equals(json_text(machine, "id"), json_text(volume, "machine"));
-                const char *obstacle = find_holder_obstacle(judge, machine, json_is_array(named) || is_home);
+                const char *obstacle = find_holder_obstacle(judge, machine, json_is_array(named) || is_home, is_soon);
 
                 if (json_is_array(named) ? !json_has_text(named, json_text(machine, "id")) : is_home && !is_alone)
                         continue;

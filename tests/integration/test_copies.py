@@ -221,14 +221,15 @@ def test_an_overdue_copy_needs_attention_until_one_succeeds(site: Site) -> None:
             assert "The copy of volume late is overdue" in site.faering("status --check", 1)
             assert "cordoned" in site.volume("late")["copyProblem"]
             copy = site.copy("late", "--to m2")
-            wait_for("all is well", lambda: "copy" not in site.problems())
+            wait_for("it is fresh", lambda: site.volume("late")["copyState"] == "fresh")
+            assert site.problems()["copy"]["text"] == "No machine would take the next copy of volume late: m2 is cordoned, m3 is cordoned."
 
             backdate(site, copy, {"2-late": 2 * HOUR})
             wait_for("it is listed", lambda: len(site.copies("late")) == 2)
             site.faering(f"volume discard {copy['id']} --yes")
-            assert "2 h old" in wait_for("it is overdue", lambda: site.problems()["copy"])["text"]
+            assert "2 h old" in wait_for("it is overdue", lambda: site.problems()["copy"]["text"], lambda text: "overdue" in text)
             site.faering("machine uncordon m3")
-            wait_for("all is well", lambda: site.volume("late")["copyState"] == "fresh")
+            wait_for("all is well", lambda: site.volume("late")["copyState"] == "fresh" and "copy" not in site.problems())
     finally:
         site.faering("machine uncordon m2 m3")
 
