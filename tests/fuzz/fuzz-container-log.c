@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <jansson.h>
 
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 #include "containers/runtime/user.h"
 #include "containers/shim/protocol.h"
 

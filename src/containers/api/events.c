@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "containers/api/keep.h"
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 
 typedef struct EventStream {
         EngineListener listener;

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "base/str.h"
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 #include "net/url.h"
 
 bool filters_expression_matches(const char *name, const char *text) {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "containers/api/handlers.h"
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 
 enum { STEPS_AT_ONCE = 8, QUEUE_MAX = 1024 * 1024 };
 

@@ -9,7 +9,7 @@
 #include "containers/engine/engine.h"
 #include "containers/engine/runtime-reason.h"
 #include "containers/runtime/json-fields.h"
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 #include "os/file.h"
 
 #define PROCESS_FILE "process.json"

@@ -1,6 +1,6 @@
 #pragma once
 /* Writes what a container's log has to a client that attaches, before what comes next: attach with logs=1. */
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 #include "net/stream.h"
 
 typedef struct PastOutput PastOutput;

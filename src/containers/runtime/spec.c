@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 #include "containers/runtime/seccomp.h"
 
 enum {

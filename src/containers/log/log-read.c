@@ -1,4 +1,4 @@
-#include "containers/runtime/log-read.h"
+#include "containers/log/log-read.h"
 
 #include <errno.h>
 #include <fcntl.h>
