@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "containers/shim/log-file.h"
 #include "containers/shim/protocol.h"
 
 /* ---- entries ---- */
@@ -68,19 +69,26 @@ int log_entry_parse(Slice line, json_t **ret_json, LogEntry *ret) {
         ret->is_error = str_equals(json_string_value(stream), "stderr");
         ret->time = json_string_value(time);
         ret->text = (Slice){json_string_value(text), json_string_length(text)};
+        ret->lost = (uint64_t)max_of(json_integer_value(json_object_get(json, "lost")), (json_int_t)0);
         *ret_json = json;
         return 0;
 }
 
 /* ---- files ---- */
 
+const char *log_part_name(unsigned number, bool compressed, char name[static LOG_PART_NAME_MAX]) {
+        (void)snprintf(name, LOG_PART_NAME_MAX, number ? SHIM_LOG ".%u%s" : SHIM_LOG, number, compressed ? ".gz" : "");
+        return name;
+}
+
 /* A compressed part is complete only once the plain one is gone. */
 static int open_part(int directory, unsigned number, LogPart *ret) {
-        char name[32];
+        char name[LOG_PART_NAME_MAX];
 
         for (int compressed = 0; compressed <= (number > 0); compressed++) {
-                (void)snprintf(name, sizeof(name), number ? SHIM_LOG ".%u%s" : SHIM_LOG, number, compressed ? ".gz" : "");
-                *ret = (LogPart){.fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), .compressed = compressed};
+                (void)log_part_name(number, compressed, name);
+                *ret = (LogPart){.fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW),
+                                 .compressed = compressed};
                 if (ret->fd >= 0 || errno != ENOENT)
                         break;
         }
@@ -206,9 +214,12 @@ static int seek_tail(LogReader *reader, uint64_t tail) {
                         return r;
                 if (lseek(part->fd, start, SEEK_SET) < 0)
                         return -errno;
-                if (r > 0 || lines == 0)
-                        return 0;
+                if (r > 0 || lines == 0) {
+                        reader->passed = UINT64_MAX;
+                        break;
+                }
         }
+        reader->in_tail = tail - lines;
         return 0;
 }
 
@@ -236,20 +247,39 @@ void log_reader_close(LogReader *reader) {
         *reader = (LogReader){.directory = -1};
 }
 
+/* The oldest part that begins at or after the entry with that number. -1: no part says so. */
+static int open_successor(int directory, uint64_t passed) {
+        for (unsigned number = count_parts(directory) + 1; passed > 0 && number-- > 0;) {
+                LogPart part;
+
+                if (open_part(directory, number, &part) < 0)
+                        continue;
+                if (!part.compressed && log_part_before(part.fd) >= passed)
+                        return part.fd;
+                (void)close(part.fd);
+        }
+        return -1;
+}
+
 /* The newest file was given another name meanwhile, and there is a newer one. */
 static bool follow_rotation(LogReader *reader) {
         struct stat own, now;
-        int fd = openat(reader->directory, SHIM_LOG, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+        _cleanup_close_ int newest = openat(reader->directory, SHIM_LOG, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+        const LogPart *part = reader->n_files > 0 ? &reader->files[reader->at] : NULL;
+        int next = -1;
 
-        if (fd < 0)
+        if (newest < 0)
                 return false;
-        if (reader->n_files > 0 && fstat(reader->files[reader->at].fd, &own) >= 0 && fstat(fd, &now) >= 0 &&
-            own.st_ino == now.st_ino) {
-                (void)close(fd);
-                return false;
+        if (part && !part->compressed && fstat(part->fd, &own) >= 0 && fstat(newest, &now) >= 0) {
+                if (own.st_ino == now.st_ino)
+                        return false;
+                if (lseek(part->fd, 0, SEEK_CUR) < own.st_size) /* it has grown between our reading and its end */
+                        return true;
+                reader->passed = log_part_count(part->fd);
+                next = open_successor(reader->directory, reader->passed);
         }
         close_files(reader);
-        reader->files[reader->n_files++] = (LogPart){.fd = fd};
+        reader->files[reader->n_files++] = (LogPart){.fd = next >= 0 ? next : take_fd(newest)};
         return true;
 }
 
@@ -257,9 +287,13 @@ static void give_lines(LogReader *reader, void (*line)(void *userdata, Slice lin
         for (;;) {
                 const char *start = buffer_data(&reader->pending);
                 const char *end = start ? memchr(start, '\n', buffer_length(&reader->pending)) : NULL;
+                uint64_t before;
 
                 if (!end)
                         return;
+                before = log_entry_before((Slice){start, (size_t)(end - start)});
+                reader->missing += before - min_of(before, reader->passed);
+                reader->passed = UINT64_MAX;
                 if (reader->skipped > 0)
                         reader->skipped--;
                 else

@@ -8,13 +8,14 @@
 #include "base/error.h"
 #include "base/str.h"
 
-enum { LOG_FILES_MAX = 10000, LOG_READ_PIECE = 65536, LOG_ENTRY_MAX = 262144 };
+enum { LOG_FILES_MAX = 10000, LOG_READ_PIECE = 65536, LOG_ENTRY_MAX = 262144, LOG_PART_NAME_MAX = 32 };
 
 typedef struct LogEntry {
         bool is_error;
         WallUsec at;
         const char *time; /* as written, with nanoseconds */
         Slice text;       /* with its line end, if it has one */
+        uint64_t lost;    /* entries before it that could not be written */
 } LogEntry;
 
 /* One line of the file. -EBADMSG. `json` keeps what the entry borrows; json_decref() it after. */
@@ -27,6 +28,9 @@ int log_time_parse(const char *text, WallUsec *ret);
 /* A moment as clients write it: "1795329455", "1795329455.775985824", or as above. -EINVAL. */
 int log_moment_parse(const char *text, WallUsec *ret);
 
+/* Writes the name of a part into `name`, and returns that. Part 0 is the newest, and is never compressed. */
+const char *log_part_name(unsigned number, bool compressed, char name[static LOG_PART_NAME_MAX]);
+
 typedef struct LogPart {
         int fd;
         bool compressed;
@@ -38,7 +42,11 @@ typedef struct LogReader {
         struct gzFile_s *unpacking; /* of the file `at`, if that is compressed */
         uint64_t skipped;           /* lines of it that lie before the wanted tail */
         size_t n_files, at;
-        Buffer pending; /* not a whole line yet */
+        Buffer pending;   /* not a whole line yet */
+        uint64_t in_tail; /* entries that the wanted tail had at the opening */
+        uint64_t
+                passed; /* entries before the next, if that may be the first after deleted parts; otherwise UINT64_MAX */
+        uint64_t missing; /* entries that were deleted before they were read. The owner resets it */
 } LogReader;
 
 /* `tail`: how many of the last entries are wanted; UINT64_MAX: all. A container without a log has no entries. */

@@ -95,6 +95,33 @@ static void test_the_end_is_found_over_several_files_and_followed_over_a_rotatio
         (void)close(directory);
 }
 
+static void test_deleted_parts_are_counted(_unused_ void **state) {
+        _cleanup_close_ int directory = open(folder, O_PATH | O_DIRECTORY);
+        _cleanup_buffer_ Buffer got = BUFFER_INIT;
+        LogReader reader;
+        LogFile log;
+
+        assert_int_equal(log_file_open(&log, directory, "log", 250, 3, NULL), 0); /* 7 to 13 are there */
+        assert_int_equal(log_reader_open(&reader, folder, 100, NULL), 0);
+        read_rest(&reader, &got);
+        assert_int_equal(reader.in_tail, 7);
+        assert_int_equal(reader.missing, 6);
+
+        buffer_clear(&got);
+        write_lines(&log, 14, 19); /* two rotations at once */
+        read_rest(&reader, &got);
+        assert_string_equal(buffer_string(&got), "14\n15\n16\n17\n18\n19\n");
+        assert_int_equal(reader.missing, 6);
+
+        buffer_clear(&got);
+        write_lines(&log, 20, 34);
+        read_rest(&reader, &got);
+        assert_string_equal(buffer_string(&got), "20\n21\n28\n29\n30\n31\n32\n33\n34\n");
+        assert_int_equal(reader.missing, 6 + 6);
+        log_reader_close(&reader);
+        log_file_close(&log, AT);
+}
+
 static void test_moments(void **state) {
         WallUsec at;
 
@@ -127,6 +154,7 @@ static void test_what_is_no_entry_is_refused(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_end_is_found_over_several_files_and_followed_over_a_rotation),
+                cmocka_unit_test(test_deleted_parts_are_counted),
                 cmocka_unit_test(test_moments),
                 cmocka_unit_test(test_what_is_no_entry_is_refused),
         };

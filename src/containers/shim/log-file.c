@@ -10,10 +10,40 @@
 #include "base/oom-score.h"
 #include "base/time-text.h"
 
+#define BEFORE "{\"before\":"
+
+uint64_t log_entry_before(Slice text) {
+        uint64_t count;
+        Slice digits;
+
+        if (text.length <= strlen(BEFORE) || memcmp(text.data, BEFORE, strlen(BEFORE)) != 0)
+                return 0;
+        text = (Slice){text.data + strlen(BEFORE), text.length - strlen(BEFORE)};
+        return slice_split(&text, ',', &digits) && str_parse_u64(digits, INT64_MAX, &count) >= 0 ? count : 0;
+}
+
+uint64_t log_part_before(int fd) {
+        char start[64];
+        const ssize_t n = pread(fd, start, sizeof(start), 0);
+
+        return n > 0 ? log_entry_before((Slice){start, (size_t)n}) : 0;
+}
+
+uint64_t log_part_count(int fd) {
+        uint64_t count = log_part_before(fd);
+        char piece[LOG_PIECE_MAX];
+        ssize_t n;
+
+        for (off_t offset = 0; (n = pread(fd, piece, sizeof(piece), offset)) > 0; offset += n)
+                for (const char *at = piece; (at = memchr(at, '\n', (size_t)(piece + n - at))); at++)
+                        count++;
+        return count;
+}
+
 static int open_file(LogFile *log) {
         struct stat info;
 
-        log->fd = openat(log->directory, log->name, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
+        log->fd = openat(log->directory, log->name, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
         if (log->fd < 0)
                 return -errno;
         log->size = fstat(log->fd, &info) < 0 ? 0 : (uint64_t)info.st_size;
@@ -74,6 +104,7 @@ static int rotate(LogFile *log) {
         char from[PART_NAME_MAX], to[PART_NAME_MAX];
         int r;
 
+        log->before = log_part_count(log->fd);
         (void)close(take_fd(log->fd));
         wait_for_compressor(log);
         for (size_t k = 0; k < ARRAY_SIZE(suffixes); k++)
@@ -101,15 +132,18 @@ static void write_attributes(JsonWriter *json, const StringList *attributes) {
         json_end_object(json);
 }
 
-static int write_entry(LogFile *log, unsigned stream, Slice text, WallUsec now) {
+static int format_entry(LogFile *log, unsigned stream, Slice text, WallUsec now) {
         JsonWriter json = json_writer(&log->line);
         char time[96];
-        int r;
 
         (void)snprintf(time, sizeof(time), "%s.%06lld000Z", time_text_utc(now / (WallUsec)USEC_PER_SEC, "%FT%T").text,
                        (long long)(now % (WallUsec)USEC_PER_SEC));
         buffer_clear(&log->line);
         json_begin_object(&json);
+        if (log->before > 0)
+                json_field_u64(&json, "before", log->before);
+        if (log->lost > 0)
+                json_field_u64(&json, "lost", log->lost);
         json_field_slice(&json, "log", text);
         json_field_string(&json, "stream", stream == 0 ? "stdout" : "stderr");
         if (log->forward.attributes.length > 0)
@@ -117,17 +151,31 @@ static int write_entry(LogFile *log, unsigned stream, Slice text, WallUsec now) 
         json_field_string(&json, "time", time);
         json_end_object(&json);
         (void)buffer_append_byte(&log->line, '\n');
-        if (buffer_failed(&log->line))
-                return buffer_failed(&log->line);
+        return buffer_failed(&log->line);
+}
+
+static int write_entry(LogFile *log, unsigned stream, Slice text, WallUsec now) {
+        int r = format_entry(log, stream, text, now);
+        ssize_t n;
+
+        if (r < 0)
+                return r;
         if (log->fd < 0 ||
             (log->max_bytes > 0 && log->size > 0 && log->size + buffer_length(&log->line) > log->max_bytes)) {
                 r = log->fd < 0 ? open_file(log) : rotate(log);
                 if (r < 0)
                         return r;
+                r = format_entry(log, stream, text, now);
+                if (r < 0)
+                        return r;
         }
-        if (write(log->fd, buffer_data(&log->line), buffer_length(&log->line)) < 0)
+        n = write(log->fd, buffer_data(&log->line), buffer_length(&log->line));
+        if (n < 0)
                 return -errno;
-        log->size += buffer_length(&log->line);
+        if ((size_t)n < buffer_length(&log->line)) /* half an entry would spoil the next one */
+                return ftruncate(log->fd, (off_t)log->size) < 0 ? -errno : -ENOSPC;
+        log->size += (size_t)n;
+        log->before = log->lost = 0;
         return 0;
 }
 
@@ -135,6 +183,7 @@ static int flush_pending(LogFile *log, unsigned stream, WallUsec now) {
         Buffer *pending = &log->pending[stream];
         int r = write_entry(log, stream, buffer_slice(pending), now);
 
+        log->lost += r < 0;
         log_forward_send(&log->forward, stream, buffer_slice(pending), now);
         buffer_clear(pending);
         return r;

@@ -1,8 +1,10 @@
 #include <fcntl.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <sys/resource.h>
 
 #include <cmocka.h>
 
@@ -58,6 +60,24 @@ static void test_lines_are_gathered_and_the_rest_comes_at_the_end(void **state) 
         (void)unlinkat(directory, "log", 0);
 }
 
+static void test_lines_that_find_no_room_are_counted(void **state) {
+        int directory = *(int *)*state;
+        struct rlimit usual;
+        LogFile log;
+
+        assert_int_equal(log_file_open(&log, directory, "log", 0, 1, NULL), 0);
+        assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+        (void)signal(SIGXFSZ, SIG_IGN);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){20, usual.rlim_max}), 0);
+        (void)log_file_write(&log, 0, slice_from("a\nb\n"), AT);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+        (void)log_file_write(&log, 0, slice_from("c\n"), AT);
+        log_file_close(&log, AT);
+        expect(directory, "log",
+               "{\"lost\":2,\"log\":\"c\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
+        (void)unlinkat(directory, "log", 0);
+}
+
 static void test_full_files_move_up_and_the_oldest_goes(void **state) {
         int directory = *(int *)*state;
         char text[8];
@@ -70,16 +90,17 @@ static void test_full_files_move_up_and_the_oldest_goes(void **state) {
         }
         log_file_close(&log, AT);
         expect(directory, "log",
-               "{\"log\":\"4\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
+               "{\"before\":4,\"log\":\"4\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
         expect(directory, "log.1",
-               "{\"log\":\"3\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
+               "{\"before\":3,\"log\":\"3\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
         expect(directory, "log.2",
-               "{\"log\":\"2\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
+               "{\"before\":2,\"log\":\"2\\n\",\"stream\":\"stdout\",\"time\":\"2026-11-22T06:37:35.775985000Z\"}\n");
 }
 
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_lines_are_gathered_and_the_rest_comes_at_the_end),
+                cmocka_unit_test(test_lines_that_find_no_room_are_counted),
                 cmocka_unit_test(test_full_files_move_up_and_the_oldest_goes),
         };
 
