@@ -1,7 +1,9 @@
 /* Removing a container: its record and its files go last, on another thread. */
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "containers/engine/engine.h"
+#include "containers/log/kept-logs.h"
 #include "containers/runtime/copy-tree.h"
 #include "os/file.h"
 
@@ -66,6 +68,20 @@ static void discard(const Container *container) {
                 image_store_discard(container->engine->images, container->directory);
 }
 
+/* "faering app logs" shows what an instance wrote before a deploy or a move. */
+static void keep_log(const Container *container) {
+        _cleanup_free_ char *folder = str_printf("%s/" KEPT_LOGS_FOLDER, container->engine->settings->state_dir);
+        const KeptLog log = {.created = container->created, .container = container->name};
+        Error error = ERROR_NONE;
+
+        if (!folder || container->spec.auto_remove ||
+            !json_object_get(json_object_get(container->config, "Labels"), APPLICATION_LABEL))
+                return;
+        if (kept_logs_add(folder, &log, container->directory, &error) < 0 && error.text[0])
+                container->engine->settings->note(error.text);
+        kept_logs_prune(folder, clock_wall());
+}
+
 /* The tree may be large: it goes on another thread, while the container is still known, as "removing". */
 void container_remove_now(Container *container) {
         Removal *removal;
@@ -89,6 +105,7 @@ void container_remove_now(Container *container) {
                 container_remove_volumes(container);
         removal->engine = container->engine;
         removal->container = container;
+        keep_log(container);
         discard(container);
         if (uv_queue_work(container->engine->loop, &removal->work, remove_files, on_files_removed) < 0)
                 on_files_removed(&removal->work, -ENOMEM);
