@@ -61,6 +61,7 @@
         X(sd_journal_previous_skip) \
         X(sd_journal_process) \
         X(sd_journal_seek_head) \
+        X(sd_journal_seek_realtime_usec) \
         X(sd_journal_seek_tail) \
         X(sd_pid_get_unit)
 

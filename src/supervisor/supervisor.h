@@ -48,6 +48,8 @@ typedef enum SupervisorStream {
         SUPERVISOR_STREAM_OUTPUT,
         SUPERVISOR_STREAM_ERROR,
         SUPERVISOR_STREAM_NOTE, /* what the supervisor says about the unit */
+        SUPERVISOR_STREAM_NOTICE, /* only in the journal: output with the level "notice" */
+        SUPERVISOR_STREAM_GAP,    /* only in the journal: journald says how many lines it has dropped */
 } SupervisorStream;
 
 /* Borrows its text, which has no line end. */
@@ -77,6 +79,8 @@ typedef struct SupervisorLogEvents {
         /* No more lines follow: all were given and no following was asked for, or r < 0. Last call; the log must
          * still be closed. */
         void (*end)(void *userdata, int r, const Error *error);
+        /* May be NULL. While following: all old lines were given. Called once. */
+        void (*caught_up)(void *userdata);
 } SupervisorLogEvents;
 
 /*
@@ -122,6 +126,10 @@ typedef struct SupervisorOps {
          * the log includes the unit's last words; if they may be missing, it ends with -ETIMEDOUT. */
         int (*log_open)(Supervisor *supervisor, const char *name, size_t lines, bool follow,
                         const SupervisorLogEvents *events, void *userdata, SupervisorLog **ret, Error *error);
+
+        /* May be NULL. Right after log_open(): the old lines are to be all from that time on, and may include earlier ones. */
+        void (*log_widen)(SupervisorLog *log, WallUsec since);
+        bool keeps_errors_apart; /* lines of standard error, and only those, have SUPERVISOR_STREAM_ERROR */
 
         /* No event follows. */
         void (*log_close)(Supervisor *supervisor, SupervisorLog *log);

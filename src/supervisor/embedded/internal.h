@@ -406,6 +406,7 @@ void embedded_follow(Embedded *e, const char *unit, const SupervisorLogLine *lin
 void embedded_turn_logs(Embedded *e);
 int embedded_log_open(Supervisor *supervisor, const char *name, size_t lines, bool follow, const SupervisorLogEvents *events,
                       void *userdata, SupervisorLog **ret, Error *error);
+void embedded_log_widen(SupervisorLog *log, WallUsec since);
 void embedded_log_close(Supervisor *supervisor, SupervisorLog *log);
 
 /* definition.c */

@@ -35,6 +35,8 @@ static void start_log(Embedded *e, SupervisorLog *log) {
         if (!log->closed && (r < 0 || !log->follow)) {
                 log->follow = false;
                 log->events->end(log->userdata, r, &error);
+        } else if (!log->closed && log->events->caught_up) {
+                log->events->caught_up(log->userdata);
         }
 }
 
@@ -76,6 +78,10 @@ int embedded_log_open(Supervisor *supervisor, const char *name, size_t lines, bo
         embedded_wake(e);
         *ret = log;
         return 0;
+}
+
+void embedded_log_widen(SupervisorLog *log, _unused_ WallUsec since) {
+        log->lines = SIZE_MAX;
 }
 
 void embedded_log_close(Supervisor *supervisor, SupervisorLog *log) {

@@ -514,8 +514,9 @@ static void tell_changes(FakeSupervisor *fake) {
 static void tell_log(FakeSupervisor *fake, SupervisorLog *log) {
         FakeUnit *unit = map_get(&fake->units, slice_from(log->unit));
         size_t have = unit ? unit->log.length : 0;
+        const bool begins = !log->started;
 
-        if (!log->started) {
+        if (begins) {
                 log->started = true;
                 log->next = have - min_of(have, log->lines);
         }
@@ -525,6 +526,8 @@ static void tell_log(FakeSupervisor *fake, SupervisorLog *log) {
 
                 log->events->line(log->userdata, &line);
         }
+        if (begins && !log->closed && log->follow && log->events->caught_up)
+                log->events->caught_up(log->userdata);
         if (!log->closed && !log->follow && !log->ended) {
                 log->ended = true;
                 log->events->end(log->userdata, 0, &ERROR_NONE);

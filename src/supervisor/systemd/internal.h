@@ -97,8 +97,9 @@ struct SupervisorLog {
         char *unit;
         sd_journal *journal; /* NULL: it waits for its sync, during which journald may begin a new file */
         uv_poll_t *poll; /* only to follow */
-        bool follow, started, closed, ended;
-        uint64_t lines;
+        bool follow, started, closed, ended, has_caught_up;
+        uint64_t lines; /* UINT64_MAX: all from `since` on */
+        WallUsec since;
         uint64_t sync; /* the number of the sync that must end before it is read; 0: none */
         const SupervisorLogEvents *events;
         void *userdata;
@@ -189,6 +190,7 @@ bool systemd_sync_reach(Systemd *s, uint64_t number); /* true: it has ended. Oth
 /* journal.c */
 int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, bool follow,
                      const SupervisorLogEvents *events, void *userdata, SupervisorLog **ret, Error *error);
+void systemd_log_widen(SupervisorLog *log, WallUsec since);
 void systemd_log_close(Supervisor *supervisor, SupervisorLog *log);
 void systemd_logs_turn(Systemd *s);
 

@@ -4,6 +4,8 @@
 
 #include "supervisor/systemd/internal.h"
 
+#define SUPPRESSED_ID "a596d6fe7bfa4994828e72309e95d61e" /* "Suppressed N messages from UNIT" */
+
 enum { LINES_PER_TURN = 500 };
 
 static int add_match(sd_journal *journal, const char *field, const char *value) {
@@ -12,18 +14,22 @@ static int add_match(sd_journal *journal, const char *field, const char *value) 
         return match ? libsystemd.sd_journal_add_match(journal, match, 0) : -ENOMEM;
 }
 
-/* (_SYSTEMD_UNIT=name) or (_PID=1 and UNIT=name) */
+/* What the unit wrote, what systemd says about it, and what journald does. An empty row stands for "or". */
 static int add_matches(sd_journal *journal, const char *unit) {
-        int r;
+        const char *const rows[][2] = {
+                {"_SYSTEMD_UNIT", unit}, {0},
+                {"_PID", "1"}, {"UNIT", unit}, {0},
+                {"_TRANSPORT", "driver"}, {"MESSAGE_ID", SUPPRESSED_ID}, {"OBJECT_SYSTEMD_UNIT", unit},
+        };
 
-        r = add_match(journal, "_SYSTEMD_UNIT", unit);
-        if (r >= 0)
-                r = libsystemd.sd_journal_add_disjunction(journal);
-        if (r >= 0)
-                r = add_match(journal, "_PID", "1");
-        if (r >= 0)
-                r = add_match(journal, "UNIT", unit);
-        return r;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                const int r = rows[i][0] ? add_match(journal, rows[i][0], rows[i][1])
+                                         : libsystemd.sd_journal_add_disjunction(journal);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 static Slice field_of(sd_journal *journal, const char *name) {
@@ -49,6 +55,10 @@ static void tell_entry(SupervisorLog *log) {
                 line.stream = SUPERVISOR_STREAM_NOTE;
         else if (field.length == 1 && field.data[0] >= '0' && field.data[0] <= '3')
                 line.stream = SUPERVISOR_STREAM_ERROR;
+        else if (slice_equals(field, slice_from("5")))
+                line.stream = SUPERVISOR_STREAM_NOTICE;
+        else if (slice_equals(field_of(log->journal, "_TRANSPORT"), slice_from("driver")))
+                line = (SupervisorLogLine){.at = line.at, .stream = SUPERVISOR_STREAM_GAP};
         line.text = field_of(log->journal, "MESSAGE"); /* last: the next field of the journal replaces it */
         log->events->line(log->userdata, &line);
 }
@@ -78,6 +88,8 @@ static int seek_first(SupervisorLog *log) {
         log->started = true;
         if (r < 0)
                 return r;
+        if (log->lines == UINT64_MAX)
+                return libsystemd.sd_journal_seek_realtime_usec(log->journal, (uint64_t)log->since);
         r = libsystemd.sd_journal_seek_tail(log->journal);
         /* one more back, and none forward: next() then gives the first that is wanted */
         if (r >= 0)
@@ -103,6 +115,9 @@ static bool read_batch(SupervisorLog *log) {
                 return true;
         if (r < 0 || !log->follow)
                 log_end(log, r);
+        else if (!log->has_caught_up && log->events->caught_up)
+                log->events->caught_up(log->userdata);
+        log->has_caught_up = true;
         return false;
 }
 
@@ -173,6 +188,11 @@ int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, boo
         systemd_wake(s);
         *ret = log;
         return 0;
+}
+
+void systemd_log_widen(SupervisorLog *log, WallUsec since) {
+        log->lines = UINT64_MAX;
+        log->since = since;
 }
 
 void systemd_log_close(Supervisor *supervisor, SupervisorLog *log) {

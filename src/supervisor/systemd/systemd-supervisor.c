@@ -647,6 +647,7 @@ static const SupervisorOps systemd_ops = {
         .list = systemd_list,
         .state = systemd_state,
         .log_open = systemd_log_open,
+        .log_widen = systemd_log_widen,
         .log_close = systemd_log_close,
         .close = systemd_close,
 };
