@@ -1,7 +1,7 @@
 /* What only another machine can tell: its daemon is asked, and what it answers goes to the client as it comes. */
 #include "fleet/api/handlers.h"
 
-enum { CONNECT_MSEC = 2000, HEAD_MSEC = 5000, SILENCE_MSEC = 3 * FLEET_LOG_BEAT_MSEC, TYPE_MAX = 100 };
+enum { CONNECT_MSEC = 2000, HEAD_MSEC = 5000, SILENCE_MSEC = 3 * FLEET_LOG_BEAT_MSEC, TYPE_MAX = 100, QUEUE_MAX = 1 << 20 };
 
 typedef struct Relay {
         HttpRequest *request;
@@ -22,6 +22,10 @@ static void on_gone(HttpRequest *request) {
         relay_free(relay);
 }
 
+static void on_drained(HttpRequest *request) {
+        http_call_pause(((Relay *)http_request_data(request))->call, false);
+}
+
 static void on_head(HttpCall *call) {
         Relay *relay = http_call_userdata(call);
         _cleanup_buffer_ Buffer headers = BUFFER_INIT;
@@ -33,15 +37,19 @@ static void on_head(HttpCall *call) {
         (void)buffer_printf(&headers, "Content-Type: %.*s\r\n", (int)min_of(type.length, (size_t)TYPE_MAX),
                             type.data ?: "");
         relay->begun = true;
+        http_request_set_drained(relay->request, on_drained);
         http_respond_begin(relay->request, 200, buffer_string(&headers) ?: "", UINT64_MAX);
 }
 
-/* A client that does not read is cut off by the server, and on_gone() ends the call. */
+/* A slow client sets the pace. For one that does not read at all, the call ends as if the machine were silent. */
 static void on_body(HttpCall *call, Slice bytes) {
         Relay *relay = http_call_userdata(call);
 
-        if (relay->begun)
-                (void)http_respond_write(relay->request, bytes);
+        if (!relay->begun)
+                return;
+        if (http_request_queued(relay->request) > QUEUE_MAX)
+                http_call_pause(call, true);
+        (void)http_respond_write(relay->request, bytes);
 }
 
 static void on_done(HttpCall *call, int r, const Error *error) {
@@ -50,6 +58,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         _cleanup_free_ char *message = NULL;
 
         http_request_set_gone(request, NULL, false);
+        http_request_set_drained(request, NULL);
         if (relay->begun && r >= 0)
                 http_respond_end(request);
         else if (relay->begun)
