@@ -11,6 +11,9 @@
 /* In the text of a unit, this is followed by the name of the application that the unit belongs to. */
 #define APPLICATION_UNIT_MARK "\n[X-Faering]\nApplication="
 
+/* In the log of an application's unit, this follows the number of the container's lines that were not copied there. */
+#define APPLICATION_LOG_GAP " lines are left out here, because the container wrote too much for the machine's journal"
+
 /* The directory of the store that has the heads, versions and locks of all applications. */
 #define APPLICATION_RECORDS "/_faering/applications"
 
