@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "app/runner/container.h"
+#include "app/runner/unit-output.h"
 #include "base/json.h"
 #include "base/unit-clients.h"
 #include "cli/containers/spec.h"
@@ -270,6 +271,7 @@ static int create_from_file(ContainersGroup *group, int argc, char **argv, Conta
                 cli_complain(group->program, "--from needs --name, and takes no other option and no image");
                 return CONTAINERS_EXIT_ENGINE;
         }
+        unit_output_mark_remarks();
         return runner_prepare_container(group->docker, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
 }
 
@@ -279,7 +281,9 @@ static int run_instance(ContainersGroup *group, const char *id) {
         int code;
 
         group->stops_container = true;
+        group->unit_output = unit_output_new(&group->docker->loop);
         code = containers_follow(group, id, true, false, NULL);
+        group->unit_output = unit_output_free(group->unit_output);
         if (group->was_stopped) {
                 (void)signal(SIGTERM, SIG_DFL);
                 (void)raise(SIGTERM);
