@@ -16,19 +16,18 @@
 
 CLEANUP_DEFINE(DIR, closedir)
 
-static DIR *open_containers(void) {
-        _cleanup_free_ char *path = NULL;
+char *engine_files_path(const char *name) {
         char volumes[PATH_MAX] = "";
 
         if (readlink(ENGINE_RUN_DIR "/" VOLUMES_LINK, volumes, sizeof(volumes) - 1) < 0 || volumes[0] != '/')
                 return NULL;
         *strrchr(volumes, '/') = '\0';
-        path = str_printf("%s/containers", volumes);
-        return path ? opendir(path) : NULL;
+        return str_printf("%s/%s", volumes, name);
 }
 
 int engine_files_walk(EngineFilesVisit visit, void *userdata) {
-        _cleanup_(closedirp) DIR *containers = open_containers();
+        _cleanup_free_ char *path = engine_files_path("containers");
+        _cleanup_(closedirp) DIR *containers = path ? opendir(path) : NULL;
         const struct dirent *entry;
 
         if (!containers)

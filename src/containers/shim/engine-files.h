@@ -2,6 +2,9 @@
 /* Finds containers in the engine's files (docs/formats/containers.md), for programs that must do without the engine. */
 #include <jansson.h>
 
+/* The path of `name` in the engine's state directory. The caller frees it. NULL: no engine has run since the boot. */
+char *engine_files_path(const char *name);
+
 /* `folder` is the container's directory, and `record` its config.json. Both are borrowed. Any result but 0 ends the walk. */
 typedef int (*EngineFilesVisit)(void *userdata, const char *id, int folder, json_t *record);
 

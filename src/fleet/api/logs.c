@@ -1,121 +1,41 @@
-/* logs: what a unit wrote, on this machine or another one; ?lines=N (default 10), ?follow=true. One JSON object a line;
- * while it follows, also an empty line now and then. */
-#include <errno.h>
+/* logs: what a unit wrote, on this machine or another one; ?lines=N (default 10), ?follow=true, and ?since= and
+ * ?until= for all lines of a span of time. This file reads the request and finds the machine; log-answer.c answers. */
 #include <inttypes.h>
 
 #include "fleet/agent/former-units.h"
 #include "fleet/api/handlers.h"
+#include "fleet/api/log-answer.h"
 #include "net/url.h"
 
 enum { LINES_DEFAULT = 10 };
 
-typedef struct LogStream {
-        FleetApi *api;
-        HttpRequest *request;
-        SupervisorLog *log;
-        uv_timer_t beat; /* while it follows */
-        bool follow;
-} LogStream;
-
-static void on_beat_closed(uv_handle_t *handle) {
-        free(handle->data);
-}
-
-static void stream_free(LogStream *stream) {
-        if (stream->log)
-                supervisor_log_close(stream->api->supervisor, stream->log);
-        if (stream->follow)
-                uv_close((uv_handle_t *)&stream->beat, on_beat_closed);
-        else
-                free(stream);
-}
-
-/* An empty line: a unit may be silent for long, and who follows it must be able to tell that from a machine that is dead. */
-static void on_beat(uv_timer_t *timer) {
-        LogStream *stream = timer->data;
-
-        (void)http_respond_write(stream->request, slice_from("\n"));
-}
-
-static void stream_follow(LogStream *stream) {
-        (void)uv_timer_init(http_request_loop(stream->request), &stream->beat);
-        stream->beat.data = stream;
-        stream->follow = true;
-        (void)uv_timer_start(&stream->beat, on_beat, FLEET_LOG_BEAT_MSEC, FLEET_LOG_BEAT_MSEC);
-}
-
-static void on_line(void *userdata, const SupervisorLogLine *line) {
-        static const char *const streams[] = {"output", "error", "note"};
-        LogStream *stream = userdata;
+/* Leaves *value alone if the query lacks it. False after it was answered. */
+static bool read_number(HttpRequest *request, const char *name, uint64_t max, const char *refusal, uint64_t *value) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        JsonWriter json = json_writer(&text);
 
-        json_begin_object(&json);
-        json_field_i64(&json, "time", line->at);
-        json_field_i64(&json, "pid", line->pid);
-        json_field_string(&json, "stream", streams[line->stream]);
-        json_field_slice(&json, "text", line->text);
-        json_end_object(&json);
-        (void)buffer_append_byte(&text, '\n');
-        if (!buffer_failed(&text))
-                (void)http_respond_write(stream->request, buffer_slice(&text));
+        if (url_query_get(http_request_query(request), name, &text) <= 0 || str_parse_u64(buffer_slice(&text), max, value) >= 0)
+                return true;
+        fleet_fail(request, 400, refusal);
+        return false;
 }
 
-static void on_end(void *userdata, int r, const Error *error) {
-        LogStream *stream = userdata;
-        HttpRequest *request = stream->request;
+/* False after it was answered. */
+static bool read_query(HttpRequest *request, LogQuery *query) {
+        _cleanup_buffer_ Buffer follow = BUFFER_INIT;
+        uint64_t since = UINT64_MAX, until = INT64_MAX;
 
-        (void)r;
-        (void)error; /* what was read is given; the answer's head is out long since */
-        http_request_set_gone(request, NULL, false);
-        stream_free(stream);
-        http_respond_end(request);
-}
-
-static const SupervisorLogEvents log_events = {.line = on_line, .end = on_end};
-
-static void on_gone(HttpRequest *request) {
-        stream_free(http_request_data(request));
-}
-
-static void open_log(FleetApi *api, HttpRequest *request, const char *name, size_t lines, bool follow) {
-        LogStream *stream = calloc(1, sizeof(*stream));
-        Error error = ERROR_NONE;
-        int r;
-
-        if (!stream) {
-                fleet_fail(request, 500, "out of memory");
-                return;
-        }
-        *stream = (LogStream){.api = api, .request = request};
-        r = supervisor_log_open(api->supervisor, name, lines, follow, &log_events, stream, &stream->log, &error);
-        if (r < 0) {
-                free(stream);
-                fleet_fail(request, r == -ENOENT ? 404 : 500, error.text);
-                return;
-        }
-        if (follow)
-                stream_follow(stream);
-        http_request_set_data(request, stream);
-        http_request_set_gone(request, on_gone, true);
-        http_respond_begin(request, 200, "Content-Type: application/x-ndjson\r\n", UINT64_MAX);
-}
-
-/* A number and a switch of the query. False after it was answered. */
-static bool read_query(HttpRequest *request, uint64_t *lines, bool *follow) {
-        _cleanup_buffer_ Buffer lines_text = BUFFER_INIT, follow_text = BUFFER_INIT;
-
-        if (url_query_get(http_request_query(request), "lines", &lines_text) > 0 &&
-            str_parse_u64(buffer_slice(&lines_text), SUPERVISOR_LOG_LINES_MAX,
-                          lines) < 0) {
-                fleet_fail(request, 400, "lines must be a number up to 100000");
+        if (!read_number(request, "lines", SUPERVISOR_LOG_LINES_MAX, "lines must be a number up to 100000", &query->lines) ||
+            !read_number(request, "since", INT64_MAX, "since must be microseconds since 1970", &since) ||
+            !read_number(request, "until", INT64_MAX, "until must be microseconds since 1970", &until))
                 return false;
-        }
-        if (url_query_get(http_request_query(request), "follow", &follow_text) > 0 &&
-            str_parse_bool(buffer_slice(&follow_text), follow) < 0) {
+        if (url_query_get(http_request_query(request), "follow", &follow) > 0 &&
+            str_parse_bool(buffer_slice(&follow), &query->follow) < 0) {
                 fleet_fail(request, 400, "follow must be true or false");
                 return false;
         }
+        query->is_span = since != UINT64_MAX || until != INT64_MAX;
+        query->since = since == UINT64_MAX ? 0 : (WallUsec)since;
+        query->until = (WallUsec)until;
         return true;
 }
 
@@ -148,12 +68,14 @@ static const RegistryMachine *log_machine(FleetApi *api, const RegistryUnit *uni
         return !id || str_equals(id, api->machine) ? NULL : registry_machine(api->registry, id);
 }
 
-static void relay_log(FleetApi *api, HttpRequest *request, const RegistryMachine *machine, const char *unit, uint64_t lines, bool follow) {
+static void relay_log(FleetApi *api, HttpRequest *request, const RegistryMachine *machine, const char *unit, const LogQuery *query) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
         (void)buffer_append_string(&target, "/faering/v1/logs/");
         (void)url_encode(&target, URL_SEGMENT, slice_from(unit));
-        (void)buffer_printf(&target, "?lines=%" PRIu64 "&follow=%s", lines, follow ? "true" : "false");
+        (void)buffer_printf(&target, "?lines=%" PRIu64 "&follow=%s", query->lines, query->follow ? "true" : "false");
+        if (query->is_span)
+                (void)buffer_printf(&target, "&since=%" PRId64 "&until=%" PRId64, query->since, query->until);
         if (buffer_string(&target))
                 fleet_relay(api, request, machine, &(FleetRelay){.target = buffer_string(&target), .what = "the log is"});
         else
@@ -163,17 +85,16 @@ static void relay_log(FleetApi *api, HttpRequest *request, const RegistryMachine
 void fleet_logs_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const RegistryUnit *unit = registry_unit(api->registry, path);
         const RegistryMachine *machine;
-        uint64_t lines = LINES_DEFAULT;
-        bool follow = false;
+        LogQuery query = {.lines = LINES_DEFAULT};
 
         if (!api->supervisor)
                 fleet_fail(request, 404, "unit does not exist");
-        else if (!read_query(request, &lines, &follow) || !fleet_named_machine(api, request, &machine))
+        else if (!read_query(request, &query) || !fleet_named_machine(api, request, &machine))
                 return;
         else if (!http_request_listener_data(request) && (machine = log_machine(api, unit, machine)))
-                relay_log(api, request, machine, path, lines, follow);
+                relay_log(api, request, machine, path, &query);
         else if (!unit && !former_units_contain(api->state_dir, path))
                 fleet_fail(request, 404, "unit does not exist");
         else
-                open_log(api, request, path, (size_t)lines, follow);
+                fleet_log_answer(api, request, path, &query);
 }
