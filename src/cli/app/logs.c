@@ -4,6 +4,8 @@
 #include "cli/app/verbs.h"
 #include "cli/fleet/journal.h"
 
+#define NOT_GIVEN UINT64_MAX
+
 enum { LINES_DEFAULT = 1000 };
 
 typedef struct Selection {
@@ -48,13 +50,19 @@ static int list_units(Selection *selection, StringList *units) {
 int app_verb_logs(void *group, VerbCall *call) {
         _cleanup_app_ App app = {0};
         Selection selection = {.app = &app};
+        _cleanup_(log_filter_deinit) LogFilter filter = LOG_FILTER_INIT;
         Journal journal = {
-                .group = group, .lines = LINES_DEFAULT, .retries = true, .wants = is_selected, .userdata = &selection};
+                .group = group, .lines = NOT_GIVEN, .retries = true, .wants = is_selected, .userdata = &selection};
         const Option options[] = {
                 {"follow", 'f', OPTION_SWITCH, NULL, NULL, "follow the logs until interrupted", &journal.follow, NULL},
-                {"lines", 'n', OPTION_U64, "N", NULL, "show the last N lines of each instance (default: 1000)",
-                 &journal.lines, NULL},
+                {"lines", 'n', OPTION_U64, "N", NULL,
+                 "show the last N lines of each instance (default: 1000, or all with --since)", &journal.lines, NULL},
                 {"tail", 0, OPTION_U64, "N", NULL, NULL, &journal.lines, NULL},
+                {"since", 0, OPTION_CALL, "TIME", NULL, "only lines from this time on, such as 2h, 14:00 or yesterday",
+                 &filter, log_filter_set_since},
+                {"until", 0, OPTION_CALL, "TIME", NULL, "only lines up to this time", &filter, log_filter_set_until},
+                {"grep", 'g', OPTION_CALL, "PATTERN", NULL, "only lines that match this extended regular expression",
+                 &filter, log_filter_set_pattern},
                 {"instance", 0, OPTION_U64, "N", NULL, "only this instance of the service", &selection.instance, NULL},
                 {"output", 'o', OPTION_CALL, "FORM", NULL, "output format: short, short-iso, cat or json",
                  &journal.form, journal_set_form},
@@ -65,6 +73,14 @@ int app_verb_logs(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
+        if (filter.has_until && journal.follow)
+                return fleet_refuse(group, "--until and --follow cannot be combined, because that time has passed");
+        if (filter.since > filter.until)
+                return fleet_refuse(group, "the time of --since is later than that of --until");
+        if (journal.lines == NOT_GIVEN && !filter.has_since)
+                journal.lines = LINES_DEFAULT;
+        if (filter.has_since || filter.has_until || filter.has_pattern)
+                journal.filter = &filter;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
                 return code;

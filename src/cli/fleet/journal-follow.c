@@ -133,9 +133,11 @@ static void reopen(const Follower *follower, JournalStream *stream) {
                 stream->lines = was_too_large ? max_of(stream->lines / 4, (uint64_t)1) : CATCH_UP_LINES;
                 stream->catches_up = true;
                 stream->skip = stream->last ?: follower->began;
+                stream->n_skip = stream->n_last;
                 stream->resumes = stream->last > 0;
         }
         stream->done = stream->found = stream->has_settled = false;
+        stream->was_followed = true;
         stream->due = 0;
 }
 
@@ -151,6 +153,8 @@ static Usec tend_streams(const Follower *follower, Usec now) {
                         stream->due = 0;
                         continue;
                 }
+                if (stream->done && journal->has_old_lines && !stream->was_followed)
+                        stream->due = now;
                 stream->due = stream->due ?: now + (stream->done ? RETRY_SEC : LINGER_SEC) * USEC_PER_SEC;
                 if (now < stream->due)
                         next = min_of(next, stream->due);

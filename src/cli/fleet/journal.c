@@ -11,6 +11,7 @@
 
 enum {
         LINES_DEFAULT = 10,
+        LINES_MAX = 100000, /* that a daemon gives without a span */
         EARLIER_MAX = 128, /* streams; beyond, only the machines are read where units are now */
         HELD_MAX = 200000, /* lines that wait for their turn */
         WINDOW_MSEC = 200, /* while following: lines that come together are put in order */
@@ -89,21 +90,33 @@ int journal_set_form(void *target, const char *value, Error *error) {
 
 /* Each machine has given as many as are wanted of the unit: the newest of all are shown. */
 static void drop_surplus(Journal *journal) {
+        size_t n_kept = 0;
+
+        if (journal->n_held > 1)
+                qsort(journal->held, journal->n_held, sizeof(*journal->held), compare_lines);
+        for (size_t i = 0; i < journal->n_streams; i++)
+                journal->streams[i]->shown = 0;
         for (size_t i = journal->n_held; i > 0; i--) {
                 JournalLine *line = &journal->held[i - 1];
                 JournalStream *stream = line->stream->current ?: line->stream;
 
-                line->surplus = stream->has_earlier && stream->shown++ >= journal->lines;
+                line->surplus = !journal->has_old_lines && (stream->has_earlier || journal->filter) &&
+                                !json_flag(line->json, "gap") && stream->shown++ >= journal->lines;
+                /* A gap before the oldest line that is shown concerns nobody. */
+                line->surplus |= stream->shown > journal->lines && json_flag(line->json, "gap") && !journal->has_old_lines;
         }
+        for (size_t i = 0; i < journal->n_held; i++)
+                if (journal->held[i].surplus)
+                        json_decref(journal->held[i].json);
+                else
+                        journal->held[n_kept++] = journal->held[i];
+        journal->n_held = n_kept;
 }
 
 static void print_held(Journal *journal) {
-        if (journal->n_held > 1)
-                qsort(journal->held, journal->n_held, sizeof(*journal->held), compare_lines);
         drop_surplus(journal);
         for (size_t i = 0; i < journal->n_held; i++) {
-                if (!journal->held[i].surplus)
-                        print_line(journal->form, &journal->held[i]);
+                print_line(journal->form, &journal->held[i]);
                 json_decref(journal->held[i].json);
         }
         journal->n_held = 0;
@@ -114,31 +127,55 @@ static void on_window(uv_timer_t *timer) {
         print_held(timer->data);
 }
 
-/* Takes `json`. */
-static void hold_line(JournalStream *stream, json_t *json) {
+/* Whether the line was not there before, in an earlier call of the stream. */
+static bool is_new(JournalStream *stream, json_int_t time) {
         Journal *journal = stream->journal;
-        json_int_t time = json_integer_value(json_object_get(json, "time"));
 
         if (stream->resumes && time > stream->skip)
                 fleet_complain(journal->group, "lines of %s on %s may be missing: its log was out of reach for a while", stream->unit,
                                fleet_machine_label(stream->machine).text);
         stream->resumes = false;
-        if (stream->skip > 0 && time <= stream->skip) {
-                json_decref(json);
-                return;
+        if (stream->skip > 0 && (time < stream->skip || (time == stream->skip && stream->n_skip > 0))) {
+                stream->n_skip -= time == stream->skip;
+                return false;
         }
         stream->skip = 0; /* the machine's clock may be set back */
+        stream->n_last = time == stream->last ? stream->n_last + 1 : 1;
+        if (stream->last == 0 && !stream->has_span) /* the last N lines may begin among many of one time */
+                stream->n_last = SIZE_MAX / 2;
         stream->last = time;
+        return true;
+}
 
-        if (array_reserve(&journal->held, &journal->capacity, journal->n_held + 1) < 0) {
+/* The filter is applied here, because an older daemon knows none, and because a pattern can take any time. */
+static bool is_wanted(JournalStream *stream, const JournalLine *line) {
+        const LogFilter *filter = stream->journal->filter;
+
+        stream->n_lines++;
+        stream->reaches_back |= filter && line->time < filter->since;
+        return is_new(stream, line->time) &&
+               (!filter || (log_filter_has_time(filter, line->time) &&
+                            (json_flag(line->json, "gap") || log_filter_has_text(filter, text_of(line)))));
+}
+
+/* Takes `json`. */
+static void hold_line(JournalStream *stream, json_t *json) {
+        Journal *journal = stream->journal;
+        const JournalLine line = {stream, json, json_int(json, "time"), journal->numbered++, false};
+
+        stream->has_span |= json_flag(json, "span");
+        if (json_flag(json, "span") || !is_wanted(stream, &line) ||
+            array_reserve(&journal->held, &journal->capacity, journal->n_held + 1) < 0) {
                 json_decref(json);
                 return;
         }
-        journal->held[journal->n_held++] =
-                (JournalLine){stream, json, time, journal->numbered++, false};
-        if (journal->n_held == HELD_MAX)
-                print_held(journal);
-        else if (journal->follow && !uv_is_active((uv_handle_t *)&journal->window))
+        journal->held[journal->n_held++] = line;
+        if (journal->n_held == HELD_MAX) {
+                drop_surplus(journal);
+                if (journal->n_held > HELD_MAX / 4 * 3)
+                        print_held(journal);
+        }
+        if (journal->follow && !uv_is_active((uv_handle_t *)&journal->window))
                 (void)uv_timer_start(&journal->window, on_window, WINDOW_MSEC, 0);
 }
 
@@ -220,6 +257,27 @@ void journal_close_stream(JournalStream *stream) {
         end_stream(stream);
 }
 
+/* Release 0.3.0 gives only the last lines. */
+static void check_span(JournalStream *stream) {
+        if (!stream->journal->filter || stream->journal->has_old_lines || stream->has_span || stream->reaches_back ||
+            stream->n_lines < LINES_MAX)
+                return;
+        stream->failed = true;
+        fleet_complain(stream->journal->group,
+                       "only the last %d lines of %s on %s were searched, because that machine or the one that this command "
+                       "talks to runs an older release. Upgrade it",
+                       LINES_MAX, stream->unit, fleet_machine_label(stream->machine).text);
+}
+
+/* A search must not look complete if a machine, where the unit may have been, has not taken part. */
+static void note_unsearched(JournalStream *stream, const char *why) {
+        if (!stream->journal->filter || stream->failed)
+                return;
+        stream->failed = true;
+        fleet_complain(stream->journal->group, "cannot search %s for earlier lines of %s: %s",
+                       fleet_machine_label(stream->machine).text, stream->unit, why);
+}
+
 static void on_done(HttpCall *call, int r, const Error *error) {
         JournalStream *stream = http_call_userdata(call);
         const unsigned status = r < 0 ? 0 : http_call_status(call);
@@ -230,6 +288,11 @@ static void on_done(HttpCall *call, int r, const Error *error) {
 
         end_stream(stream);
         stream->is_hopeless = status == 400 || status == 403 || str_equals(cause, FLEET_CAUSE_NOT_SERVED);
+        if (status == 200)
+                check_span(stream);
+        else if ((stream->current || stream->former) && status != 404 && !stream->is_hopeless &&
+                 !str_ends_with(message, "HTTP status 404")) /* so daemons of all releases pass on that a log is unknown */
+                note_unsearched(stream, r < 0 ? error->text : message);
         /* With `current` or `former`, the unit was never there, or that daemon tells nobody. A failure that lasts is told once. */
         if (status == 200 || stream->current || stream->former || stream->failed)
                 return;
@@ -253,7 +316,13 @@ static int open_stream(JournalStream *stream) {
 
         (void)buffer_append_string(&target, "/faering/v1/logs/");
         (void)url_encode(&target, URL_SEGMENT, slice_from(stream->unit));
-        (void)buffer_printf(&target, "?lines=%" PRIu64 "%s&machine=", stream->lines, journal->follow ? "&follow=true" : "");
+        (void)buffer_printf(&target, "?lines=%" PRIu64 "%s", stream->lines, journal->follow ? "&follow=true" : "");
+        if (journal->filter)
+                (void)buffer_printf(&target, "&since=%" PRId64 "&until=%" PRId64,
+                                    max_of(journal->filter->since, (WallUsec)stream->skip), journal->filter->until);
+        else if (stream->skip > 0)
+                (void)buffer_printf(&target, "&since=%" JSON_INTEGER_FORMAT, stream->skip);
+        (void)buffer_append_string(&target, "&machine=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(stream->machine));
         spec.target = buffer_string(&target);
         if (!spec.target || http_client_call(journal->group->client.http, &spec, &stream_ops, stream, &stream->call) < 0)
@@ -289,7 +358,8 @@ JournalStream *journal_add_stream(Journal *journal, const char *unit, const char
         if (array_reserve(&journal->streams, &journal->capacity_streams, journal->n_streams + 1) < 0 || !(stream = malloc(sizeof(*stream))))
                 return NULL;
         *stream = (JournalStream){
-                .journal = journal, .unit = strdup(unit), .machine = strdup(machine), .names_machine = names_machine, .lines = journal->lines};
+                .journal = journal, .unit = strdup(unit), .machine = strdup(machine), .names_machine = names_machine,
+                .lines = journal->filter ? LINES_MAX : journal->lines};
         journal->streams[journal->n_streams++] = stream;
         return stream->unit && stream->machine ? stream : NULL;
 }
@@ -424,16 +494,19 @@ static bool is_over(const Journal *journal, bool earlier_too) {
 static void on_late(uv_timer_t *timer) {
         Journal *journal = timer->data;
 
-        for (size_t i = 0; i < journal->n_streams; i++)
-                if (journal->streams[i]->current && !journal->streams[i]->done)
-                        journal_close_stream(journal->streams[i]);
+        for (size_t i = 0; i < journal->n_streams; i++) {
+                JournalStream *stream = journal->streams[i];
+
+                if (stream->current && !stream->done && !(stream->call && http_call_status(stream->call) == 200))
+                        journal_close_stream(stream);
+        }
 }
 
 static int read_to_end(Journal *journal) {
         while (!is_over(journal, true)) {
                 if (journal_open_streams(journal) != 0)
                         return CLI_FAILED;
-                if (is_over(journal, false) && !uv_is_active((uv_handle_t *)&journal->alarm))
+                if (!journal->filter && is_over(journal, false) && !uv_is_active((uv_handle_t *)&journal->alarm))
                         (void)uv_timer_start(&journal->alarm, on_late, EARLIER_MSEC, 0);
                 (void)uv_run(&journal->group->client.loop, UV_RUN_ONCE);
         }
@@ -449,16 +522,31 @@ static void stream_free(JournalStream *stream) {
         free(stream);
 }
 
+/* The last lines that pass a filter are known only when all machines have answered. So those are read first. */
+static int follow_after_old_lines(Journal *journal) {
+        if (read_to_end(journal) != 0)
+                return CLI_FAILED;
+        print_held(journal);
+        journal->follow = journal->has_old_lines = true;
+        for (size_t i = 0; i < journal->n_streams; i++)
+                journal->streams[i]->found = !journal->streams[i]->failed;
+        return journal_follow(journal);
+}
+
 int journal_print(Journal *journal, const StringList *units) {
+        const bool follows_later = journal->follow && journal->filter;
         int code = 0;
 
+        journal->follow &= !follows_later;
         journal->named = json_object();
         (void)uv_timer_init(&journal->group->client.loop, &journal->window);
         (void)uv_timer_init(&journal->group->client.loop, &journal->alarm);
         journal->window.data = journal->alarm.data = journal;
         for (size_t i = 0; code == 0 && i < units->length; i++)
                 code = add_argument(journal, units->items[i]);
-        if (code == 0)
+        if (code == 0 && follows_later)
+                code = follow_after_old_lines(journal);
+        else if (code == 0)
                 code = journal->follow && !journal->machine && (journal->wants || json_object_size(journal->named) > 0)
                                ? journal_follow(journal)
                                : read_to_end(journal);

@@ -1,6 +1,7 @@
 #pragma once
 /* The logs of units. journal.c reads and prints the streams, and journal-follow.c keeps them in step with the cluster. */
 #include "cli/fleet/fleet.h"
+#include "cli/fleet/log-filter.h"
 
 enum { JOURNAL_STREAMS_MAX = 256 }; /* that are open at a time; the others wait */
 
@@ -13,12 +14,17 @@ typedef struct JournalStream {
         bool names_machine; /* in each line of text */
         uint64_t lines;     /* how many earlier lines the next call asks for */
         json_int_t last;    /* the time of its newest line */
-        json_int_t skip;    /* the call's first lines are not wanted unless they are newer */
+        size_t n_last;      /* how many lines have had that time */
+        json_int_t skip;    /* the call's first lines are not wanted if they are older */
+        size_t n_skip;      /* nor are this many of that time */
         bool resumes;       /* the call's first line should be one that was printed before */
         HttpCall *call;
         Buffer line;
         bool done; /* if not, and without a call, it waits for its turn */
         bool failed;
+        bool has_span;     /* the daemon has confirmed that it sends all lines of the span */
+        bool reaches_back; /* a line has come that is older than the span */
+        uint64_t n_lines;  /* that have come */
 
         /* A stream that reads a machine where the unit may have been before belongs to the unit's first stream. */
         struct JournalStream *current;
@@ -28,12 +34,13 @@ typedef struct JournalStream {
         size_t shown;
 
         /* While following. */
-        bool is_listed;   /* the machine has the unit */
-        bool is_hopeless; /* asking again would not help */
-        bool catches_up;  /* `lines` is no longer the number that the user gave */
-        bool has_settled; /* the call has outlived its earlier lines */
-        bool is_left_out; /* the user was told that it waits for its turn */
-        Usec due;         /* when it is opened again, or closed; 0: not set */
+        bool is_listed;    /* the machine has the unit */
+        bool is_hopeless;  /* asking again would not help */
+        bool catches_up;   /* `lines` is no longer the number that the user gave */
+        bool has_settled;  /* the call has outlived its earlier lines */
+        bool was_followed; /* it has been opened again */
+        bool is_left_out;  /* the user was told that it waits for its turn */
+        Usec due;          /* when it is opened again, or closed; 0: not set */
 } JournalStream;
 
 typedef struct JournalLine {
@@ -58,8 +65,9 @@ struct Journal {
         JournalForm form;
         uint64_t lines;
         bool follow;
-        bool retries;        /* following goes on even when all logs have broken off */
-        const char *machine; /* the only one to read; NULL: all of the unit's */
+        bool retries;            /* following goes on even when all logs have broken off */
+        const char *machine;     /* the only one to read; NULL: all of the unit's */
+        const LogFilter *filter; /* NULL: all lines are wanted */
         /* May be NULL. Says whether to follow a unit that was not named, whenever the cluster has changed. */
         bool (*wants)(void *userdata, const char *unit);
         void *userdata;
@@ -70,7 +78,8 @@ struct Journal {
         JournalLine *held;
         size_t n_held, capacity, numbered;
         uv_timer_t window, alarm;
-        bool has_unknown; /* a named unit does not exist */
+        bool has_old_lines; /* with a filter, they were printed before the following began */
+        bool has_unknown;   /* a named unit does not exist */
 };
 
 /* For an OPTION_CALL whose target is a JournalForm. */

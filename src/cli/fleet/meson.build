@@ -10,6 +10,7 @@ cli_sources += files(
   'lint.c',
   'list.c',
   'live.c',
+  'log-filter.c',
   'log-tail.c',
   'look.c',
   'orders.c',
