@@ -129,7 +129,7 @@ typedef struct SupervisorOps {
 
         /* May be NULL. Right after log_open(): the old lines are to be all from that time on, and may include earlier ones. */
         void (*log_widen)(SupervisorLog *log, WallUsec since);
-        bool keeps_errors_apart; /* lines of standard error, and only those, have SUPERVISOR_STREAM_ERROR */
+        bool keeps_errors_apart; /* for applications, exactly the lines of standard error have SUPERVISOR_STREAM_ERROR */
 
         /* No event follows. */
         void (*log_close)(Supervisor *supervisor, SupervisorLog *log);

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include "base/app-labels.h"
 #include "os/file.h"
 #include "supervisor/embedded/internal.h"
 #include "unitfile/environment-file.h"
@@ -448,7 +449,10 @@ static int open_streams(UnitProcess *process, Setup *setup, Error *error) {
         }
         if (r >= 0)
                 r = open_stream(process, &o->output, SUPERVISOR_STREAM_OUTPUT, setup, &setup->fds[1], error);
-        if (r >= 0)
+        /* fleet tells the remarks of an application's unit from its container's lines by their stream. */
+        if (r >= 0 && strstr(process->unit->definition.text ?: "", APPLICATION_UNIT_MARK) && process->pipes[SUPERVISOR_STREAM_OUTPUT])
+                r = open_log_pipe(process, SUPERVISOR_STREAM_ERROR, &setup->fds[2], error);
+        else if (r >= 0)
                 r = open_stream(process, &o->error, SUPERVISOR_STREAM_ERROR, setup, &setup->fds[2], error);
         return r;
 }
