@@ -5,7 +5,7 @@ import pytest
 from applications import prepare
 from host_machines import HostMachines, host_machines
 from hosts import needs_hosts
-from test_app_logs import (  # pylint: disable=unused-import
+from test_deploy_logs import (  # pylint: disable=unused-import
     test_a_flood_is_shown_whole_also_after_a_deploy_and_a_move,
     test_times_and_patterns_select_lines_also_while_following,
     test_what_is_missing_is_counted_and_failures_to_start_are_shown,

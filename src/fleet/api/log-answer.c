@@ -20,7 +20,9 @@
 enum {
         WAITING_MAX = 16 << 20, /* bytes of the supervisor's lines; beyond, the oldest are dropped and counted */
         QUEUE_MAX = 1 << 20,    /* bytes that the client has not taken */
-        LOOK_MSEC = 200,        /* between two looks at the log of a container that is followed */
+        COPIES_BURST =
+                6000, /* copies that may follow the supervisor's last own line, though the container's log is short */
+        LOOK_MSEC = 200, /* between two looks at the log of a container that is followed */
 };
 
 /* A process that has copied a container's lines. It gives them their pid. */
@@ -324,11 +326,35 @@ static void on_end(void *userdata, int r, const Error *error) {
         on_caught_up(answer);
 }
 
-void fleet_log_answer(FleetApi *api, HttpRequest *request, const char *unit, const LogQuery *query) {
+/* The containers come first, because they decide which of the supervisor's lines are copies. */
+static int open_sources(LogAnswer *answer, Error *error) {
         static const SupervisorLogEvents events = {.line = on_line, .end = on_end, .caught_up = on_caught_up};
+        Supervisor *supervisor = answer->api->supervisor;
+        const LogQuery *query = &answer->query;
+        Error trouble = ERROR_NONE;
+        int r;
+
+        if (query->is_span) /* an older daemon ignores the span, also if it only passes the request on */
+                (void)buffer_append_string(&answer->output, "{\"span\":true}\n");
+        answer->containers = (InstanceLog){.unit = answer->unit,
+                                           .since = query->since,
+                                           .until = query->until,
+                                           .line = on_container_line,
+                                           .userdata = answer};
+        if (instance_log_open(&answer->containers, query->is_span ? UINT64_MAX : query->lines, &trouble) < 0)
+                put_failure(answer, &trouble);
+        r = supervisor_log_open(supervisor, answer->unit,
+                                query->lines + (answer->containers.n_sources > 0 ? COPIES_BURST : 0), query->follow,
+                                &events, answer, &answer->log, error);
+        if (r >= 0 && query->is_span && supervisor->ops->log_widen)
+                supervisor->ops->log_widen(answer->log, query->since);
+        return r;
+}
+
+void fleet_log_answer(FleetApi *api, HttpRequest *request, const char *unit, const LogQuery *query) {
         LogAnswer *answer = calloc(1, sizeof(*answer));
         Error error = {"out of memory"};
-        int r = -ENOMEM;
+        int r;
 
         if (!answer) {
                 fleet_fail(request, 500, error.text);
@@ -336,28 +362,15 @@ void fleet_log_answer(FleetApi *api, HttpRequest *request, const char *unit, con
         }
         *answer = (LogAnswer){
                 .api = api, .request = request, .unit = strdup(unit), .query = *query, .began = clock_wall()};
-        answer->containers = (InstanceLog){.unit = answer->unit,
-                                           .since = query->since,
-                                           .until = query->until,
-                                           .line = on_container_line,
-                                           .userdata = answer};
         (void)uv_timer_init(http_request_loop(request), &answer->timer);
         answer->timer.data = answer;
         answer->written_at = uv_now(answer->timer.loop);
-        if (answer->unit)
-                r = supervisor_log_open(api->supervisor, unit, query->lines, query->follow, &events, answer,
-                                        &answer->log, &error);
+        r = answer->unit ? open_sources(answer, &error) : -ENOMEM;
         if (r < 0) {
                 answer_close(answer);
                 fleet_fail(request, r == -ENOENT ? 404 : 500, error.text);
                 return;
         }
-        if (query->is_span && api->supervisor->ops->log_widen)
-                api->supervisor->ops->log_widen(answer->log, query->since);
-        if (query->is_span) /* an older daemon ignores the span, also if it only passes the request on */
-                (void)buffer_append_string(&answer->output, "{\"span\":true}\n");
-        if (instance_log_open(&answer->containers, query->is_span ? UINT64_MAX : query->lines, &error) < 0)
-                put_failure(answer, &error);
         wake(answer);
         http_request_set_data(request, answer);
         http_request_set_gone(request, on_gone, true);
