@@ -23,7 +23,7 @@
 #include "base/str.h"
 #include "os/file.h"
 
-enum { MESSAGE_MAX = 4096 };
+enum { MESSAGE_MAX = 4096, ANSWER_MAX = 16384 };
 
 /* A request that is being built: its message, and room for it. */
 typedef struct LinkMessage {
@@ -44,25 +44,31 @@ static struct nlmsghdr *message_begin(LinkMessage *message, uint16_t type, uint1
         return header;
 }
 
-/* Sends the request and waits for the kernel's answer to it: 0 or the errno that it gave. */
-static int message_send(LinkMessage *message) {
-        char answer[MESSAGE_MAX];
+/* Sends the request and waits for the kernel's answer to it: 0 or the errno that it gave. `read` may be NULL. */
+static int message_ask(LinkMessage *message, mnl_cb_t read, void *userdata) {
+        _Alignas(struct nlmsghdr) char answer[ANSWER_MAX];
         struct mnl_socket *socket = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
         ssize_t length;
         int r = 0;
 
         if (!socket)
                 return -errno;
+        if (message->header.nlmsg_type == RTM_GETADDR) /* the kernel then lists only the link that the request names */
+                (void)mnl_socket_setsockopt(socket, NETLINK_GET_STRICT_CHK, &(int){1}, sizeof(int));
         if (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
             mnl_socket_sendto(socket, &message->header, message->header.nlmsg_len) < 0)
                 r = -errno;
-        if (r >= 0) {
+        for (int more = r >= 0; more > 0;) {
                 length = mnl_socket_recvfrom(socket, answer, sizeof(answer));
-                if (length < 0 || mnl_cb_run(answer, (size_t)length, 1, mnl_socket_get_portid(socket), NULL, NULL) < 0)
-                        r = -errno;
+                more = length < 0 ? -1 : mnl_cb_run(answer, (size_t)length, 1, mnl_socket_get_portid(socket), read, userdata);
+                r = more < 0 ? -errno : 0;
         }
         (void)mnl_socket_close(socket);
         return r;
+}
+
+static int message_send(LinkMessage *message) {
+        return message_ask(message, NULL, NULL);
 }
 
 static int check_name(const char *name, Error *error) {
@@ -266,6 +272,30 @@ bool link_exists(const char *name) {
         return if_nametoindex(name) != 0;
 }
 
+static int read_link(const struct nlmsghdr *header, void *userdata) {
+        const struct ifinfomsg *info = mnl_nlmsg_get_payload(header);
+        const struct nlattr *attribute;
+        LinkState *state = userdata;
+
+        state->is_up = info->ifi_flags & IFF_UP;
+        mnl_attr_for_each(attribute, header, sizeof(*info))
+                if (mnl_attr_get_type(attribute) == IFLA_MTU)
+                        state->mtu = mnl_attr_get_u32(attribute);
+                else if (mnl_attr_get_type(attribute) == IFLA_MASTER)
+                        (void)if_indextoname(mnl_attr_get_u32(attribute), state->master);
+        return MNL_CB_OK;
+}
+
+int link_look(const char *name, LinkState *ret) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_GETLINK, 0);
+
+        (void)mnl_nlmsg_put_extra_header(header, sizeof(struct ifinfomsg));
+        mnl_attr_put_strz(header, IFLA_IFNAME, name);
+        *ret = (LinkState){0};
+        return message_ask(&message, read_link, ret);
+}
+
 static bool is_bridge(int fd, const char *name) {
         struct ethtool_drvinfo driver = {.cmd = ETHTOOL_GDRVINFO};
         struct ifreq request = {.ifr_data = (char *)&driver};
@@ -363,6 +393,35 @@ int link_remove_address(const char *name, const char *address) {
         return change_address(RTM_DELADDR, name, address, address, NULL);
 }
 
+typedef struct AddressSearch {
+        LinkAddress wanted;
+        unsigned index;
+        bool found;
+} AddressSearch;
+
+static int read_address(const struct nlmsghdr *header, void *userdata) {
+        const struct ifaddrmsg *body = mnl_nlmsg_get_payload(header);
+        const struct nlattr *attribute;
+        AddressSearch *search = userdata;
+
+        mnl_attr_for_each(attribute, header, sizeof(*body))
+                search->found |= body->ifa_index == search->index && mnl_attr_get_type(attribute) == IFA_ADDRESS &&
+                                 mnl_attr_get_payload_len(attribute) == search->wanted.length &&
+                                 memcmp(mnl_attr_get_payload(attribute), search->wanted.bytes, search->wanted.length) == 0;
+        return MNL_CB_OK;
+}
+
+bool link_has_address(const char *name, const char *address) {
+        LinkMessage message;
+        struct ifaddrmsg *body = mnl_nlmsg_put_extra_header(message_begin(&message, RTM_GETADDR, NLM_F_DUMP), sizeof(*body));
+        AddressSearch search = {.index = if_nametoindex(name)};
+
+        if (parse_ip(address, &search.wanted) < 0)
+                return false;
+        *body = (struct ifaddrmsg){.ifa_family = search.wanted.family, .ifa_index = search.index};
+        return message_ask(&message, read_address, &search) < 0 || search.found;
+}
+
 bool link_find_address(const char *name, char ret[static sizeof("255.255.255.255/32")]) {
         _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
         struct ifreq request = {0};
@@ -392,10 +451,10 @@ static int put_address(struct nlmsghdr *header, uint16_t type, const char *text,
         return r;
 }
 
-static int change_route(uint16_t type, const char *name, const char *destination, const char *gateway,
+static int change_route(uint16_t type, uint16_t flags, const char *name, const char *destination, const char *gateway,
                         const char *source, Error *error) {
         LinkMessage message;
-        struct nlmsghdr *header = message_begin(&message, type, type == RTM_NEWROUTE ? NLM_F_CREATE | NLM_F_REPLACE : 0);
+        struct nlmsghdr *header = message_begin(&message, type, flags);
         struct rtmsg *body = mnl_nlmsg_put_extra_header(header, sizeof(*body));
         LinkAddress parsed;
         unsigned index = 0;
@@ -419,11 +478,41 @@ static int change_route(uint16_t type, const char *name, const char *destination
 }
 
 int link_add_route(const char *name, const char *destination, const char *gateway, const char *source, Error *error) {
-        return change_route(RTM_NEWROUTE, name, destination, gateway, source, error);
+        return change_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, name, destination, gateway, source, error);
+}
+
+int link_restore_route(const char *name, const char *destination, const char *source) {
+        return change_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, name, destination, NULL, source, NULL);
 }
 
 int link_remove_route(const char *name, const char *destination, Error *error) {
-        return change_route(RTM_DELROUTE, name, destination, NULL, NULL, error);
+        return change_route(RTM_DELROUTE, 0, name, destination, NULL, NULL, error);
+}
+
+static int read_way(const struct nlmsghdr *header, void *name) {
+        const struct nlattr *attribute;
+
+        mnl_attr_for_each(attribute, header, sizeof(struct rtmsg))
+                if (mnl_attr_get_type(attribute) == RTA_OIF)
+                        (void)if_indextoname(mnl_attr_get_u32(attribute), name);
+        return MNL_CB_OK;
+}
+
+int link_find_way(const char *address, char ret[static LINK_NAME_MAX + 1]) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_GETROUTE, 0);
+        struct rtmsg *body = mnl_nlmsg_put_extra_header(header, sizeof(*body));
+        LinkAddress parsed;
+        int r = parse_address(address, &parsed, NULL);
+
+        ret[0] = '\0';
+        if (r < 0)
+                return r;
+        *body = (struct rtmsg){.rtm_family = parsed.family, .rtm_dst_len = (uint8_t)(parsed.length * 8)};
+        mnl_attr_put(header, RTA_DST, parsed.length, parsed.bytes);
+        r = message_ask(&message, read_way, ret);
+        /* These stand for no route, and for the types "unreachable", "prohibit" and "blackhole". */
+        return r == -ENETUNREACH || r == -EHOSTUNREACH || r == -EACCES || r == -EINVAL ? 0 : r;
 }
 
 int link_add_default_route(const char *gateway, Error *error) {

@@ -52,6 +52,19 @@ int link_remove_index(unsigned index);
 int link_remove(const char *name, Error *error);
 bool link_exists(const char *name);
 
+typedef struct LinkState {
+        bool is_up;
+        unsigned mtu;
+        char master[LINK_NAME_MAX + 1]; /* "": it is no port of a bridge */
+} LinkState;
+
+/* -ENODEV: there is no such link. */
+int link_look(const char *name, LinkState *ret);
+
+/* The link by which this machine would send to `address`, after all policy rules: "lo" for an address of its own, and ""
+ * if it would not send at all. A prefix length is ignored. Nothing is sent. */
+int link_find_way(const char *address, char ret[static LINK_NAME_MAX + 1]);
+
 /* Whether there is a bridge besides `name` in this network namespace. */
 bool link_has_other_bridge(const char *name);
 
@@ -62,12 +75,17 @@ int link_add_address(const char *name, const char *address, Error *error);
 int link_add_peer_address(const char *name, const char *address, const char *peer, Error *error);
 int link_remove_address(const char *name, const char *address);
 
+/* For an address of either family, without a prefix length. If the kernel cannot be asked, the link counts as having it. */
+bool link_has_address(const char *name, const char *address);
+
 /* Finds the link's first IPv4 address, as "10.0.0.1/24". False: it has none, or there is no such link. */
 bool link_find_address(const char *name, char ret[static sizeof("255.255.255.255/32")]);
 
 /* A route to `destination` ("10.0.0.0/16") on this link. One that is there already is replaced. `gateway`, and `source` for what
  * this machine sends, may be NULL. */
 int link_add_route(const char *name, const char *destination, const char *gateway, const char *source, Error *error);
+/* The same, unless the main table has a route to that destination, on whichever link: -EEXIST. */
+int link_restore_route(const char *name, const char *destination, const char *source);
 int link_remove_route(const char *name, const char *destination, Error *error);
 
 /* Default route by way of a gateway that is directly reachable, "10.0.0.1". One that is there already is replaced. */
