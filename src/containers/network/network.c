@@ -10,68 +10,20 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/map.h"
 #include "containers/network/conntrack.h"
-#include "containers/network/firewall.h"
+#include "containers/network/network-internal.h"
 #include "containers/network/nft.h"
 #include "containers/network/ports.h"
 #include "containers/network/rules.h"
-#include "containers/network/udp-relay.h"
 #include "net/address.h"
-#include "net/relay.h"
 #include "os/file.h"
 #include "os/link.h"
 
-#define FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define FORWARDING_MARK ".forwarding" /* beside the namespaces: forwarding was off until we switched it on */
 
 #define KEEPALIVE_SEC "60"
 
 enum { LETTERED_LINKS = 16 };
-
-/* A published port's IPv6 side. At most one is set. */
-typedef struct PortRelay {
-        Relay *tcp;
-        UdpRelay *udp;
-} PortRelay;
-
-typedef struct Member {
-        char *id;
-        unsigned index;
-        char address[ADDRESS_TEXT];
-        NetworkPort *ports;
-        char address6[ADDRESS6_TEXT];
-        int *holders; /* -1: not ours to hold */
-        PortRelay *relays;
-        size_t n_ports;
-} Member;
-
-struct ContainerNetwork {
-        ContainerNetwork *first; /* NULL: it is this one */
-        ListNode link;
-        List others; /* of the first */
-        char *bridge, *table;
-        bool internal;
-        BridgeOptions options;
-        AddressPool pool;
-        Subnet6 ipv6; /* gateway "": none */
-        uv_loop_t *loop;
-        char *bridge_address, *directory;
-        char gateway[ADDRESS_TEXT], subnet[ADDRESS_TEXT + 3];
-        Map members; /* by id */
-        size_t n_ports;
-        bool no_router;
-        bool lacks_rules;
-        bool store_at_gateway; /* of the first */
-        Firewall *firewall;    /* likewise */
-        char *trouble;         /* with it, as it was last noted */
-        void (*note)(const char *text);
-        StringList earlier_tables; /* of the first: what the kernel had at our start; empty after the sweep */
-        bool routed; /* `bridge` is then a pattern for the names of its links */
-        void (*rules_lost)(void *userdata);
-        void *userdata;
-};
 
 static Member *member_free(Member *member) {
         for (size_t i = 0; i < member->n_ports; i++)
@@ -161,7 +113,7 @@ static int format_rules(const ContainerNetwork *network, Buffer *text) {
         return rules_format(&input, text);
 }
 
-static int apply_rules(const ContainerNetwork *network, Error *error) {
+int network_apply_rules(const ContainerNetwork *network, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         if (format_rules(network, &text) < 0 || !buffer_string(&text))
@@ -173,7 +125,7 @@ static int apply_rules(const ContainerNetwork *network, Error *error) {
 
 /* After these ports were published or withdrawn. */
 static int apply_ports(ContainerNetwork *network, const NetworkPort *ports, size_t n_ports, Error *error) {
-        int r = n_ports > 0 ? apply_rules(network, error) : 0;
+        int r = n_ports > 0 ? network_apply_rules(network, error) : 0;
 
         conntrack_forget_udp(ports, n_ports);
         return r;
@@ -210,7 +162,7 @@ static void write_lacking_rules(ContainerNetwork *first) {
                 ContainerNetwork *network = container_of(node, ContainerNetwork, link);
                 Error error = ERROR_NONE;
 
-                if (failed && network->lacks_rules && apply_rules(network, &error) < 0)
+                if (failed && network->lacks_rules && network_apply_rules(network, &error) < 0)
                         first->note(error.text);
                 network->lacks_rules = false;
         }
@@ -226,7 +178,7 @@ static void end_earlier_rules(ContainerNetwork *first) {
                 network->lacks_rules |= keeps_earlier_rules(network);
         }
         string_list_deinit(&first->earlier_tables);
-        if (first_kept && apply_rules(first, &error) < 0)
+        if (first_kept && network_apply_rules(first, &error) < 0)
                 first->note(error.text);
         write_lacking_rules(first);
 }
@@ -259,7 +211,7 @@ static void on_rules_changed(void *userdata) {
 
         if (nft_list_filtering_tables(&tables) < 0)
                 return;
-        if (has_lost_rules(first, &tables) && apply_rules(first, &error) < 0)
+        if (has_lost_rules(first, &tables) && network_apply_rules(first, &error) < 0)
                 first->note(error.text);
         list_foreach (&first->others, node) {
                 ContainerNetwork *network = container_of(node, ContainerNetwork, link);
@@ -307,7 +259,7 @@ static int add_address6(const char *link, const char *address, unsigned prefix, 
         return link_add_address(link, text, error);
 }
 
-static int make_bridge(ContainerNetwork *network, Error *error) {
+int network_make_bridge(ContainerNetwork *network, Error *error) {
         _cleanup_free_ char *localnet = str_printf("/proc/sys/net/ipv4/conf/%s/route_localnet", network->bridge);
         int r = !localnet                      ? -ENOMEM
                 : link_exists(network->bridge) ? 0
@@ -322,7 +274,7 @@ static int make_bridge(ContainerNetwork *network, Error *error) {
         if (r >= 0 && !network->first)
                 r = look_at_forwarding(network, error);
         if (r >= 0 && !network->lacks_rules)
-                r = apply_rules(network, error); /* before the doors open that they guard */
+                r = network_apply_rules(network, error); /* before the doors open that they guard */
         if (r >= 0 && !network->first)
                 r = set_sysctl(FORWARDING, error);
         return r < 0 ? r : set_sysctl(localnet, error);
@@ -399,7 +351,7 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         /* A table that is missed here is only written sooner. */
         if (!network->first && link_exists(network->bridge))
                 (void)nft_list_filtering_tables(&network->earlier_tables);
-        r = make_bridge(network, error);
+        r = network_make_bridge(network, error);
         if (r >= 0 && network->first)
                 list_append(&network->first->others, &network->link);
         else if (r >= 0)
@@ -568,7 +520,7 @@ static void veth_name(const char *id, unsigned index, char name[static LINK_NAME
 }
 
 /* In a routed network the link is named after the address, whose range is a /8 at most. */
-static void member_link(const ContainerNetwork *network, const Member *member, char name[static LINK_NAME_MAX + 1]) {
+void network_member_link(const ContainerNetwork *network, const Member *member, char name[static LINK_NAME_MAX + 1]) {
         uint8_t mac[LINK_MAC_LENGTH];
 
         if (network->routed && address_to_mac(member->address, mac) >= 0)
@@ -634,14 +586,14 @@ static int parse_mac(const char *text, uint8_t mac[static LINK_MAC_LENGTH], Erro
         return error_set(error, -EINVAL, "invalid MAC address: %.64s", text);
 }
 
-static int attach_to_bridge(const ContainerNetwork *network, const char *name, Error *error) {
+int network_attach_to_bridge(const ContainerNetwork *network, const char *name, Error *error) {
         return link_set_master(name, network->bridge, error)
                        ?: link_set_hairpin(name, error)
                        ?: network->options.isolates ? link_set_isolated(name, error) : 0;
 }
 
 /* The rules know only IPv4. route_localnet is for published ports, as on a bridge. */
-static int route_to_member(const ContainerNetwork *network, const Member *member, const char *name, Error *error) {
+int network_route_to_member(const ContainerNetwork *network, const Member *member, const char *name, Error *error) {
         _cleanup_free_ char *localnet = str_printf("/proc/sys/net/ipv4/conf/%s/route_localnet", name);
 
         if (!localnet)
@@ -650,7 +602,7 @@ static int route_to_member(const ContainerNetwork *network, const Member *member
         return set_sysctl(localnet, error) ?: link_add_peer_address(name, network->gateway, member->address, error);
 }
 
-static int connect_namespace(ContainerNetwork *network, const Member *member, const NetworkPlace *place,
+int network_connect_namespace(ContainerNetwork *network, const Member *member, const NetworkPlace *place,
                              Error *error) {
         _cleanup_free_ char *path = container_network_namespace(network, member->id);
         _cleanup_close_ int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
@@ -668,7 +620,7 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
 
         if (fd < 0)
                 return error_set_errno(error, path ? -errno : -ENOMEM, "cannot open the container's network namespace");
-        member_link(network, member, name);
+        network_member_link(network, member, name);
         (void)snprintf(inside.address, sizeof(inside.address), "%s/%u", member->address, container_network_prefix(network));
         (void)link_remove(name, NULL);
         r = place->mac[0] ? parse_mac(place->mac, mac, error) : address_to_mac(member->address, mac);
@@ -679,7 +631,7 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
         if (r >= 0 && inside.mtu > 0)
                 r = link_set_mtu(name, inside.mtu, error);
         if (r >= 0)
-                r = network->routed ? route_to_member(network, member, name, error) : attach_to_bridge(network, name, error);
+                r = network->routed ? network_route_to_member(network, member, name, error) : network_attach_to_bridge(network, name, error);
         if (r >= 0)
                 r = link_set_up(name, error);
         if (r >= 0)
@@ -715,7 +667,7 @@ static int hold_ports(const ContainerNetwork *network, Member *member, Error *er
 }
 
 /* Containers have IPv4, so who comes over IPv6 is led there by us. */
-static int open_relay(const ContainerNetwork *network, Member *member, size_t at, Error *error) {
+int network_open_relay(const ContainerNetwork *network, Member *member, size_t at, Error *error) {
         NetworkPort *port = &member->ports[at];
         const char *address = port->both ? "::" : port->address;
         PortRelay *relay = &member->relays[at];
@@ -740,7 +692,7 @@ static int open_relay(const ContainerNetwork *network, Member *member, size_t at
 static int open_relays(const ContainerNetwork *network, Member *member, const NetworkPlace *place, Error *error) {
         for (size_t i = 0; i < member->n_ports; i++) {
                 NetworkPort *port = &member->ports[i];
-                int r = port->both || strchr(port->address, ':') ? open_relay(network, member, i, error) : 0;
+                int r = port->both || strchr(port->address, ':') ? network_open_relay(network, member, i, error) : 0;
 
                 if (r < 0 && (!port->both || r == -EMFILE || (r == -EADDRINUSE && place->ports[i].host != 0)))
                         return r;
@@ -818,7 +770,7 @@ int container_network_join(ContainerNetwork *network, const char *id, NetworkPla
         if (r >= 0)
                 r = open_relays(network, member, place, error);
         if (r >= 0)
-                r = connect_namespace(network, member, place, error);
+                r = network_connect_namespace(network, member, place, error);
         if (r >= 0)
                 r = add_member(network, member);
         if (r < 0) {
@@ -829,7 +781,7 @@ int container_network_join(ContainerNetwork *network, const char *id, NetworkPla
         if (r < 0) {
                 char name[LINK_NAME_MAX + 1];
 
-                member_link(network, member, name);
+                network_member_link(network, member, name);
                 (void)link_remove(name, NULL);
                 drop_member(network, take_ptr(member));
                 return r;
@@ -865,7 +817,7 @@ int container_network_claim(ContainerNetwork *network, const char *id, const Net
         (void)open_relays(network, member, place, error);
         (void)choose_address6(network, member, place, error);
         member = NULL;
-        return place->n_ports > 0 ? apply_rules(network, error) : 0;
+        return place->n_ports > 0 ? network_apply_rules(network, error) : 0;
 }
 
 typedef struct LinkRemoval {
@@ -907,7 +859,7 @@ static void part(ContainerNetwork *network, const char *id, bool has_ended) {
                 return;
         n_ports = member->n_ports;
         /* before the namespace goes, which takes its end of the pair only some time later */
-        member_link(network, member, name);
+        network_member_link(network, member, name);
         if (!has_ended || remove_link_later(network->loop, name) < 0)
                 (void)link_remove(name, NULL);
         ports = take_ptr(member->ports);
