@@ -1,4 +1,5 @@
-/* /faering/network: fleet's agent gives the engine the cluster network's document, and asks how the tunnel does. */
+/* /faering/network: fleet's agent gives the engine the cluster network's document, and asks how the tunnel does.
+ * /faering/links: it asks what is wrong with this machine's networks. */
 #include <errno.h>
 
 #include "containers/api/handlers.h"
@@ -114,4 +115,14 @@ void api_cluster_network_get(ContainersApi *api, HttpRequest *request, const cha
         r = inquire(api->engine, request, &error);
         if (r < 0)
                 api_fail(request, 500, error.text[0] ? error.text : strerror(-r));
+}
+
+void api_links_get(ContainersApi *api, HttpRequest *request, const char *argument) {
+        const StringList *faults = api->engine->mender ? mender_check(api->engine->mender) : NULL;
+        json_auto_t *answer = json_pack("{s:[]}", "faults");
+
+        (void)argument;
+        for (size_t i = 0; faults && i < faults->length; i++)
+                (void)json_array_append_new(json_object_get(answer, "faults"), json_string(faults->items[i]));
+        respond(request, answer);
 }

@@ -81,6 +81,7 @@ API_HANDLER(api_network_remove);
 API_HANDLER(api_network_connect);
 API_HANDLER(api_network_disconnect);
 API_HANDLER(api_networks_prune);
+API_HANDLER(api_links_get);
 API_HANDLER(api_cluster_network_get);
 API_HANDLER(api_cluster_network_put);
 API_HANDLER(api_cluster_network_remove);

@@ -96,6 +96,7 @@ static const Route routes[] = {
         {"POST", "/networks/*/disconnect", api_network_disconnect, NULL},
         {"GET", "/networks/*", api_network_inspect, NULL},
         {"DELETE", "/networks/*", api_network_remove, NULL},
+        {"GET", "/faering/links", api_links_get, NULL},
         {"GET", "/faering/network", api_cluster_network_get, NULL},
         {"PUT", "/faering/network", api_cluster_network_put, NULL},
         {"DELETE", "/faering/network", api_cluster_network_remove, NULL},

@@ -14,8 +14,7 @@
 
 enum { RESOLV_MAX = 65536 };
 
-/* The one that the way out and the ports go by; NULL: none can be. */
-static Endpoint *find_lead(Container *container) {
+Endpoint *endpoints_find_lead(Container *container) {
         for (size_t i = 0; i < container->n_endpoints; i++) {
                 const ContainerNetwork *network = endpoint_network(container, &container->endpoints[i]);
 
@@ -42,7 +41,7 @@ static int update_resolver(Container *container, Error *error) {
         _cleanup_buffer_ Buffer resolv = BUFFER_INIT;
         DnsWishes wishes = {.servers = &container->spec.dns,
                             .options = &container->spec.dns_options,
-                            .has_way_out = find_lead(container) != NULL};
+                            .has_way_out = endpoints_find_lead(container) != NULL};
         DnsServers servers;
         int r;
 
@@ -128,7 +127,7 @@ int endpoints_join(Container *container, Error *error) {
                 if (r < 0)
                         return r;
         }
-        lead = find_lead(container);
+        lead = endpoints_find_lead(container);
         r = container_network_make(first, container->id, error);
         if (r < 0)
                 return r;
@@ -141,7 +140,7 @@ int endpoints_join(Container *container, Error *error) {
 }
 
 int endpoints_claim(Container *container, Error *error) {
-        const Endpoint *lead = find_lead(container);
+        const Endpoint *lead = endpoints_find_lead(container);
         int r = 0;
 
         if (!container->engine->network || !container->has_network)
@@ -215,7 +214,7 @@ static int join_running(Container *container, Endpoint *endpoint, Error *error) 
 
         endpoint->index = free_index(container);
         r = cluster_place_take(container, endpoint, error)
-                    ?: join_one(container, endpoint, find_lead(container) == endpoint, error);
+                    ?: join_one(container, endpoint, endpoints_find_lead(container) == endpoint, error);
         if (r < 0)
                 return r;
         r = update_resolver(container, error);
@@ -262,7 +261,7 @@ int endpoint_connect(Container *container, const char *name, const json_t *confi
 int endpoint_disconnect(Container *container, const char *name, Error *error) {
         _cleanup_free_ char *key = endpoint_network_key(container->engine, name);
         const Endpoint *endpoint = key ? endpoint_find(container, key) : NULL;
-        bool led = endpoint && find_lead(container) == endpoint;
+        bool led = endpoint && endpoints_find_lead(container) == endpoint;
         ContainerNetwork *network;
         Endpoint *lead;
         int r = 0;
@@ -274,7 +273,7 @@ int endpoint_disconnect(Container *container, const char *name, Error *error) {
                 container_network_part(network, container->id);
         network_emit(container->engine, key, "disconnect", container);
         endpoint_drop(container, (size_t)(endpoint - container->endpoints));
-        lead = find_lead(container);
+        lead = endpoints_find_lead(container);
         if (led && lead && lead->up) {
                 const NetworkPlace place = {.ports = container->ports, .n_ports = container->n_ports};
 

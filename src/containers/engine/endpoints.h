@@ -15,3 +15,6 @@ void endpoints_leave(Container *container);
 /* `config`: Docker's endpoint object, or NULL. -EPERM: it is in that network, or cannot be. */
 int endpoint_connect(Container *container, const char *network, const json_t *config, Error *error);
 int endpoint_disconnect(Container *container, const char *network, Error *error);
+
+/* The one that the way out and the ports go by; NULL: none can be. */
+Endpoint *endpoints_find_lead(Container *container);

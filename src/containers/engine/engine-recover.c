@@ -9,6 +9,7 @@
 
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
+#include "containers/engine/network-care.h"
 #include "containers/engine/health.h"
 #include "containers/runtime/rootfs.h"
 #include "os/file.h"
@@ -177,6 +178,7 @@ int engine_recover(Engine *engine, Error *error) {
 void engine_end_recovery(Engine *engine) {
         if (engine->network)
                 container_network_sweep(engine->network);
+        network_care_start(engine);
         engine->recovered = true;
         map_foreach (&engine->by_id, entry) {
                 Container *container = entry->value;

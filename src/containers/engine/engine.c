@@ -126,6 +126,7 @@ static void close_now(Engine *engine) {
         bool runs = anything_runs(engine);
 
         engine->stopping = true;
+        engine->mender = mender_free(engine->mender);
         execs_close(engine);
         attach_close_all(&engine->sessions);
         map_foreach (&engine->by_id, entry)

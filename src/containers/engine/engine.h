@@ -10,6 +10,7 @@
 #include "containers/image/image-pull.h"
 #include "containers/image/image-store.h"
 #include "containers/network/cluster.h"
+#include "containers/network/mender.h"
 #include "containers/runtime/bundle.h"
 #include "os/cgroup.h"
 
@@ -52,6 +53,7 @@ struct Engine {
         ImageStore *images;
         ContainerNetwork *network; /* NULL with no_network */
         ClusterNetwork *cluster;   /* likewise */
+        Mender *mender;            /* likewise, and until the recovery has ended */
         BundleHost host;
         char *runtime, *runtime_name, *runtime_version, *init_program;
         char *hide; /* mount that the runtime must not see */

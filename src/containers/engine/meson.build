@@ -23,6 +23,7 @@ container_engine_sources = files(
   'links.c',
   'modify.c',
   'names.c',
+  'network-care.c',
   'network-ranges.c',
   'networks.c',
   'past-output.c',

@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "containers/network/cluster-rules.h"
 #include "containers/network/conntrack.h"
+#include "containers/network/network-mend.h"
 #include "containers/network/nft.h"
 #include "os/file.h"
 
@@ -148,6 +149,34 @@ static void on_rules_lost(void *userdata) {
 
         cluster_rules_deinit(&cluster->rules);
         repair(cluster);
+}
+
+/* The timer runs while a repair is due anyway. */
+void cluster_network_mend(ClusterNetwork *cluster, Mending *mending) {
+        const ClusterDocument *document = cluster_network_document(cluster);
+        char room[ADDRESS_TEXT];
+        const char *fault;
+
+        if (!document || uv_is_active((uv_handle_t *)&cluster->timer))
+                return;
+        fault = wireguard_find_fault(cluster->tunnel, document);
+        /* The kernel tells nobody of changes to WireGuard's key, port and peers. */
+        if (fault || (mending->is_thorough && wireguard_apply(cluster->tunnel, document, NULL) < 0))
+                repair(cluster);
+        if (cluster->trouble.text[0])
+                return;
+        if (fault)
+                mending_add(mending, 0, NULL, "%s", fault);
+        network_mend_setting(wireguard_link(cluster->tunnel), "forwarding", mending);
+        for (size_t i = 0; i < document->n_peers; i++) {
+                const char *address = cluster_address_format(document->peers[i].own, room);
+
+                if (!network_is_diverted(address, wireguard_link(cluster->tunnel)))
+                        continue;
+                if (wireguard_check_range(document, NULL) >= 0)
+                        network_report_diverted(mending, address, wireguard_link(cluster->tunnel));
+                return;
+        }
 }
 
 int cluster_network_check(ClusterNetwork *cluster, Error *error) {

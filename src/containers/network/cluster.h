@@ -4,6 +4,7 @@
  * containers join. Until a document arrives it has nothing in the kernel or on the disk. All of it stays when the engine ends.
  */
 #include "containers/network/cluster-document.h"
+#include "containers/network/mending.h"
 #include "containers/network/network.h"
 #include "containers/network/wireguard.h"
 
@@ -41,6 +42,9 @@ int cluster_network_clear(ClusterNetwork *cluster, Error *error);
 const ClusterDocument *cluster_network_document(const ClusterNetwork *cluster);
 ContainerNetwork *cluster_network_routed(const ClusterNetwork *cluster);
 const WireGuard *cluster_network_tunnel(const ClusterNetwork *cluster);
+
+/* Restores the tunnel, for mender.h. What fails there is left to cluster_network_check(). */
+void cluster_network_mend(ClusterNetwork *cluster, Mending *mending);
 
 /* Repairs the tunnel if it needs that. Fails with the reason why the network does not work as the document says. */
 int cluster_network_check(ClusterNetwork *cluster, Error *error);

@@ -15,6 +15,9 @@ container_network_sources = files(
   'echo.c',
   'firewall-plan.c',
   'firewall.c',
+  'mender.c',
+  'mending.c',
+  'network-mend.c',
   'network.c',
   'nft.c',
   'ports.c',
@@ -30,7 +33,7 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, jansson])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, jansson])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'wireguard-plan']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'mending', 'rules', 'subnet', 'subnet6', 'wireguard-plan']}]
 fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'cluster-document', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]

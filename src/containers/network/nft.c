@@ -146,14 +146,15 @@ static int on_chain(const struct nlmsghdr *header, void *userdata) {
         return string_list_take(tables, take_ptr(name)) < 0 ? MNL_CB_ERROR : MNL_CB_OK;
 }
 
-/* The kernel is asked directly. With 270 networks libnftables needs 0.3 s for "list chains", and 10 s for "list tables". */
-int nft_list_filtering_tables(StringList *tables) {
+/* Lists all objects of one type. `family` may be NFPROTO_UNSPEC. */
+static int dump(uint16_t type, uint8_t family, mnl_cb_t read, void *userdata) {
         const struct {
                 struct nlmsghdr header;
                 struct nfgenmsg all;
         } request = {.header = {.nlmsg_len = sizeof(request),
-                                .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN,
-                                .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
+                                .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | type,
+                                .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+                     .all.nfgen_family = family};
         _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
         _Alignas(struct nlmsghdr) char bytes[DUMP_MAX];
         int r = MNL_CB_OK;
@@ -163,7 +164,34 @@ int nft_list_filtering_tables(StringList *tables) {
         while (r > MNL_CB_STOP) {
                 const ssize_t n = recv(fd, bytes, sizeof(bytes), 0);
 
-                r = n < 0 ? MNL_CB_ERROR : mnl_cb_run(bytes, (size_t)n, 0, 0, on_chain, tables);
+                r = n < 0 ? MNL_CB_ERROR : mnl_cb_run(bytes, (size_t)n, 0, 0, read, userdata);
         }
         return r < 0 ? -errno : 0;
+}
+
+/* The kernel is asked directly. With 270 networks libnftables needs 0.3 s for "list chains", and 10 s for "list tables". */
+int nft_list_filtering_tables(StringList *tables) {
+        return dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, on_chain, tables);
+}
+
+typedef struct RuleCount {
+        const char *table;
+        int count;
+} RuleCount;
+
+static int on_rule(const struct nlmsghdr *header, void *userdata) {
+        const struct nlattr *attribute;
+        RuleCount *rules = userdata;
+
+        mnl_attr_for_each(attribute, header, sizeof(struct nfgenmsg)) rules->count +=
+                mnl_attr_get_type(attribute) == NFTA_RULE_TABLE &&
+                str_equals(mnl_attr_get_str(attribute), rules->table);
+        return MNL_CB_OK;
+}
+
+int nft_count_rules(const char *table) {
+        RuleCount rules = {.table = table};
+        const int r = dump(NFT_MSG_GETRULE, NFPROTO_IPV4, on_rule, &rules);
+
+        return r < 0 ? r : rules.count;
 }

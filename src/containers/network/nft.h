@@ -17,6 +17,9 @@ int nft_rewrite_table(const char *table, bool ipv6, const char *commands, Error 
  * NULL: nft refuses, for example because there is no such table. */
 json_t *nft_list(const char *command);
 
+/* The number of rules in that table of the family "ip". It asks the kernel directly, and is quick. */
+int nft_count_rules(const char *table);
+
 /* Adds the tables that have a chain at the input or forward hook of IPv4 or IPv6, each as "ip filter". -EINTR: the
  * rules have changed meanwhile. */
 int nft_list_filtering_tables(StringList *tables);

@@ -28,6 +28,7 @@ enum {
 };
 
 struct Resolver {
+        uint16_t udp_port, tcp_port;
         const ResolverNames *names;
         void *owner;
         int network_namespace;
@@ -306,6 +307,22 @@ static void on_caller(uv_stream_t *listener, int status) {
 
 /* ---- beginning and end ---- */
 
+enum { N_RULES = 3 };
+
+static int write_rules(const Resolver *resolver, Error *error) {
+        char rules[1024];
+
+        (void)snprintf(rules, sizeof(rules),
+                       "table ip " TABLE "\nflush table ip " TABLE "\ntable ip " TABLE " {\n"
+                       "  chain output {\n    type nat hook output priority -100; policy accept;\n"
+                       "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
+                       "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n"
+                       "  chain patience {\n    type filter hook output priority 0; policy accept;\n"
+                       "    ip saddr " RESOLVER_ADDRESS " icmp type destination-unreachable drop\n  }\n}\n",
+                       resolver->udp_port, resolver->tcp_port);
+        return nft_rewrite_table(TABLE, false, rules, error);
+}
+
 /* Runs in the container's namespace. Ports of the kernel's choice leave 53 to the container's own programs, and rules
  * lead there what is for port 53 of our address. While the engine restarts, a client hears nothing and asks again. If it
  * heard that the port is closed, it would give up at once. */
@@ -313,7 +330,6 @@ static int listen_inside(void *userdata, Error *error) {
         Resolver *resolver = userdata;
         struct sockaddr_in udp, tcp;
         int length = sizeof(udp), fd, r;
-        char rules[1024];
 
         (void)uv_ip4_addr(RESOLVER_ADDRESS, 0, &udp);
         tcp = udp;
@@ -327,15 +343,9 @@ static int listen_inside(void *userdata, Error *error) {
         /* In a user namespace this is refused, and the machine's default holds. */
         if (uv_fileno((uv_handle_t *)&resolver->socket, &fd) >= 0)
                 (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){BURST_BYTES}, sizeof(int));
-        (void)snprintf(rules, sizeof(rules),
-                       "table ip " TABLE "\nflush table ip " TABLE "\ntable ip " TABLE " {\n"
-                       "  chain output {\n    type nat hook output priority -100; policy accept;\n"
-                       "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
-                       "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n"
-                       "  chain patience {\n    type filter hook output priority 0; policy accept;\n"
-                       "    ip saddr " RESOLVER_ADDRESS " icmp type destination-unreachable drop\n  }\n}\n",
-                       ntohs(udp.sin_port), ntohs(tcp.sin_port));
-        return nft_rewrite_table(TABLE, false, rules, error);
+        resolver->udp_port = ntohs(udp.sin_port);
+        resolver->tcp_port = ntohs(tcp.sin_port);
+        return write_rules(resolver, error);
 }
 
 int resolver_new(uv_loop_t *loop, const char *network_namespace, const ResolverNames *names, void *owner,
@@ -396,4 +406,22 @@ static int forget_flows(void *userdata, Error *error) {
 /* A client that keeps its socket, as nginx does, would be led to the earlier port for as long as it keeps asking. */
 void resolver_take_over(const Resolver *resolver) {
         (void)net_namespace_run(resolver->network_namespace, forget_flows, NULL, NULL);
+}
+
+static int mend_inside(void *resolver, Error *error) {
+        const int count = nft_count_rules(TABLE);
+        LinkState loopback;
+        int r;
+
+        if (count < 0 || link_look("lo", &loopback) < 0 || (count >= N_RULES && loopback.is_up))
+                return 0;
+        r = link_set_up("lo", error) ?: write_rules(resolver, error);
+        if (r < 0)
+                return r;
+        (void)forget_flows(NULL, NULL);
+        return 1;
+}
+
+int resolver_mend(Resolver *resolver, Error *error) {
+        return net_namespace_run(resolver->network_namespace, mend_inside, resolver, error);
 }

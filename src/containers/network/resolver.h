@@ -27,5 +27,8 @@ Resolver *resolver_free(Resolver *resolver);
 
 void resolver_set_servers(Resolver *resolver, const DnsServers *servers);
 
+/* Restores the rules that lead to it, and the container's loopback link. 1: they needed that. */
+int resolver_mend(Resolver *resolver, Error *error);
+
 /* Leads the clients of an earlier resolver in this namespace to this one. It takes some milliseconds. */
 void resolver_take_over(const Resolver *resolver);

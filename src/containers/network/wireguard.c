@@ -63,6 +63,10 @@ const char *wireguard_key(const WireGuard *wireguard) {
         return wireguard->key;
 }
 
+const char *wireguard_link(const WireGuard *wireguard) {
+        return wireguard->link;
+}
+
 const char *wireguard_kind(const WireGuard *wireguard) {
         return wireguard->watch ? "wireguard-go" : "kernel";
 }
@@ -283,6 +287,21 @@ bool wireguard_is_routed(const WireGuard *wireguard, const ClusterDocument *docu
         return find_route(wireguard, range) && str_equals(range, document->range);
 }
 
+const char *wireguard_find_fault(const WireGuard *wireguard, const ClusterDocument *document) {
+        char own[ADDRESS_TEXT];
+        LinkState state;
+
+        if (link_look(wireguard->link, &state) < 0)
+                return "the tunnel was gone";
+        if (!state.is_up)
+                return "the tunnel was down";
+        if (state.mtu != document->mtu)
+                return "the tunnel had another MTU";
+        if (!link_has_address(wireguard->link, cluster_address_format(document->own, own)))
+                return "the tunnel had lost its address";
+        return wireguard_is_routed(wireguard, document) ? NULL : "the tunnel had lost its route";
+}
+
 int wireguard_apply(WireGuard *wireguard, const ClusterDocument *document, Error *error) {
         char range[SUBNET_TEXT];
         int r = load_key(wireguard, error);
@@ -297,10 +316,11 @@ int wireguard_apply(WireGuard *wireguard, const ClusterDocument *document, Error
                 return r;
         watch_program(wireguard);
         link_disable_ipv6(wireguard->link);
-        return link_set_mtu(wireguard->link, document->mtu, error)
-                       ?: link_set_up(wireguard->link, error)
+        /* The MTU comes last: a new wireguard-go sets one of its own, at some time before it first answers wg. */
+        return link_set_up(wireguard->link, error)
                        ?: set_route(wireguard, document, error)
-                       ?: set_peers(wireguard, document, error);
+                       ?: set_peers(wireguard, document, error)
+                       ?: link_set_mtu(wireguard->link, document->mtu, error);
 }
 
 void wireguard_remove(WireGuard *wireguard) {

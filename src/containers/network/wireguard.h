@@ -35,6 +35,12 @@ int wireguard_apply(WireGuard *wireguard, const ClusterDocument *document, Error
 /* Whether the link is there and up, with the route for the document's range. */
 bool wireguard_is_routed(const WireGuard *wireguard, const ClusterDocument *document);
 
+/* What differs from the document in the link, its address or its route, as in "the tunnel was down". NULL: nothing. */
+const char *wireguard_find_fault(const WireGuard *wireguard, const ClusterDocument *document);
+
+/* The name of the link. */
+const char *wireguard_link(const WireGuard *wireguard);
+
 /* -EADDRINUSE with `error`: the machine has a route or an address in the document's range that is not ours. */
 int wireguard_check_range(const ClusterDocument *document, Error *error);
 
