@@ -21,6 +21,8 @@
 /* WireGuard repeats a lost handshake after 5 to 5.33 s, and a machine waits for a silent peer for one second in each round. */
 enum { TUNNEL_ROUNDS = 6 };
 
+enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each */
+
 /* ---- the cluster ---- */
 
 static const char *const absences[] = {
@@ -111,6 +113,17 @@ static void add_tunnels(FleetClient *fleet, const json_t *machines, json_t *fact
                         return;
                 (void)json_object_update_new(json_object_get(facts, "tunnels"),
                                              fleet_ask_machines(fleet, "tunnel", cut_off));
+        }
+}
+
+/* An engine may be busy for a moment, or be restarting. */
+static void add_links(FleetClient *fleet, const json_t *machines, json_t *facts) {
+        (void)json_object_set_new(facts, "links", fleet_ask_machines(fleet, "links", machines));
+        for (unsigned round = 1; round < LINKS_ROUNDS; round++) {
+                json_auto_t *silent = report_list_silent_engines(facts);
+
+                (void)json_object_update_new(json_object_get(facts, "links"),
+                                             fleet_ask_machines(fleet, "links", silent));
         }
 }
 
@@ -205,6 +218,8 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                     ?: add_resource(&fleet, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;
+        if (probes & FACTS_TUNNELS) /* first, because the engines mend what they find */
+                add_links(&fleet, json_object_get(answer.json, "machines"), facts);
         if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
                 add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
         fleet.request_timeout = OVERVIEW_TIMEOUT;

@@ -1,4 +1,5 @@
-/* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
+/* What the report says of networks: what a machine's engine cannot restore, machines where the cluster network does not
+ * work, and pairs whose tunnel is blocked. */
 #include "base/buffer.h"
 #include "base/json.h"
 #include "status/judge.h"
@@ -103,11 +104,50 @@ static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
         return json_array_remove(machines, worst) == 0;
 }
 
+/* ---- the links of one machine ---- */
+
+json_t *report_list_silent_engines(const json_t *facts) {
+        json_auto_t *found = json_array();
+        const char *id;
+        json_t *links;
+
+        json_object_foreach (json_object_get(facts, "links"), id, links)
+                if (json_flag(links, "silent") &&
+                    json_array_append_new(found, json_pack("{s:s, s:b}", "id", id, "present", true)) < 0)
+                        return NULL;
+        return take_ptr(found);
+}
+
+static void judge_links(Judge *judge, const char *id, const json_t *links) {
+        const json_t *faults = json_object_get(links, "faults");
+        const MachineLabel name = machine_names_label(&judge->names, id);
+
+        if (json_flag(links, "silent"))
+                judge_add_problem(
+                        judge, "links", id,
+                        str_printf(
+                                "The container engine on %s does not answer, so its containers cannot look up names.",
+                                id),
+                        str_printf("Run \"systemctl restart faering-containers\" on %s. Its containers keep running.",
+                                   name.text));
+        else if (json_array_size(faults) > 0)
+                judge_add_problem(
+                        judge, "links", id,
+                        str_printf("The network of containers is disturbed on %s: %s.", id, json_item(faults, 0)),
+                        str_printf("End the cause on %s; the rest then heals by itself. \"journalctl -u "
+                                   "faering-containers\" there lists all that was found.",
+                                   name.text));
+}
+
 void judge_network(Judge *judge) {
         const json_t *network = json_object_get(judge->facts, "network"), *machine;
         json_auto_t *machines = json_copy(json_object_get(network, "machines"));
+        const char *id;
+        json_t *links;
         size_t i;
 
+        json_object_foreach (json_object_get(judge->facts, "links"), id, links)
+                judge_links(judge, id, links);
         if (json_int(network, "units") == 0)
                 return;
         if (*json_text(network, "problem") || json_int(network, "unreadable") > 0)

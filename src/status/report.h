@@ -33,6 +33,9 @@ json_t *report_list_machines(const json_t *facts);
 /* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
 json_t *report_list_cut_off(const json_t *facts);
 
+/* The machines whose container engine has not answered. NULL without memory. */
+json_t *report_list_silent_engines(const json_t *facts);
+
 /* Lists the machines that are on and have volumes, each with "id" and "present". NULL without memory. */
 json_t *report_list_homes(const json_t *facts);
 

@@ -272,6 +272,7 @@ static const Route routes[] = {
         {"/faering/v1", "names", .handle = fleet_names_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "network", .handle = fleet_network_handle},
         {"/faering/v1", "routes", .handle = fleet_routes_handle},
+        {"/faering/v1", "links", .handle = fleet_links_handle, .reads = true, .only = "GET"},
         {"/faering/v1", "tunnel", .handle = fleet_tunnel_state_handle, .reads = true},
         {"/faering/v1", "overview", .handle = fleet_overview_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "paths", .handle = fleet_paths_handle, .judges = true, .only = "POST", .is_single = true},

@@ -105,6 +105,7 @@ void fleet_states_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_discovery_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_events_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_links_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_logs_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_own_machines_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_rebalance_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -1,5 +1,5 @@
 #pragma once
-/* Answers a request for the log of a unit of this machine (docs/formats/fleet-applications.md). */
+/* Answers a request for the log of a unit of this machine (docs/formats/applications.md). */
 #include "fleet/api/api.h"
 
 typedef struct LogQuery {

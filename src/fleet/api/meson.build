@@ -19,6 +19,7 @@ fleet_api_sources = files(
         'json-fault.c',
   'json-shape.c',
   'instance-log.c',
+  'links.c',
   'log-answer.c',
   'logs.c',
   'machines.c',
