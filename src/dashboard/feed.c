@@ -155,6 +155,7 @@ static void take_survey(Feed *feed, Slice line) {
                 (void)json_object_set(facts, "usage", json_object_get(feed->facts, "usage"));
                 (void)json_object_set(facts, "writers", json_object_get(feed->facts, "writers"));
                 (void)json_object_set(facts, "tunnels", json_object_get(feed->facts, "tunnels"));
+                (void)json_object_set(facts, "links", json_object_get(feed->facts, "links"));
         }
         json_decref(feed->facts);
         feed->facts = take_ptr(facts);
