@@ -39,6 +39,9 @@ int report_add_names(const json_t *facts, const json_t *machines, MachineNames *
 /* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
 json_t *report_list_cut_off(const json_t *facts);
 
+/* The machines whose container engine has not answered. NULL without memory. */
+json_t *report_list_silent_engines(const json_t *facts);
+
 /* Lists the machines that are on and have volumes, each with "id" and "present". NULL without memory. */
 json_t *report_list_homes(const json_t *facts);
 

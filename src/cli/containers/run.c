@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "app/runner/container.h"
+#include "app/runner/unit-output.h"
 #include "base/json.h"
 #include "base/unit-clients.h"
 #include "cli/containers/spec.h"
@@ -271,6 +272,7 @@ static int create_from_file(ContainersGroup *group, int argc, char **argv, Conta
                 cli_complain(group->program, "--from needs --name, and takes no other option and no image");
                 return CONTAINERS_EXIT_ENGINE;
         }
+        unit_output_mark_remarks();
         if (docker_in_unit())
                 containers_await_restart(group, spec->from);
         return runner_prepare_container(group->docker, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
@@ -283,7 +285,9 @@ static int run_instance(ContainersGroup *group, const char *id) {
         int code;
 
         group->stops_container = true;
+        group->unit_output = unit_output_new(&group->docker->loop);
         code = containers_follow(group, id, true, false, NULL);
+        group->unit_output = unit_output_free(group->unit_output);
         if (group->was_stopped || (code == 0 && containers_was_stopped(group, id, begun))) {
                 (void)signal(SIGTERM, SIG_DFL);
                 (void)raise(SIGTERM);
