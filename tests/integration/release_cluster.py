@@ -69,6 +69,10 @@ def open_data(folder: Path) -> Iterator[Hosts]:
         subprocess.run(["tar", "-C", hosts.binds[REPOSITORY], "-xf", DATA / "offsite.tar.gz"], check=True)
         for host in hosts.hosts[:2]:
             subprocess.run(["tar", "-C", host.root, "--numeric-owner", "--xattrs", "--xattrs-include=*", "-xf", DATA / f"{host.name}.tar.gz"], check=True)
+            # The data has no journal, so 0.3.0 showed nothing of what applications wrote before the boot. Later releases would find it here.
+            for record in host.path("/var/lib/faering/containers/containers").glob("*/config.json"):
+                if '"faering.application"' in record.read_text():
+                    record.with_name("log").unlink()
             # The user of the store may have had another number there.
             host.write("/etc/tmpfiles.d/upgrade.conf", "Z /var/lib/faering/store - faering-store faering-store\n"
                                                        "z /etc/faering/cluster/machine-key.pem - - faering-store\n")
