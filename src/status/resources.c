@@ -57,8 +57,9 @@ static void judge_shortage(Judge *judge, const json_t *machine, const json_t *us
                 judge_add_note(judge, "%s", text);
         else
                 judge_add_problem(judge, "memory", name, take_ptr(text),
-                                  strdup("That may be why its units do not work. \"faering fleet top\" shows which "
-                                         "unit takes it, and mem_limit keeps a service within bounds."));
+                                  strdup("That may be why its units do not work. \"faering app top --sort memory\" "
+                                         "shows which service takes it, and \"faering fleet top\" which other unit. "
+                                         "mem_limit keeps a service within bounds."));
 }
 
 void judge_memory(Judge *judge) {
