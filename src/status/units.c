@@ -101,6 +101,23 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
                           describe(judge, trouble, is_current), is_current ? advise(trouble) : strdup(""));
 }
 
+/* systemd does not know of a pause, and health checks rest during one. */
+static void judge_pauses(Judge *judge) {
+        const json_t *unit;
+        const char *id;
+        json_t *usage;
+        size_t i;
+
+        json_object_foreach (json_object_get(judge->facts, "usage"), id, usage)
+                json_array_foreach (json_object_get(usage, "units"), i, unit)
+                        if (*json_text(unit, "paused"))
+                                judge_add_problem(
+                                        judge, "paused", json_text(unit, "unit"),
+                                        str_printf("The container of %s is paused on %s.", json_text(unit, "unit"), id),
+                                        str_printf("\"docker unpause %.12s\" on that machine lets it go on.",
+                                                   json_text(unit, "paused")));
+}
+
 /* ---- the order ---- */
 
 /* The names by which others can need these units: their own, and their templates'. */
@@ -147,6 +164,7 @@ void judge_units(Judge *judge) {
         const json_t *trouble;
         size_t before, i;
 
+        judge_pauses(judge);
         do {
                 json_auto_t *troubles = left;
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 from applications import Application, prepare, service
+from copies import Site, Stall
 from fleets import wait_for
 from machines import Machines
 
@@ -161,6 +162,28 @@ def test_a_setup_may_end_but_a_server_may_not(one: Machines) -> None:
         for problem in problems(one):
             follow(one, problem)
         assert app.states() == {"setup.1": "done", "server.1": "running", "db.1": "running"} and not problems(one)
+
+
+def test_a_pause_by_hand_is_a_problem_until_its_advice_is_followed(one: Machines) -> None:
+    with Application(one, "still", {"web": service()}) as app:
+        app.deploy()
+        one.sh("m1", "docker pause still.web.1")
+        [problem] = problems(one)
+        assert (problem["kind"], problem["text"]) == ("paused", "The container of still-web@1.service is paused on m1.")
+        assert json.loads(one.sh("m1", "faering app top still --json"))[0]["why"] == "paused"
+        follow(one, problem)
+        assert not problems(one)
+
+
+def test_the_pause_of_a_copy_is_no_problem(one: Machines) -> None:
+    site = Site(one)
+    with Application(one, "kept", {"db": service("while :; do date >>/data/file; sleep 0.01; done", volumes=["data:/data"])}, volumes={"data": None}) as app:
+        app.deploy("--copy-pause", "1min", "--copy-every", "1d")
+        wait_for("it has its first copy", lambda: site.copies("kept_data"))
+        with Stall(site, "m1", '"send"', "paused") as stall, site.running("volume copy kept_data"):
+            stall.wait()
+            assert not problems(one)
+            assert one.sh("m1", "docker inspect -f '{{.State.Paused}}' kept.db.1") == "true\n"
 
 
 def test_a_program_that_ends_in_order_to_be_restarted_is_well(one: Machines) -> None:

@@ -90,9 +90,13 @@ static int look(Top *top) {
 
 /* ---- rows ---- */
 
+static const json_t *find_unit(const json_t *answer, const json_t *unit) {
+        return json_find(json_object_get(answer, "units"), "unit", json_text(unit, "name"));
+}
+
 /* Release 0.3.0 gives only the sum of a unit and its containers. NULL: no container was found. */
 static const json_t *find_usage(const json_t *answer, const json_t *unit) {
-        const json_t *whole = json_find(json_object_get(answer, "units"), "unit", json_text(unit, "name"));
+        const json_t *whole = find_unit(answer, unit);
 
         if (json_int(whole, "containers") == 0)
                 return NULL;
@@ -116,6 +120,8 @@ static const char *find_note(const Top *top, const json_t *unit, const json_t *u
                 return json_text(top->failures, machine_of(unit));
         if (!str_equals(json_text(unit, "condition"), "running"))
                 return json_text(unit, "condition");
+        if (json_object_get(find_unit(json_object_get(top->now, machine_of(unit)), unit), "paused"))
+                return "paused";
         if (!usage)
                 return "the container engine of its machine reports no container";
         if (json_object_get(usage, "containers"))

@@ -96,8 +96,19 @@ int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober) {
 }
 
 void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec now) {
+        const Usec linger = 5 * USEC_PER_SEC; /* an engine's answer from the time of the pause may still be under way */
+        AgentUnit *own = agent_unit(agent, unit);
+
+        if (own)
+                own->copied_until = suspended ? USEC_INFINITY : now + linger;
         if (agent->health)
                 health_suspend(agent->health, unit, suspended, now);
+}
+
+bool agent_is_copying(Agent *agent, const char *name, Usec now) {
+        const AgentUnit *unit = agent_unit(agent, name);
+
+        return unit && now < unit->copied_until;
 }
 
 void agent_disable_health(Agent *agent) {

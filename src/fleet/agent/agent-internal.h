@@ -65,6 +65,7 @@ typedef struct AgentUnit {
         bool illness_recorded; /* there is an event since its check last passed */
         HealthState health;
         char *health_text;    /* why it is not well, or NULL */
+        Usec copied_until;    /* before this time, a copy explains that its containers are paused */
         StringList volumes;   /* of the text that was loaded, which the store may no longer have */
         Attempt *attempt;     /* NULL: it uses no containers, or is not started */
         UnitFiles *files;     /* NULL: its load does not wait for bundles */

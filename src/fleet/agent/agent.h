@@ -45,6 +45,9 @@ int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober);
 /* The unit's check rests while a copy has paused it. */
 void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec now);
 
+/* Whether a copy pauses the unit, or has done so a moment ago. */
+bool agent_is_copying(Agent *agent, const char *name, Usec now);
+
 /* Cancels those under way: no more are begun. */
 void agent_disable_health(Agent *agent);
 

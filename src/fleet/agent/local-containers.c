@@ -95,6 +95,7 @@ static void read_inspection(UnitContainer *container, const json_t *answer) {
         json_int_t pid = json_int(state, "Pid");
 
         container->phase = json_flag(state, "Running") ? CONTAINER_RUNS : CONTAINER_STOPPED;
+        container->is_paused = json_flag(state, "Paused");
         container->pid = pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
         (void)snprintf(container->id, sizeof(container->id), "%s", json_text(answer, "Id"));
 }

@@ -19,6 +19,7 @@ typedef struct UnitContainer {
         char image[CONTAINER_IMAGE_SIZE]; /* as its client names it; may be empty */
         char id[CONTAINER_ID_SIZE];       /* may be empty */
         pid_t pid;                        /* of its first process; 0: not known */
+        bool is_paused;
 } UnitContainer;
 
 typedef struct AgentMachine AgentMachine;

@@ -17,6 +17,7 @@ typedef struct SurveyUnit {
         UnitUsage usage;
         UnitUsage inside; /* of its containers alone, and without their cached files, as "docker stats" counts */
         size_t containers;
+        char paused[CONTAINER_ID_SIZE]; /* one of them that somebody has paused; empty: none */
         ContainerLook *look; /* under way */
 } SurveyUnit;
 
@@ -60,6 +61,8 @@ static void write_unit(JsonWriter *json, const SurveyUnit *unit) {
         json_field_string(json, "unit", unit->name);
         json_field_string(json, "active", unit->active);
         write_usage(json, &unit->usage);
+        if (*unit->paused)
+                json_field_string(json, "paused", unit->paused);
         if (unit->containers > 0) {
                 json_field_u64(json, "containers", unit->containers);
                 json_field_object(json, "container");
@@ -188,6 +191,8 @@ static void on_containers(void *userdata, const UnitContainer *containers, size_
                 bool counted = false;
                 UnitUsage usage;
 
+                if (containers[i].is_paused && !agent_is_copying(unit->survey->api->agent, unit->name, clock_monotonic()))
+                        memcpy(unit->paused, containers[i].id, sizeof(unit->paused));
                 for (size_t k = 0; k < i; k++)
                         counted |= containers[k].pid == containers[i].pid;
                 if (counted || containers[i].pid == 0 ||
