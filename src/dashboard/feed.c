@@ -151,12 +151,9 @@ static void take_survey(Feed *feed, Slice line) {
         for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
                 (void)json_object_set(facts, resources[i].fact, json_object_get(feed->facts, resources[i].fact));
         (void)json_object_set(facts, "versions", json_object_get(feed->facts, "versions"));
-        if (!json_object_get(facts, "usage") && has_majority) {
-                (void)json_object_set(facts, "usage", json_object_get(feed->facts, "usage"));
-                (void)json_object_set(facts, "writers", json_object_get(feed->facts, "writers"));
-                (void)json_object_set(facts, "tunnels", json_object_get(feed->facts, "tunnels"));
-                (void)json_object_set(facts, "links", json_object_get(feed->facts, "links"));
-        }
+        if (!json_object_get(facts, "usage") && has_majority)
+                for (const char *const *name = facts_of_probes; *name; name++)
+                        (void)json_object_set(facts, *name, json_object_get(feed->facts, *name));
         json_decref(feed->facts);
         feed->facts = take_ptr(facts);
         feed->is_surveyed = true;

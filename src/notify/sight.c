@@ -10,11 +10,15 @@ const NotifyTopic notify_topics[] = {
         {"majority", "", "", " has no majority", " had no majority"},
         {"machine", "machine-down daemon", "", " is down", " was down"},
         {"disk", "disk-full", "A disk of ", " is nearly full", " was nearly full"},
+        {"memory", "memory", "", " is short of memory", " was short of memory"},
+        {"network", "network tunnel links", "The network of containers on ", " is disturbed", " was disturbed"},
+        {"entrance", "entrance", "The entrance", " needs attention", " needed attention"},
         {"backup", "backup", "The backup", " needs attention", " needed attention"},
         {"offsite", "offsite", "Off-site saving", " needs attention", " needed attention"},
         {"certificate", "certificate", "The certificate of ", " needs attention", " needed attention"},
         {"copy", "copy", "The copy of ", " needs attention", " needed attention"},
-        {"unit", "failed ended unhealthy unplaced waiting", "", " does not work", " did not work"},
+        {"image", "image", "An image of ", " needs attention", " needed attention"},
+        {"unit", "failed ended unhealthy paused unplaced waiting", "", " does not work", " did not work"},
         {0},
 };
 
@@ -59,6 +63,15 @@ static const char *identify(const Looking *looking, const char *name) {
         return name;
 }
 
+/* The problems of networks have a machine's ID as their subject, or none. */
+static const char *name_of(const Looking *looking, const char *id) {
+        const json_t *machine = json_find(json_object_get(looking->report, "machines"), "id", id);
+
+        if (!*id)
+                return "all machines";
+        return machine ? json_text(machine, "name") : id;
+}
+
 /* A machine that reboots for an update is away, and so are the units that cannot run elsewhere. */
 static bool is_planned(const Looking *looking, const char *kind, const char *id) {
         const json_t *machine;
@@ -66,7 +79,7 @@ static bool is_planned(const Looking *looking, const char *kind, const char *id)
 
         json_array_foreach (fact(looking, "fleet", "machines"), i, machine)
                 if (json_flag(machine, "rebooting") &&
-                    (is_among("unplaced waiting copy", kind) ||
+                    (is_among("unplaced waiting copy image entrance", kind) ||
                      (is_among("machine-down daemon", kind) && str_equals(json_text(machine, "id"), id))))
                         return true;
         return false;
@@ -76,11 +89,13 @@ static void add_problem(Looking *looking, const NotifyTopic *topic, const json_t
         const char *kind = json_text(problem, "kind"), *subject = json_text(problem, "subject"), *id;
         _cleanup_free_ char *key = NULL;
 
-        if (is_among("backup offsite", kind)) /* it stays one problem, whichever machine has tried last */
+        if (is_among("backup offsite entrance", kind)) /* it stays one problem, whichever machine has tried last */
                 subject = "";
         if (str_equals(kind, "daemon") && str_equals(subject, "fleet"))
                 subject = looking->machine;
-        id = is_among("machine disk", topic->name) ? identify(looking, subject) : subject;
+        id = is_among("machine disk memory", topic->name) ? identify(looking, subject) : subject;
+        if (str_equals(topic->name, "network"))
+                subject = name_of(looking, id);
         if (*json_text(problem, "part")) /* a lasting failure to prune must not hide a new failure to save */
                 id = json_text(problem, "part");
         key = str_printf("%s/%s", topic->name, id);
@@ -112,13 +127,23 @@ static void find_unknown(Looking *looking) {
                 add_unknown(looking, "copy", NULL);
         if (!fact(looking, "entrance", "certificates") || fact(looking, "entrance", "problem"))
                 add_unknown(looking, "certificate", NULL);
+        if (!json_object_get(looking->facts, "entrance"))
+                add_unknown(looking, "entrance", NULL);
+        if (json_flag(looking->facts, "applicationsUnknown"))
+                add_unknown(looking, "image", NULL);
         if (json_object_get(looking->facts, "backupTrouble"))
                 add_unknown(looking, "backup", NULL);
         if (fact(looking, "offsite", "unread"))
                 add_unknown(looking, "offsite", NULL);
-        json_array_foreach (json_object_get(looking->report, "machines"), i, item)
-                if (is_among("down unknown no-fleet", json_text(item, "state")))
-                        add_unknown(looking, "disk", identify(looking, json_text(item, "name")));
+        json_array_foreach (json_object_get(looking->report, "machines"), i, item) {
+                const char *id = identify(looking, json_text(item, "name"));
+
+                if (!is_among("down unknown no-fleet", json_text(item, "state")))
+                        continue;
+                add_unknown(looking, "disk", id);
+                add_unknown(looking, "memory", id);
+                add_unknown(looking, "network", id);
+        }
         json_array_foreach (fact(looking, "volumes", "volumes"), i, item)
                 if (!json_flag(item, "present"))
                         add_unknown(looking, "copy", json_text(item, "name"));

@@ -71,6 +71,25 @@ static void test_hidden_facts_are_unknown(void **state) {
         assert_false(notify_sight_knows(sight, "later-topic/a"));
 }
 
+static void test_networks_are_told_by_the_name_of_their_machine(void **state) {
+        json_auto_t *facts = parse("{'entrance':{}}");
+        json_auto_t *report =
+                parse("{'unitsCurrent':true,'machines':[{'name':'m1','id':'1'},{'name':'m2','id':'2','state':'down'}],"
+                      "'problems':[{'kind':'links','subject':'1'},{'kind':'tunnel','subject':'1'},{'kind':'network'},"
+                      "{'kind':'entrance','subject':'m1'},{'kind':'memory','subject':'m1'}]}");
+        json_auto_t *sight = notify_sight_of_cluster(facts, report, "m1");
+        _cleanup_buffer_ Buffer found = BUFFER_INIT;
+        const char *key;
+        json_t *problem;
+
+        (void)state;
+        json_object_foreach (json_object_get(sight, "problems"), key, problem)
+                (void)buffer_printf(&found, "%s=%s;", key, json_text(problem, "subject"));
+        assert_string_equal(text_of(&found), "network/1=m1;network/=all machines;entrance/=;memory/1=m1;");
+        assert_true(notify_sight_knows(sight, "network/1") && notify_sight_knows(sight, "entrance/"));
+        assert_false(notify_sight_knows(sight, "network/2") || notify_sight_knows(sight, "memory/2"));
+}
+
 static void test_old_facts_begin_and_end_nothing(void **state) {
         json_auto_t *sight = look("{}", false);
 
@@ -84,6 +103,7 @@ int main(void) {
                 cmocka_unit_test(test_reboot_explains_only_its_own_problems),
                 cmocka_unit_test(test_each_part_of_offsite_is_a_problem_of_its_own),
                 cmocka_unit_test(test_hidden_facts_are_unknown),
+                cmocka_unit_test(test_networks_are_told_by_the_name_of_their_machine),
                 cmocka_unit_test(test_old_facts_begin_and_end_nothing),
         };
 

@@ -23,6 +23,8 @@ enum { TUNNEL_ROUNDS = 6 };
 
 enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each */
 
+const char *const facts_of_probes[] = {"usage", "writers", "tunnels", "links", NULL};
+
 /* ---- the cluster ---- */
 
 static const char *const absences[] = {

@@ -11,6 +11,9 @@ typedef enum FactsProbes {
         FACTS_ALL = FACTS_USAGE | FACTS_TUNNELS,
 } FactsProbes;
 
+/* The names of the facts that FACTS_ALL adds. NULL ends them. */
+extern const char *const facts_of_probes[];
+
 /*
  * `host` is of daemons_look(), or NULL with a context. The result is the caller's. A part that does not answer is a fact, too.
  * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.

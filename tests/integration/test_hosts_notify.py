@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 from fleets import wait_for
-from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
+from hosts import SWITCH_ADDRESS, Host, Hosts, import_image, needs_hosts
 from receivers import RULES, SECONDS, SECRET, Receiver, alerts, program, receiving
 from test_hosts_cluster import roles
 from test_hosts_safety import invitation
@@ -96,6 +96,23 @@ def test_each_condition_begins_and_ends(hosts: Hosts, receiver: Receiver) -> Non
         receiver.wait("over", *condition)
         assert len(receiver.about("problems", *condition)) == 1
     wait_alerts(two)
+
+
+@pytest.mark.full
+def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receiver) -> None:
+    one, two, _ = hosts
+    conditions = [("network", "h2"), ("unit", "still.service"), ("entrance", "")]
+    import_image(two)
+    start(one, "still", "[Service]\nExecStart=docker run --rm --init --name still bb sleep 1d\n[X-Fleet]\nMachineName=h2\nPublish=still.test 8000\n")
+    wait_for("it runs", lambda: two.run("docker", "exec", "still", "echo").returncode == 0, seconds=SECONDS)
+    wait_for("the entrance has a unit", lambda: one.run("faering", "fleet", "stop", "faering-entrance").returncode == 0, seconds=SECONDS)
+    two.sh("docker pause still; ip rule add to 172.16.0.0/12 prohibit")
+    for condition in conditions:
+        receiver.wait("problems", *condition)
+    two.sh("docker unpause still; ip rule del to 172.16.0.0/12 prohibit; faering fleet start faering-entrance; faering fleet destroy still")
+    for condition in conditions:
+        receiver.wait("over", *condition)
+        assert len(receiver.about("problems", *condition)) == 1
 
 
 @pytest.mark.variant

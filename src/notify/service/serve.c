@@ -43,7 +43,8 @@ typedef struct Server {
         int64_t majority_since, majority_seen;
         int64_t renewed; /* 0: this voter is not the sender */
         int64_t last_look, next_look;
-        bool has_glimpsed; /* the last look had failures that may have ended already */
+        int64_t next_probe; /* a look before this time does not ask each machine */
+        bool has_glimpsed;  /* the last look had failures that may have ended already */
         int64_t blind_since, yielded, vacant_since;
 } Server;
 
@@ -120,10 +121,24 @@ static int yield_if_unfit(Server *server, Error *error) {
 
 /* ---- the sender's work ---- */
 
+/* Whether the report has a problem that only the machines' own answers have shown. */
+static bool owes_to_probes(json_t *facts, const json_t *report) {
+        json_auto_t *fewer = json_copy(facts), *other = NULL;
+
+        for (const char *const *name = facts_of_probes; *name; name++)
+                (void)json_object_del(fewer, *name);
+        other = fewer ? report_make(fewer) : NULL;
+        return json_array_size(json_object_get(other, "problems")) <
+               json_array_size(json_object_get(report, "problems"));
+}
+
+/* Probes take seconds. So they come once a minute, and with each look for as long as they find something. */
 static int see_cluster(Server *server, json_t **ret, Error *error) {
         json_auto_t *host = json_pack("{s:{s:b, s:b}}", "fleet", "answers", true, "wanted", true);
         json_auto_t *failures = wake_take_change(), *facts = NULL, *report = NULL;
-        const int r = host ? facts_gather(host, 0, &facts, error) : -ENOMEM;
+        const int64_t began = uptime();
+        const FactsProbes probes = began >= server->next_probe ? FACTS_ALL : 0;
+        const int r = host ? facts_gather(host, probes, &facts, error) : -ENOMEM;
         const char *unit;
         json_t *trouble;
 
@@ -134,6 +149,8 @@ static int see_cluster(Server *server, json_t **ret, Error *error) {
         json_object_foreach (failures, unit, trouble)
                 (void)json_array_append(json_object_get(json_object_get(facts, "fleet"), "troubles"), trouble);
         report = report_make(facts);
+        if (probes && !owes_to_probes(facts, report))
+                server->next_probe = began + LOOK_SEC;
         server->blind_since = json_flag(report, "unitsCurrent") ? 0 : server->blind_since ?: uptime();
         *ret = report ? notify_sight_of_cluster(facts, report, server->name) : NULL;
         return *ret ? 0 : -ENOMEM;
@@ -188,6 +205,8 @@ static int look_at_cluster(Server *server, Error *error) {
         if (r < 0)
                 return r;
         server->next_look = uptime() + min_of(next - notify_now(), (int64_t)LOOK_SEC);
+        if (server->next_probe > uptime())
+                server->next_look = min_of(server->next_look, server->next_probe);
         json_object_foreach (json_object_get(server->store.records, "ledgers"), id, ledger)
                 if (notify_records_is_orphan(server->store.records, id))
                         (void)system_clear(server->store.system, STORE_HERE, key_in(NOTIFY_LEDGERS, id).text, NULL);
