@@ -14,6 +14,14 @@ from watchers import Daemons
 # After this time `faering status` must show a fault. Fleet notices a lost machine after 8 s.
 NOTICE_SECONDS = 15
 SHOWN_EVERYWHERE = ("plug", "reboot", "pause", "cut", "deaf", "mute")
+# What another program may do to the links of the cluster network. Each is tried for all of them.
+MEDDLINGS = {
+    "tunnel": 'case $link in *-wg*) ip link set $link down; ip link set $link up;; esac',
+    "routes": "ip route flush dev $link",
+    "links": "ip link del $link",
+    "forwarding": "echo 0 >/proc/sys/net/ipv4/conf/$link/forwarding",
+    "rules": "nft flush ruleset",
+}
 
 
 class Faults:
@@ -190,6 +198,15 @@ class Faults:
     def lossy(self, name: str) -> contextlib.AbstractContextManager[bool]:
         """A quarter of its packets are lost."""
         return self.filtered(*(f"ip {end} {self.cluster.addresses[name]} numgen random mod 4 == 0 drop" for end in ("saddr", "daddr")))
+
+    @contextlib.contextmanager
+    def meddle(self, name: str, what: str) -> Iterator[bool]:
+        """Nothing undoes it but the machine's engine. The command waits in a thread, since the machine may be paused."""
+        script = f"for link in $(ip -o link | grep -o 'faering-[cw][0-9a-z]*'); do {MEDDLINGS[what]} || true; done"
+        with ThreadPoolExecutor(1) as thread:
+            meddling = thread.submit(self.cluster.run, name, script, 120)
+            yield True
+            meddling.result()
 
     # ---- the disk ----
 

@@ -7,11 +7,12 @@ from projects import APPLICATIONS, BREAKAGES
 
 CHANGES = ("deploy", "broken", "interrupt", "rollback", "scale", "restart", "remove")
 TRANSFERS = ("copy", "move", "cancel", "rewind", "recover", "drain")
-FAULTS = ("plug", "blackout", "reboot", "pause", "kill", "stop", "stall", "cut", "deaf", "mute", "link", "lossy", "fill")
+FAULTS = ("plug", "blackout", "reboot", "pause", "kill", "stop", "stall", "cut", "deaf", "mute", "link", "lossy", "meddle", "fill")
 OTHERS = ("check", "wait")
 # A kind that is named more often is drawn more often.
 LIKELY = {"deploy": 3, "move": 2, "plug": 3, "kill": 3, "stop": 2, "stall": 2}
 DAEMONS = ("containers", "containers", "fleet", "store")
+MEDDLINGS = ("tunnel", "routes", "links", "forwarding", "rules")
 HELPERS = ("faering-shim", "haproxy", "wireguard-go", "faering-copy")
 
 
@@ -90,6 +91,8 @@ class Dice:
             options["what"] = pick(DAEMONS + (DAEMONS + HELPERS if kind == "kill" else ()))
         if kind == "kill":
             options["hold"] = pick(["0", "0", "12"])
+        if kind == "meddle":
+            options["what"] = pick(MEDDLINGS)
         if kind == "blackout":
             options = {"hold": "1", "after": options["after"]}
         return Action(kind, options)
