@@ -220,7 +220,8 @@ static int prune(Server *server, json_t *note, Error *error) {
         json_auto_t *snapshots = NULL;
         const json_int_t now = offsite_now();
         int r = restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), &snapshots, error)
-                        ?: snapshots_expired(snapshots, now, json_int(offsite->settings, "keep"), &ids);
+                        ?: snapshots_expired(snapshots, now, json_int(offsite->settings, "keep"),
+                                             json_int(offsite->settings, "every"), &ids);
 
         if (r < 0)
                 return r;

@@ -170,10 +170,34 @@ json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *na
 
 /* ---- keeping ---- */
 
+/*
+ * Returns the time that lies `span` before `now`, as far as the snapshots bear that out. A gap between two of them counts as
+ * one `step` at most, since a clock that has jumped leaves the same gap as a cluster that was off. The span gets one step
+ * more, so that a jump takes nothing from it.
+ */
+static int64_t reach_back(const json_t *snapshots, int64_t now, int64_t span, int64_t step) {
+        int64_t left = span + step, later = now;
+        const json_t *snapshot;
+        size_t i;
+
+        json_array_foreach (snapshots, i, snapshot) {
+                const int64_t gap = min_of(later - time_of(snapshot), step);
+
+                if (gap < 0) /* it is dated in the future */
+                        continue;
+                if (gap > left)
+                        return later - left;
+                left -= gap;
+                later = time_of(snapshot);
+        }
+        return 0;
+}
+
 typedef struct Keeping {
         const json_t *snapshots;
-        int64_t now, keep;
-        json_t *kept; /* ID → true */
+        int64_t now;
+        int64_t hourly, daily; /* since when the last snapshot of each hour stays, and that of each day */
+        json_t *kept;          /* ID → true */
 } Keeping;
 
 static int keep_one(Keeping *keeping, const json_t *snapshot) {
@@ -186,22 +210,26 @@ static int keep_series(Keeping *keeping, const char *kind, const char *name) {
         size_t count = 0, i;
 
         json_array_foreach (keeping->snapshots, i, snapshot) {
-                const int64_t at = time_of(snapshot), age = keeping->now - at;
+                const int64_t at = time_of(snapshot);
 
                 if (!matches(snapshot, kind, name))
                         continue;
-                if ((count++ < NEWEST_KEPT || (age <= DAY && at / HOUR != later / HOUR) ||
-                     (age <= keeping->keep && at / DAY != later / DAY)) &&
+                /* One from the future stays, as this clock may be the wrong one, but it takes no other's place. */
+                if ((at > keeping->now || count++ < NEWEST_KEPT ||
+                     (at >= keeping->hourly && at / HOUR != later / HOUR) ||
+                     (at >= keeping->daily && at / DAY != later / DAY)) &&
                     keep_one(keeping, snapshot) < 0)
                         return -ENOMEM;
-                later = at;
+                if (at <= keeping->now)
+                        later = at;
         }
         return 0;
 }
 
-int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids) {
+int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, int64_t every, StringList *ids) {
         json_auto_t *kept = json_object(), *volumes = json_object();
-        Keeping keeping = {snapshots, now, keep, kept};
+        Keeping keeping = {snapshots, now, reach_back(snapshots, now, DAY, max_of(every, (int64_t)HOUR)),
+                           reach_back(snapshots, now, keep, max_of(every, (int64_t)DAY)), kept};
         const json_t *snapshot;
         const char *name;
         size_t i;
@@ -213,6 +241,7 @@ int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, String
                 if (keep_series(&keeping, "copy", name) < 0)
                         return -ENOMEM;
         if (keep_series(&keeping, "backup", NULL) < 0 ||
+            keep_one(&keeping, snapshots_find(snapshots, "images", NULL, now)) < 0 ||
             keep_one(&keeping, snapshots_find(snapshots, "images", NULL, INT64_MAX)) < 0)
                 return -ENOMEM;
         json_array_foreach (snapshots, i, snapshot)
@@ -228,13 +257,14 @@ int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, String
         return 0;
 }
 
-void snapshots_spare(const json_t *snapshots, int64_t since, StringList *ids) {
+void snapshots_spare(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids) {
+        const int64_t since = reach_back(snapshots, now, keep, DAY);
         size_t length = 0;
 
         for (size_t i = 0; i < ids->length; i++) {
                 char *id = take_ptr(ids->items[i]);
 
-                if (time_of(json_find(snapshots, "id", id)) > since)
+                if (time_of(json_find(snapshots, "id", id)) >= since)
                         free(id);
                 else
                         ids->items[length++] = id;

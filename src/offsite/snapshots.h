@@ -34,11 +34,13 @@ json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *na
 /*
  * Appends the IDs of the snapshots that are no longer kept. Of the backup and of each volume, these stay: the newest three,
  * the last of each hour for a day, and the last of each day for `keep` seconds. Images stay with their backups. -ENOMEM.
+ *
+ * `now` may be wrong, so ages go by the snapshots, of which one is expected `every` seconds.
  */
-int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids);
+int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, int64_t every, StringList *ids);
 
-/* Takes the snapshots after the time `since` out of `ids`. */
-void snapshots_spare(const json_t *snapshots, int64_t since, StringList *ids);
+/* Takes the snapshots of the last `keep` seconds out of `ids`. It measures that time in the same way. */
+void snapshots_spare(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids);
 
 /* Whether the ID of a copy is fit to be the name of a directory. */
 bool snapshot_copy_is_valid(const char *id);

@@ -107,10 +107,11 @@ static void expect_expired(const json_t *listed, int64_t now, const char *wanted
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        assert_int_equal(snapshots_expired(snapshots, now, 7 * (int64_t)DAY, &ids), 0);
+        assert_int_equal(snapshots_expired(snapshots, now, 7 * (int64_t)DAY, HOUR, &ids), 0);
         string_list_sort(&ids);
         for (size_t i = 0; i < ids.length; i++)
-                (void)buffer_printf(&text, "%s%ld", i > 0 ? " " : "", strtol(ids.items[i], NULL, 10));
+                if (!json_object_get(json_object_get(json_find(snapshots, "id", ids.items[i]), "volumes"), "witness"))
+                        (void)buffer_printf(&text, "%s%ld", i > 0 ? " " : "", strtol(ids.items[i], NULL, 10));
         assert_string_equal(text_of(&text), wanted);
 }
 
@@ -130,6 +131,12 @@ static void test_a_snapshot_is_found_by_its_volume_and_time(void **state) {
         assert_false(snapshot_copy_is_valid("..") || snapshot_copy_is_valid("a/b") || snapshot_copy_is_valid(""));
 }
 
+/* Another volume shows that time has passed: it has a copy of each hour for two days, and of each day before. */
+static void pass_time(json_t *listed) {
+        for (int64_t age = 20 * DAY; age > 0; age -= age > 2 * DAY ? DAY : HOUR)
+                save(listed, "copy", NOW - age, "witness", NULL);
+}
+
 static void test_hours_are_kept_for_a_day_and_days_for_the_set_time(void **state) {
         static const int64_t ages[] = {9 * DAY, 3 * DAY + HOUR, 3 * DAY, 2 * HOUR + 2, 2 * HOUR + 1, 4, 3, 2, 1};
         json_auto_t *listed = json_array();
@@ -137,8 +144,55 @@ static void test_hours_are_kept_for_a_day_and_days_for_the_set_time(void **state
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(ages); i++)
                 save(listed, "backup", NOW - ages[i], "", NULL);
+        pass_time(listed);
         expect_expired(listed, NOW, "0 1 3 5");
-        expect_expired(listed, NOW + 1000 * DAY, "0 1 2 3 4 5"); /* the newest three outlast a wrong clock */
+}
+
+/* Backups of each hour for a day and of each day for a week: all that the rules keep at NOW. */
+static json_t *full_history(void) {
+        json_t *listed = json_array();
+
+        for (int64_t age = 7 * DAY; age >= 0; age -= age > DAY ? DAY : HOUR)
+                save(listed, "backup", NOW - age, "", NULL);
+        return listed;
+}
+
+static void test_a_wrong_clock_costs_no_history(void **state) {
+        static const int64_t jumps[] = {2 * HOUR, DAY, 3 * DAY, 8 * DAY, 1000 * DAY, -2 * DAY, -1000 * DAY};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(jumps); i++) {
+                json_auto_t *listed = full_history();
+
+                expect_expired(listed, NOW + jumps[i], "");
+                save(listed, "backup", NOW + jumps[i], "", NULL);
+                expect_expired(listed, NOW + jumps[i], "");
+        }
+}
+
+static void test_snapshots_from_the_future_take_no_place(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        for (int i = 4; i > 0; i--)
+                save(listed, "backup", NOW - i, "", NULL);
+        save(listed, "images", NOW - 1, "present", NULL);
+        for (int i = 1; i <= 4; i++)
+                save(listed, "backup", NOW + 600 + i, "", NULL);
+        save(listed, "images", NOW + DAY, "future", NULL);
+        expect_expired(listed, NOW, "0");
+}
+
+static void test_rare_runs_expire_by_their_own_interval(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+        _cleanup_string_list_ StringList ids = {0};
+
+        (void)state;
+        for (int weeks = 9; weeks >= 0; weeks--)
+                save(listed, "backup", NOW - weeks * 7 * DAY, "", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(snapshots_expired(snapshots, NOW, 30 * (int64_t)DAY, 7 * (int64_t)DAY, &ids), 0);
+        assert_int_equal(ids.length, 4);
 }
 
 static void test_a_copy_stays_for_each_of_its_volumes(void **state) {
@@ -149,6 +203,7 @@ static void test_a_copy_stays_for_each_of_its_volumes(void **state) {
         save(listed, "copy", NOW - 98 * DAY, "db", "dropped");
         for (int i = 3; i > 0; i--)
                 save(listed, "copy", NOW - i, "db", "added");
+        pass_time(listed);
         expect_expired(listed, NOW, "0");
 }
 
@@ -162,6 +217,7 @@ static void test_images_stay_as_long_as_a_backup_needs_them(void **state) {
         save(listed, "images", NOW - 9, "newest", NULL);
         for (int i = 3; i > 0; i--)
                 save(listed, "backup", NOW - i, "needed", NULL);
+        pass_time(listed);
         expect_expired(listed, NOW, "0 1");
 }
 
@@ -188,15 +244,19 @@ static void test_added_snapshots_do_not_push_out_those_that_are_spared(void **st
         _cleanup_string_list_ StringList ids = {0};
 
         (void)state;
-        save(listed, "backup", NOW - 9 * DAY, "", NULL);
+        for (int days = 9; days > 2; days--)
+                save(listed, "backup", NOW - days * DAY - DAY / 4, "", NULL);
         for (int i = 5; i > 0; i--)
                 save(listed, "backup", NOW - 2 * DAY - i, "", NULL);
+        save(listed, "backup", NOW - DAY, "", NULL);
         snapshots = parse(listed);
-        assert_int_equal(snapshots_expired(snapshots, NOW, 7 * (int64_t)DAY, &ids), 0);
-        assert_int_equal(ids.length, 3);
-        snapshots_spare(snapshots, NOW - 7 * DAY, &ids);
-        assert_int_equal(ids.length, 1);
-        assert_int_equal(strtol(ids.items[0], NULL, 10), 0);
+        assert_int_equal(snapshots_expired(snapshots, NOW, 7 * (int64_t)DAY, DAY, &ids), 0);
+        assert_int_equal(ids.length, 5);
+        snapshots_spare(snapshots, NOW, 7 * (int64_t)DAY, &ids);
+        assert_int_equal(ids.length, 2);
+        assert_int_equal(strtol(ids.items[0], NULL, 10), 1);
+        snapshots_spare(snapshots, NOW + 1000 * DAY, 9 * (int64_t)DAY, &ids);
+        assert_int_equal(ids.length, 0);
 }
 
 static void test_only_a_forbidden_removal_means_append_only(void **state) {
@@ -330,6 +390,9 @@ int main(void) {
                 cmocka_unit_test(test_no_piece_of_a_password_stays_in_a_message),
                 cmocka_unit_test(test_a_snapshot_is_found_by_its_volume_and_time),
                 cmocka_unit_test(test_hours_are_kept_for_a_day_and_days_for_the_set_time),
+                cmocka_unit_test(test_a_wrong_clock_costs_no_history),
+                cmocka_unit_test(test_snapshots_from_the_future_take_no_place),
+                cmocka_unit_test(test_rare_runs_expire_by_their_own_interval),
                 cmocka_unit_test(test_a_copy_stays_for_each_of_its_volumes),
                 cmocka_unit_test(test_images_stay_as_long_as_a_backup_needs_them),
                 cmocka_unit_test(test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark),

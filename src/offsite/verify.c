@@ -120,7 +120,7 @@ int offsite_verify_cluster(Offsite *offsite, Error *error) {
 
         if (r < 0)
                 return r;
-        backup = snapshots_find(snapshots, "backup", NULL, INT64_MAX);
+        backup = snapshots_find(snapshots, "backup", NULL, offsite_now());
         digest = json_text(backup, "images");
         r = try_snapshot(offsite, backup, "the cluster's backup", open_backup, text_of(&passphrase), error);
         if (*digest)

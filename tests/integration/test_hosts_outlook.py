@@ -181,3 +181,20 @@ def test_a_snapshot_from_the_future_is_not_taken_for_the_newest(saver: Host) -> 
     wait_for("a run at the right time", lambda: last_run() < time.time() - 2, seconds=SECONDS)
     assert "in the future" in saver.run("faering", "offsite", "fetch", "/root/fetched").stderr
     saver.sh("faering offsite fetch --at 1s /root/fetched; faering status --check")
+
+
+@pytest.mark.full
+def test_pruning_while_the_clock_is_ahead_keeps_the_history(saver: Host) -> None:
+    def times() -> set[int]:
+        return {one["at"] for one in json.loads(saver.sh("faering offsite list -o json")) if one["kind"] == "backup"}
+
+    cluster = json.loads(saver.sh("faering offsite show -o json"))["settings"]["cluster"]
+    noon = int(time.time()) // 86400 * 86400 - 43200
+    history, superseded = {noon - days * 86400 for days in range(5)}, noon - 2 * 86400 - 1
+    for at in (*history, superseded):
+        saver.sh(f"RESTIC_PASSWORD=secret restic -r /srv/offsite/repository backup -q --host {cluster} --tag faering,kind=backup,at={at} /root/phrase")
+    set_clock(saver, "+400d")
+    try:
+        assert history <= wait_for("a prune in the future", times, lambda found: superseded not in found, SECONDS)
+    finally:
+        set_clock(saver, "+0")

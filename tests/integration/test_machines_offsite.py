@@ -35,10 +35,11 @@ def offsite_alerts(site: Site) -> set[str]:
     return {name for name in alerts(site.sh("curl -sf --unix-socket /run/faering/fleet.sock http://fleet/metrics")) if "Offsite" in name}
 
 
-def add_old_backups(site: Site) -> None:
-    """The repository then has snapshots to remove."""
+def add_old_backups(site: Site, days: int = 0) -> None:
+    """The repository then has snapshots to remove. `days` later ones show that so many days have really passed."""
     (cluster,) = {one["cluster"] for one in site.snapshots("backup")}
-    site.sh(f"for at in 1000 2000 3000 4000; do {RESTIC} backup -q --host {cluster} --tag faering,kind=backup,at=$at phrase; done")
+    later = " ".join(str(4000 + 86400 * day) for day in range(1, days + 1))
+    site.sh(f"for at in 1000 2000 3000 4000 {later}; do {RESTIC} backup -q --host {cluster} --tag faering,kind=backup,at=$at phrase; done")
     site.offsite("set", "offsite.env")  # the cluster forgets when it has last pruned
 
 
@@ -47,7 +48,7 @@ def add_old_backups(site: Site) -> None:
 @pytest.mark.parametrize("server, debian", [("append-only", 13), ("rclone-append-only", 12)])
 def test_an_append_only_repository_gives_no_alarm_and_is_pruned_from_elsewhere(machines: Machines, server: str, debian: int) -> None:
     with saving(machines, server, debian) as site:
-        add_old_backups(site)
+        add_old_backups(site, days=7)
         assert "is append-only" in site.offsite("run") and "is append-only" in site.sh("faering status")
         assert site.problems() == [] and site.snapshots("backup")[-1]["at"] == 1000
 

@@ -10,6 +10,8 @@
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 
+enum { DAY_SEC = 24 * 3600 }; /* stands in for the interval of the runs, which only the cluster knows */
+
 static int prune(OffsiteReading *reading, int64_t keep, bool yes, Error *error) {
         _cleanup_string_list_ StringList ids = {0};
         const int64_t now = offsite_now();
@@ -20,10 +22,10 @@ static int prune(OffsiteReading *reading, int64_t keep, bool yes, Error *error) 
         if (json_array_size(reading->snapshots) == 0)
                 return error_set(error, -ENOENT, "the repository has no snapshots of %s",
                                  reading->cluster ?: "a cluster");
-        r = snapshots_expired(reading->snapshots, now, keep, &ids);
+        r = snapshots_expired(reading->snapshots, now, keep, DAY_SEC, &ids);
         if (r < 0)
                 return r;
-        snapshots_spare(reading->snapshots, now - keep, &ids);
+        snapshots_spare(reading->snapshots, now, keep, &ids);
         printf("%zu of %zu snapshots are older than %s and no longer needed.\n", ids.length,
                json_array_size(reading->snapshots), offsite_interval(keep).text);
         r = cli_ask("Remove them, and all data that no snapshot uses?", yes, error);
