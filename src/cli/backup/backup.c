@@ -339,8 +339,14 @@ static int run_backup(void *group, VerbCall *call) {
         if (r < 0)
                 return verb_fail(call, &error);
         print_done(&backup);
-        if (regular && keep > 0 && backup_regular_prune(path, cluster, keep, &error) < 0)
+        r = regular && keep > 0 ? backup_regular_prune(path, cluster, keep, &error) : 0;
+        if (r < 0)
                 return verb_fail(call, &error);
+        if (r > 0)
+                cli_complain("faering",
+                             "backup: warning: %s has %d backup%s dated in the future, which --keep neither counts nor "
+                             "removes. Check the clock",
+                             directory, r, r == 1 ? "" : "s");
         return CLI_OK;
 }
 

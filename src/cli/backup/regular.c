@@ -51,12 +51,12 @@ static NameKind judge_name(const char *name, const char *start) {
                                                                                                 : NAME_OTHER;
 }
 
-/* Names in the order of their times, the earliest first. */
+/* Names in the order of their times, the earliest first. Returns how many backups it leaves out as later than `newest`. */
 static int list_names(DIR *directory, const char *start, const char *newest, StringList *backups,
                       StringList *unfinished) {
         struct dirent *entry;
         struct stat is;
-        int r = 0;
+        int later = 0, r = 0;
 
         while (r >= 0 && (entry = readdir(directory))) {
                 NameKind kind = judge_name(entry->d_name, start);
@@ -64,10 +64,13 @@ static int list_names(DIR *directory, const char *start, const char *newest, Str
                 if (kind == NAME_OTHER || str_equals(entry->d_name, newest) ||
                     fstatat(dirfd(directory), entry->d_name, &is, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(is.st_mode))
                         continue;
-                r = string_list_add(kind == NAME_BACKUP ? backups : unfinished, entry->d_name);
+                if (kind == NAME_BACKUP && strcmp(entry->d_name, newest) > 0)
+                        later++;
+                else
+                        r = string_list_add(kind == NAME_BACKUP ? backups : unfinished, entry->d_name);
         }
         string_list_sort(backups);
-        return r;
+        return r < 0 ? r : later;
 }
 
 /* An unfinished one with an earlier time than `newest` may still be written to. It is left alone for a day. */

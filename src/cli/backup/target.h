@@ -29,5 +29,6 @@ void backup_target_close(BackupTarget *target);
 char *backup_regular_name(const char *folder, const char *cluster, int64_t seconds);
 
 /* Of the backups that backup_regular_name() has named for this cluster removes all but the `keep` newest, of which `newest` is one, and what was left
- * of earlier ones that were cut off. Other files are not touched. */
+ * of earlier ones that were cut off. Other files are not touched.
+ * Backups with a later time than `newest` stay and are not counted, since either clock may be wrong. Returns their number. */
 int backup_regular_prune(const char *newest, const char *cluster, uint64_t keep, Error *error);

@@ -53,13 +53,12 @@ static void test_only_earlier_backups_of_this_cluster_go(void **state) {
                 "faering-a-20200101T000000Z",
                 "faering-a-20200102T000000Z.backup.Ab12Cd~x",
         };
-        /* the clock was wrong when the newest was made */
-        _cleanup_free_ char *newest = strdup(path_of("faering-a-20100101T000000Z.backup"));
+        _cleanup_free_ char *newest = strdup(path_of("faering-a-20260101T000000Z.backup"));
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(others); i++)
                 make(others[i], 0);
-        make("faering-a-20100101T000000Z.backup", 0);
+        make("faering-a-20260101T000000Z.backup", 0);
         make("faering-a-20250101T000000Z.backup", 0);
         make("faering-a-20250102T000000Z.backup", 0);
         make("faering-a-20250103T000000Z.backup", 0);
@@ -69,13 +68,27 @@ static void test_only_earlier_backups_of_this_cluster_go(void **state) {
         assert_int_equal(backup_regular_prune(newest, "a", 2, NULL), 0);
         for (size_t i = 0; i < ARRAY_SIZE(others); i++)
                 assert_true(is_there(others[i]));
-        assert_true(is_there("faering-a-20100101T000000Z.backup"));
+        assert_true(is_there("faering-a-20260101T000000Z.backup"));
         assert_false(is_there("faering-a-20250101T000000Z.backup"));
         assert_false(is_there("faering-a-20250102T000000Z.backup"));
         assert_true(is_there("faering-a-20250103T000000Z.backup"));
         assert_false(is_there("faering-a-20250103T000000Z.backup.Ab12Cd~"));
         assert_true(is_there("faering-a-20250104T000000Z.backup.Ab12Cd~"));
         assert_true(is_there("faering-a-20240101T000000Z.backup"));
+}
+
+static void test_backups_from_the_future_do_not_use_up_the_number(void **state) {
+        static const char *const names[] = {"faering-c-20250101T000000Z.backup", "faering-c-20250102T000000Z.backup",
+                                            "faering-c-20250103T000000Z.backup", "faering-c-20990101T000000Z.backup",
+                                            "faering-c-20990102T000000Z.backup"};
+        _cleanup_free_ char *newest = strdup(path_of(names[2]));
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                make(names[i], 0);
+        assert_int_equal(backup_regular_prune(newest, "c", 2, NULL), 2);
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                assert_int_equal(is_there(names[i]), i > 0);
 }
 
 /* A write to a pipe may block, and the store gives up on a backup whose reader waits. */
@@ -111,6 +124,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_name_has_the_time),
                 cmocka_unit_test(test_only_earlier_backups_of_this_cluster_go),
+                cmocka_unit_test(test_backups_from_the_future_do_not_use_up_the_number),
                 cmocka_unit_test(test_standard_output_gets_nothing_until_the_backup_is_whole),
         };
 
