@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "cluster/rules/keys.h"
 #include "fleetclient/copies.h"
@@ -251,7 +252,7 @@ static void judge_machines(Judging *judging, const json_t *cluster) {
                                      text_of(&volumes), name),
                         json_sprintf("Keep them on a voter, or run \"faering machine allow-secrets %s\", which lets "
                                      "it read and change the whole repository. Then run \"faering offsite run\".",
-                                     name));
+                                     shell_word(name).text));
         }
 }
 

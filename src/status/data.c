@@ -1,6 +1,6 @@
 /* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
-#include "base/encode.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
@@ -29,12 +29,6 @@ static char *name_group(const json_t *volume) {
         return str_printf("volume %s", json_text(volume, "name"));
 }
 
-/* For a command in advice. */
-static const char *quote_name(const json_t *volume, Buffer *room) {
-        (void)shell_quote_if_needed(json_text(volume, "name"), room);
-        return text_of(room);
-}
-
 static MachineLabel label_of(const Judge *judge, const json_t *place) {
         return copies_place(&judge->names, place);
 }
@@ -53,7 +47,6 @@ static bool is_down(const Judge *judge, const char *id) {
 static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {
         const json_t *copy = copies_spare(volume, &(StringList){0});
         const char *name = json_text(volume, "name");
-        _cleanup_buffer_ Buffer quoted = BUFFER_INIT;
 
         if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
                 return;
@@ -62,13 +55,13 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
                                      label_of(judge, volume).text, group, label_of(judge, copy).text,
                                      copies_age(copy).text),
                           str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
-                                     label_of(judge, volume).text, quote_name(volume, &quoted)));
+                                     label_of(judge, volume).text, shell_word(name).text));
 }
 
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
         const char *name = json_text(volume, "name"), *problem = json_text(volume, "copyProblem");
         const json_t *copy = json_object_get(volume, "copy");
-        _cleanup_buffer_ Buffer text = BUFFER_INIT, quoted = BUFFER_INIT;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         if (str_equals(json_text(volume, "copyState"), "overdue")) {
                 (void)buffer_printf(&text, "The copy of %s is overdue: one is due every %s, and ", group,
@@ -85,9 +78,9 @@ static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
                 judge_next_copy(judge, volume, group);
                 return;
         }
-        judge_add_problem(judge, "copy", name, buffer_steal_string(&text, NULL),
-                          str_printf("\"faering volume copy %s\" tries it now, and shows what happens.",
-                                     quote_name(volume, &quoted)));
+        judge_add_problem(
+                judge, "copy", name, buffer_steal_string(&text, NULL),
+                str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", shell_word(name).text));
 }
 
 static bool has_troubled_user(const Judge *judge, const json_t *volume) {
@@ -105,7 +98,7 @@ static bool has_troubled_user(const Judge *judge, const json_t *volume) {
 static void judge_transfer(Judge *judge, const json_t *volume, const json_t *transfer) {
         const char *problem = json_text(transfer, "problem"), *name = json_text(volume, "name");
         const bool proves = str_equals(json_text(transfer, "step"), "proving");
-        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT, quoted = BUFFER_INIT;
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT;
 
         fleet_transfer_name_with(&judge->names, transfer, &what);
         fleet_transfer_progress(transfer, &progress);
@@ -121,7 +114,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
                 judge_add_problem(judge, "transfer", name,
                                   str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
                                   str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
-                                             quote_name(volume, &quoted), proves ? ", and keeps the old data" : ""));
+                                             shell_word(name).text, proves ? ", and keeps the old data" : ""));
         else
                 judge_add_note(judge, "%s is under way: %s.", buffer_string(&what), buffer_string(&progress) ?: "");
 }

@@ -1,5 +1,6 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/time-text.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
@@ -76,7 +77,8 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                                                amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
                                   : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
                           str_printf("The next attempt is in %s. \"faering entrance renew %s\" tries at once.",
-                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text, host));
+                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text,
+                                     shell_word(host).text));
 }
 
 void judge_entrance(Judge *judge) {
