@@ -23,6 +23,8 @@ enum { TUNNEL_ROUNDS = 6 };
 
 enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each */
 
+enum { USAGE_ROUNDS = 12, USAGE_PAUSE_USEC = 500000 }; /* a machine takes five seconds to say that a look hangs */
+
 /* ---- the cluster ---- */
 
 static const char *const absences[] = {
@@ -125,6 +127,26 @@ static void add_links(FleetClient *fleet, const json_t *machines, json_t *facts)
                 (void)json_object_update_new(json_object_get(facts, "links"),
                                              fleet_ask_machines(fleet, "links", silent));
         }
+}
+
+/* A machine is asked again while it is still looking at what its regular backup needs. */
+static int add_usage(FleetClient *fleet, const json_t *machines, json_t *facts) {
+        json_auto_t *usage = fleet_ask_machines(fleet, "usage", machines);
+
+        for (unsigned round = 1; round < USAGE_ROUNDS; round++) {
+                json_auto_t *pending = json_array();
+                json_t *machine;
+                size_t i;
+
+                json_array_foreach (machines, i, machine)
+                        if (json_flag(json_object_get(usage, json_text(machine, "id")), "backupPending"))
+                                (void)json_array_append(pending, machine);
+                if (json_array_size(pending) == 0)
+                        break;
+                (void)usleep(USAGE_PAUSE_USEC);
+                (void)json_object_update_new(usage, fleet_ask_machines(fleet, "usage", pending));
+        }
+        return json_object_set(facts, "usage", usage) < 0 ? -ENOMEM : 0;
 }
 
 /* Without the store, no daemon knows which volumes are its machine's. */
@@ -231,10 +253,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (!(probes & FACTS_USAGE))
                 return 0;
         add_writers(&fleet, facts);
-        return json_object_set_new(facts, "usage",
-                                   fleet_ask_machines(&fleet, "usage", json_object_get(answer.json, "machines"))) < 0
-                       ? -ENOMEM
-                       : 0;
+        return add_usage(&fleet, json_object_get(answer.json, "machines"), facts);
 }
 
 /* ---- all ---- */

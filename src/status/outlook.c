@@ -87,7 +87,14 @@ void judge_next_backup(Judge *judge) {
         json_array_foreach (judge->machines, i, machine) {
                 const char *name = json_text(machine, "name");
                 const char *obstacle = json_text(usage_of(judge, json_text(machine, "id")), "backupObstacle");
+                const char *unknown = json_text(usage_of(judge, json_text(machine, "id")), "backupUnknown");
 
+                if (*unknown)
+                        judge_add_problem(
+                                judge, "backup", name,
+                                str_printf("It is not known whether %s would make its next regular backup: %s.", name,
+                                           unknown),
+                                strdup("Try \"systemctl start faering-backup\" there."));
                 if (*obstacle && !str_equals(json_text(backup, "failedOn"), name))
                         judge_add_problem(judge, "backup", name,
                                           str_printf("%s would not make its next regular backup: %s.", name, obstacle),

@@ -5,6 +5,8 @@
 #include <sys/statvfs.h>
 
 #include "base/encode.h"
+#include "base/text.h"
+#include "fleet/agent/bounded-call.h"
 #include "fleet/agent/disk-room.h"
 #include "fleet/agent/rsync-path.h"
 #include "os/file.h"
@@ -28,18 +30,23 @@ static bool has_room_for_copies(const char *state_dir) {
                (uint64_t)disk.f_bavail * disk.f_frsize > disk_reserve((uint64_t)disk.f_blocks * disk.f_frsize) * 3 / 2;
 }
 
-/* The daemon waits for systemctl, so the answer is kept for a moment. */
-static bool is_timer_stopped(void) {
-        static Usec known_until;
-        static bool is_stopped;
+/* 1 if the timer runs, otherwise 0. The answer is kept for a moment, since the usage may be asked for each second. */
+static int ask_timer(Error *error) {
+        static const char *const argv[] = {"systemctl",  "show", "--value", "--property=ActiveState",
+                                           BACKUP_TIMER, NULL};
+        static Usec known_until; /* only one thread at a time gets here */
+        static bool runs;
+        _cleanup_buffer_ Buffer state = BUFFER_INIT;
+        int r;
 
-        if (clock_monotonic() >= known_until) {
-                static const char *const argv[] = {"systemctl", "is-active", "--quiet", BACKUP_TIMER, NULL};
-
-                is_stopped = run_program_within(argv, slice_from(""), 1, NULL) == -EIO;
-                known_until = clock_monotonic() + TIMER_KNOWN_SEC * USEC_PER_SEC;
-        }
-        return is_stopped;
+        if (clock_monotonic() < known_until)
+                return runs;
+        r = run_program_output(argv, slice_from(""), RUN_PROGRAM_OUTPUT_MAX, &state, error);
+        if (r < 0)
+                return error_prefix(error, r, "cannot ask systemd about " BACKUP_TIMER);
+        runs = str_equals(text_of(&state), "active\n");
+        known_until = clock_monotonic() + TIMER_KNOWN_SEC * USEC_PER_SEC;
+        return runs;
 }
 
 /* The last value of a variable, if that is an absolute path that needs no unquoting. Otherwise NULL. */
@@ -60,15 +67,12 @@ static char *find_path(Slice settings, const char *assignment) {
 }
 
 /* A negative errno with `error` if there is an obstacle. */
-static int check_backup(Error *error) {
+static int check_backup(bool timer_runs, Error *error) {
         _cleanup_free_ char *directory = NULL, *passphrase = NULL;
         _cleanup_buffer_ Buffer settings = BUFFER_INIT;
-        int r;
+        const int r = file_read(BACKUP_SETTINGS, FILE_SMALL_MAX, &settings, error);
 
-        if (access(BACKUP_TIMER_STAMP, F_OK) < 0)
-                return 0;
-        r = file_read(BACKUP_SETTINGS, FILE_SMALL_MAX, &settings, error);
-        if (is_timer_stopped()) /* without its settings, too, no backups are wanted here */
+        if (!timer_runs) /* without its settings, too, no backups are wanted here */
                 return r == -ENOENT ? 0 : error_set(error, -ESRCH, BACKUP_TIMER " is stopped");
         if (r < 0)
                 return r;
@@ -81,12 +85,39 @@ static int check_backup(Error *error) {
         return 0;
 }
 
-void fleet_write_readiness(JsonWriter *json, const char *state_dir) {
-        Error obstacle = ERROR_NONE;
+/* Both texts are empty if nothing is in the way. */
+typedef struct BackupFinding {
+        Error obstacle, unknown;
+} BackupFinding;
 
+/* A BoundedFunction, because systemd may hang, and so may a network share with the backups. */
+static void look_at_backup(const char *path, void *result) {
+        BackupFinding *finding = result;
+        const int runs = ask_timer(&finding->unknown);
+
+        (void)path;
+        if (runs >= 0 && check_backup(runs > 0, &finding->obstacle) == 0)
+                *finding = (BackupFinding){0};
+}
+
+static void write_backup(JsonWriter *json) {
+        BackupFinding finding = {0};
+        const int r = bounded_call(look_at_backup, BACKUP_SETTINGS, &finding, sizeof(finding));
+
+        if (r == -EAGAIN)
+                json_field_bool(json, "backupPending", true);
+        if (r == -EAGAIN || r == -ETIMEDOUT)
+                json_field_string(json, "backupUnknown", "systemd or the directory of the backups does not answer");
+        else if (r < 0 || *finding.unknown.text)
+                json_field_string(json, "backupUnknown", r < 0 ? strerror(-r) : finding.unknown.text);
+        else if (*finding.obstacle.text)
+                json_field_string(json, "backupObstacle", finding.obstacle.text);
+}
+
+void fleet_write_readiness(JsonWriter *json, const char *state_dir) {
         json_field_bool(json, "rsync", rsync_is_installed());
         if (state_dir)
                 json_field_bool(json, "copyRoom", has_room_for_copies(state_dir));
-        if (check_backup(&obstacle) < 0)
-                json_field_string(json, "backupObstacle", obstacle.text);
+        if (access(BACKUP_TIMER_STAMP, F_OK) == 0)
+                write_backup(json);
 }
