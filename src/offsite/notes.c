@@ -28,25 +28,37 @@ static int add_to(json_t *notes, const char *member, Slice key, json_t *value) {
         return json_object_setn_nocheck(json_object_get(notes, member), key.data, key.length, value) < 0 ? -ENOMEM : 0;
 }
 
+/* A damaged record counts as an empty one, so that a run replaces it. Its key is noted for offsite_judge(). */
+static json_t *parse_record(json_t *notes, const char *path, const char *value) {
+        json_auto_t *json = json_loads(value, 0, NULL);
+
+        if (json_is_object(json))
+                return take_ptr(json);
+        return json_object_set_new(notes, "damaged", json_string(path)) < 0 ? NULL : json_object();
+}
+
 int offsite_notes_add(json_t *notes, const char *path, const char *value) {
         static const char *const members[][2] = {{OFFSITE_SETTINGS_KEY, "settings"},
                                                  {OFFSITE_REQUEST_KEY, "request"},
                                                  {OFFSITE_CLUSTER_KEY, "cluster"},
                                                  {OFFSITE_VERIFIED_KEY, "verified"}};
-        json_auto_t *json = json_loads(value, 0, NULL) ?: json_object();
         Slice id;
 
         if (str_equals(path, OFFSITE_TURN_KEY) || str_equals(path, OFFSITE_PRUNING_KEY))
                 return json_object_set_new(notes, strrchr(path, '/') + 1, json_true()) < 0 ? -ENOMEM : 0;
         for (size_t i = 0; i < ARRAY_SIZE(members); i++)
                 if (str_equals(path, members[i][0]))
-                        return json_object_set(notes, members[i][1], json) < 0 ? -ENOMEM : 0;
+                        return json_object_set_new(notes, members[i][1], parse_record(notes, path, value)) < 0 ? -ENOMEM
+                                                                                                               : 0;
         if (!str_starts_with(path, OFFSITE_MACHINE_KEYS "/"))
                 return 0;
         id.data = path + strlen(OFFSITE_MACHINE_KEYS "/");
         id.length = strcspn(id.data, "/");
-        if (str_equals(id.data + id.length, "/" OFFSITE_NOTE_NAME))
-                return add_to(notes, "machines", id, json);
+        if (str_equals(id.data + id.length, "/" OFFSITE_NOTE_NAME)) {
+                json_auto_t *note = parse_record(notes, path, value);
+
+                return add_to(notes, "machines", id, note);
+        }
         return str_equals(id.data + id.length, "/" OFFSITE_BUSY_NAME) ? add_to(notes, "busy", id, json_true()) : 0;
 }
 
@@ -78,13 +90,19 @@ int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error 
 
 void offsite_notes_add_unit(json_t *notes, FleetClient *fleet) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error = ERROR_NONE;
+        int r;
 
-        if (!*json_text(json_object_get(notes, "settings"), "bundle") ||
-            fleet_client_get(fleet, "/fleet/v1/units/" OFFSITE_UNIT, NULL, FLEET_SEC * USEC_PER_SEC, &answer, NULL) < 0)
+        if (!*json_text(json_object_get(notes, "settings"), "bundle"))
                 return;
-        if (answer.status == 404)
+        r = fleet_client_get(fleet, "/fleet/v1/units/" OFFSITE_UNIT, NULL, FLEET_SEC * USEC_PER_SEC, &answer, &error);
+        if (r < 0 || (answer.status != 200 && answer.status != 404))
+                (void)json_object_set_new(notes, "unread",
+                                          json_sprintf("fleet does not say whether " OFFSITE_UNIT " runs: %s",
+                                                       r < 0 ? error.text : fleet_answer_message(&answer)));
+        else if (answer.status == 404)
                 (void)json_object_set_new(notes, "stopped", json_string("destroyed"));
-        else if (answer.status == 200 && !str_equals(json_text(answer.json, "desiredState"), "launched"))
+        else if (!str_equals(json_text(answer.json, "desiredState"), "launched"))
                 (void)json_object_set_new(notes, "stopped", json_string("stopped"));
 }
 
@@ -322,6 +340,38 @@ static void judge_proof(Judging *judging, const json_t *check) {
                         "\"faering offsite check\" tries one now, and says what keeps it from passing.");
 }
 
+#define NOT_KNOWN "The state of off-site saving is not known: "
+
+/* Returns whether the notes can be judged. */
+static bool judge_reading(Judging *judging) {
+        const json_t *notes = judging->notes, *settings = json_object_get(notes, "settings");
+        const char *damaged = json_text(notes, "damaged");
+        const int64_t format = number(settings, "format");
+
+        if (json_object_get(notes, "unread"))
+                add_problem(
+                        judging, "", json_sprintf(NOT_KNOWN "%s.", json_text(notes, "unread")),
+                        json_string(
+                                "Try again. If it lasts, look at the journals of faering-store and faering-fleet."));
+        if (!settings)
+                return false;
+        if (format > OFFSITE_FORMAT)
+                add_problem(judging, "",
+                            json_sprintf(NOT_KNOWN OFFSITE_SETTINGS_KEY
+                                         " has format %lld, and this release reads format %d.",
+                                         (long long)format, OFFSITE_FORMAT),
+                            json_string("Use the release that has written it."));
+        else if (format != OFFSITE_FORMAT)
+                add_problem(judging, "", json_string(NOT_KNOWN OFFSITE_SETTINGS_KEY " is damaged."),
+                            json_string("Run \"faering offsite set\" again, with all its options."));
+        else if (*damaged)
+                add_problem(judging, "", json_sprintf(NOT_KNOWN "%s is damaged.", damaged),
+                            json_sprintf("Run \"faering offsite run\". If that does not replace it, run \"faering "
+                                         "store rm %s\".",
+                                         shell_word(damaged).text));
+        return format == OFFSITE_FORMAT && !*damaged;
+}
+
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks) {
         const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
         const json_t *cluster = json_object_get(notes, "cluster");
@@ -329,17 +379,8 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         const size_t before = json_array_size(problems);
 
-        if (json_object_get(notes, "unread"))
-                add_remark(&judging,
-                           json_sprintf("The state of off-site saving is not known: %s.", json_text(notes, "unread")));
-        if (!settings)
+        if (!judge_reading(&judging))
                 return judging.lacks_memory ? -ENOMEM : 0;
-        if (number(settings, "format") != OFFSITE_FORMAT)
-                return json_array_append_new(remarks, json_string("This release cannot read " OFFSITE_SETTINGS_KEY
-                                                                  ", so the state of off-site saving is not known.")) <
-                                       0
-                               ? -ENOMEM
-                               : 0;
         if (!request) {
                 add_problem(&judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
                             json_string("\"faering offsite restore\" brings the data back. After that, \"faering "

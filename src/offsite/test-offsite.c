@@ -348,6 +348,9 @@ static void test_what_needs_attention(void **state) {
                 {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
                 {GOOD "}", GOOD ",\"verify\":{\"request\":6,\"damage\":\"it differs\"}}", "has failed: it differs", 1},
                 {GOOD "}", GOOD ",\"verify\":{\"request\":4,\"damage\":\"before a pass\"}}", "The last", 0},
+                {"[]", NULL, "state/cluster is damaged", 1},
+                {GOOD "}", "rubbish", "id2/offsite is damaged", 1},
+                {GOOD ",\"untrusted\":{\"w 1\":[\"db\"]}}", NULL, "allow-secrets 'w 1'", 1},
                 {GOOD ",\"away\":[\"a\"]}", NULL, "was away: a", 0},
                 {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
                 {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
@@ -383,6 +386,14 @@ static void test_what_needs_attention(void **state) {
         }
 }
 
+static void test_a_failed_question_is_a_problem(void **state) {
+        json_auto_t *notes = json_pack("{s:s}", "unread", "timed out"), *problems = json_array();
+
+        (void)state;
+        assert_int_equal(offsite_judge(notes, 10000, problems, NULL), 0);
+        assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "is not known: timed out"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
@@ -401,6 +412,7 @@ int main(void) {
                 cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
                 cmocka_unit_test(test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed),
                 cmocka_unit_test(test_what_needs_attention),
+                cmocka_unit_test(test_a_failed_question_is_a_problem),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

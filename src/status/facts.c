@@ -84,15 +84,23 @@ static json_t *describe_members(System *system) {
         return json_pack("{s:b, s:b, s:O}", "certificates", false, "majority", has_majority, "machines", machines);
 }
 
+/* Otherwise the report has the reason already. A fleet on a foreign store has no "cluster", and none of our records. */
+static bool is_expected_to_answer(const json_t *facts) {
+        return json_flag(json_object_get(facts, "cluster"), "majority") && !json_object_get(facts, "fleetTrouble") &&
+               json_flag(json_object_get(facts, "fleet"), "current");
+}
+
 static void add_backup(System *system, json_t *facts) {
-        Error error = ERROR_NONE;
+        Error error = {"out of memory"};
         json_t *record = NULL;
         int r = backup_record_read(system, &record, &error);
 
         if (record)
                 (void)json_object_set_new(facts, "backup", record);
-        else if (r == -EBADMSG || r == -ENOTSUP) /* a store that does not answer has been reported */
+        else if (r == -EBADMSG || r == -ENOTSUP || (r < 0 && is_expected_to_answer(facts)))
                 (void)json_object_set_new(facts, "backupTrouble", json_string(error.text));
+        if (r == -EBADMSG)
+                (void)json_object_set_new(facts, "backupDamaged", json_true());
 }
 
 static void add_notify(System *system, json_t *facts) {
@@ -166,6 +174,32 @@ static int add_resource(FleetClient *fleet, const char *target, json_t *facts, E
                 return r;
         target = strrchr(target, '/') + 1;
         return json_object_setn(facts, target, strcspn(target, "?"), answer.json) < 0 ? -ENOMEM : 0;
+}
+
+/* An older daemon answers 404. Another failure counts unless it is certain that no name is published. */
+static void add_entrance(FleetClient *fleet, json_t *facts) {
+        const char *own = json_text(json_object_get(facts, "fleet"), "machine");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        json_auto_t *more = json_object();
+        const json_t *routes, *machine;
+        Error error = {"out of memory"};
+        const int r = fleet_client_get(fleet, ENTRANCE_RESOURCE, NULL, OVERVIEW_TIMEOUT, &answer, &error);
+
+        if (r == 0 && answer.status == 200)
+                (void)json_object_set(facts, "entrance", answer.json);
+        if (json_object_get(facts, "entrance") || (r == 0 && answer.status == 404))
+                return;
+        (void)add_resource(fleet, "/faering/v1/routes", more, NULL);
+        routes = json_object_get(json_object_get(more, "routes"), "routes");
+        if (routes && json_array_size(routes) == 0)
+                return;
+        (void)add_resource(fleet, "/faering/v1/machines", more, NULL);
+        machine = json_find(json_object_get(json_object_get(more, "machines"), "machines"), "id", own);
+        if (r == 0 && machine && !json_flag(machine, "secrets"))
+                (void)json_object_set_new(facts, "entranceSealed", json_true());
+        else
+                (void)json_object_set_new(facts, "entranceTrouble",
+                                          json_string(r < 0 ? error.text : fleet_answer_message(&answer)));
 }
 
 /* The head is read again after the lock, so that a command which has ended in between is not taken for a dead one. */
@@ -247,7 +281,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                 add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
         fleet.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && json_flag(answer.json, "current")) {
-                (void)json_object_set_new(facts, "entrance", entrance_read(&fleet));
+                add_entrance(&fleet, facts);
                 add_applications(&fleet, facts);
         }
         if (!(probes & FACTS_USAGE))
@@ -285,7 +319,7 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         if (host || status.voters_answering > 0)
                 add_backup(system, facts);
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
-                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, report_has_majority(facts)));
+                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, is_expected_to_answer(facts)));
         if (report_has_majority(facts))
                 add_notify(system, facts);
         *ret = take_ptr(facts);

@@ -218,9 +218,6 @@ static void judge_backup(Judge *judge) {
         const long long age = max_of(json_int(judge->facts, "now") - json_int(backup, "time"), 0LL);
         const char *machine = json_text(backup, "machine"), *failure = json_text(backup, "failure");
 
-        if (*json_text(judge->facts, "backupTrouble"))
-                judge_add_note(judge, "The time of the last backup is not known: %s.",
-                               json_text(judge->facts, "backupTrouble"));
         if (!backup)
                 return;
         if (*failure)

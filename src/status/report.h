@@ -10,7 +10,8 @@
  *     volumes     the answer of /faering/v1/volumes
  *     names       the answer of /faering/v1/names, which also has machines that were removed
  *     events      the answer of /faering/v1/events, with the last few
- *     entrance    the answer of /faering/v1/entrance
+ *     entrance    the answer of /faering/v1/entrance; entranceTrouble says why there is none
+ *     entranceSealed  true if there is none because this machine gets no secrets
  *     changes     application, verb, failed and canGoBack, for each change that is unfinished and has no command
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     writers     the answers of /faering/v1/writers, by the ID of each machine of report_list_homes()
@@ -19,6 +20,7 @@
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
+ *     backupDamaged  true if that is because the value is damaged
  *     offsite     the notes of offsite/notes.h
  *     notify      the records of notify/records.h
  */

@@ -1,4 +1,4 @@
-/* Which machines count as able to take the next copy. */
+/* Which machines count as able to take the next copy, and what is said of facts that are missing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -44,8 +44,34 @@ static void test_who_takes_the_next_copy(void **state) {
         }
 }
 
+static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
+        static const char *const cases[][2] = {
+                {"{\"entranceSealed\":true,\"backup\":{},\"usage\":{\"m1\":{}}}", NULL},
+                {"{\"entranceTrouble\":\"timed out\"}", "entrance is not known: timed out"},
+                {"{\"backupTrouble\":\"timed out\"}", "backups is not known: timed out"},
+                {"{\"backup\":{},\"usage\":{\"m1\":{\"backupUnknown\":\"it hangs\"}}}", "regular backup: it hangs"},
+                {"{\"entrance\":{\"certificates\":{\"*.a.test\":{\"order\":\"failed\",\"problem\":\"no\"}}}}",
+                 "renew '*.a.test'"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *problems = json_array(), *notes = json_array(), *facts = json_loads(cases[i][0], 0, NULL);
+                json_auto_t *machines = json_pack("[o]", machine("m1", "leader", "up"));
+                Judge judge = {.facts = facts, .machines = machines, .problems = problems, .notes = notes};
+                _cleanup_free_ char *text = NULL;
+
+                assert_non_null(facts);
+                judge_entrance(&judge);
+                judge_next_backup(&judge);
+                text = json_dumps(problems, 0);
+                assert_non_null(strstr(text, cases[i][1] ?: "[]"));
+        }
+}
+
 int main(void) {
-        const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy)};
+        const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy),
+                                           cmocka_unit_test(test_not_knowing_is_a_problem_and_advice_is_quoted)};
 
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
