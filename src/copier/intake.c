@@ -222,7 +222,8 @@ int intake_receive(Job *job, json_t *request, Error *error) {
 /* ---- commit ---- */
 
 static int commit_copy(Session *session, const char *from, json_t **ret, Error *error) {
-        static const char *const told[] = {"bytes", "sizes", "pauseMsec", "keepSec", "warning", "leftOut", "after"};
+        static const char *const told[] = {"bytes",   "sizes",   "fileCounts", "pauseMsec",
+                                           "keepSec", "warning", "leftOut",    "after"};
         const size_t reason = json_word(session->request, "reason", copy_reason_names, COPY_REASONS);
         const WallUsec at = (WallUsec)(json_amount(session->request, "at") % VOLUME_GENERATION_MAX * USEC_PER_MSEC);
         json_auto_t *manifest = NULL;

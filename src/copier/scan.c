@@ -10,6 +10,7 @@ void scan_deinit(Scan *scan) {
         index_deinit(&scan->settled);
         buffer_deinit(&scan->changed);
         json_decref(scan->sizes);
+        json_decref(scan->counts);
         free(scan->latest);
         *scan = (Scan){0};
 }
@@ -55,6 +56,7 @@ static int take_entry(const ScanSpec *spec, const Root *root, const FTSENT *entr
         }
         if (!S_ISREG(file->st_mode))
                 return 0;
+        scan->files++;
         scan->bytes += bytes;
         if (spec->busy && busy_is_settled(spec->busy, file) && index_add(&scan->settled, digest) < 0)
                 return job_out_of_memory(error);
@@ -94,14 +96,17 @@ static int scan_root(const ScanSpec *spec, const Root *root, Scan *scan, Error *
 
 int scan_run(const ScanSpec *spec, Scan *scan, Error *error) {
         scan->sizes = json_object();
+        scan->counts = json_object();
         for (size_t i = 0; i < spec->roots->length; i++) {
                 const Root *root = &spec->roots->items[i];
-                const uint64_t before = scan->bytes;
+                const uint64_t before = scan->bytes, files = scan->files;
                 int r = scan_root(spec, root, scan, error);
 
                 if (r < 0)
                         return r;
-                if (json_object_set_new(scan->sizes, root->name, json_integer((json_int_t)(scan->bytes - before))) < 0)
+                if (json_object_set_new(scan->sizes, root->name, json_integer((json_int_t)(scan->bytes - before))) <
+                            0 ||
+                    json_object_set_new(scan->counts, root->name, json_integer((json_int_t)(scan->files - files))) < 0)
                         return job_out_of_memory(error);
         }
         index_sort(&scan->settled);

@@ -11,9 +11,10 @@
 typedef struct Scan {
         Index settled;  /* sorted */
         Buffer changed; /* paths of regular files below the scanned directory, each with a NUL */
-        uint64_t entries, bytes, changed_bytes;
+        uint64_t entries, files, bytes, changed_bytes;
         bool has_links;       /* some file has several names */
         json_t *sizes;        /* of each root, by its name */
+        json_t *counts;       /* the number of regular files in each root, by its name */
         uint64_t fingerprint; /* of all entries, also directories and links */
         char *latest;         /* the entry that was changed last, as its volume and a path in that */
         WallUsec latest_at;

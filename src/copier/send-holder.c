@@ -95,7 +95,7 @@ int sender_choose_holder(Sender *sender, Error *error) {
         json_t *holders = json_object_get(sender->job->json, "holders"), *holder;
         _cleanup_(choice_deinit) Choice choice = {0};
         _cleanup_scan_ Scan all = {0};
-        const int r = sender_scan(sender, false, NULL, &all, error);
+        const int r = sender_scan(sender, false, NULL, &all, error) ?: sender_check_counts(sender, &all, error);
         size_t i;
 
         if (r < 0)

@@ -286,10 +286,10 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
                 return error_set(error, JOB_TEMPORARY, "%s", ending.text);
         if (r < 0)
                 return r;
-        return json_object_update_new(commit,
-                                      json_pack("{sI,sI,sI,sO}", "at", (json_int_t)(at / (WallUsec)USEC_PER_MSEC),
-                                                "pauseMsec", (json_int_t)(length / USEC_PER_MSEC), "bytes",
-                                                (json_int_t)scan.bytes, "sizes", scan.sizes)) < 0
+        return json_object_update_new(
+                       commit, json_pack("{sI,sI,sI,sO,sO}", "at", (json_int_t)(at / (WallUsec)USEC_PER_MSEC),
+                                         "pauseMsec", (json_int_t)(length / USEC_PER_MSEC), "bytes",
+                                         (json_int_t)scan.bytes, "sizes", scan.sizes, "fileCounts", scan.counts)) < 0
                        ? job_out_of_memory(error)
                        : 0;
 }

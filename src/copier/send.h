@@ -30,6 +30,9 @@ int sender_open_source(Sender *sender, Error *error);
 /* Fails unless each volume still has the mark of its generation. */
 int sender_check_marks(Sender *sender, Error *error);
 
+/* Fails if the stored copy that is sent has fewer files than its manifest says. `scan` is of that copy. */
+int sender_check_counts(const Sender *sender, const Scan *scan, Error *error);
+
 /* Runs each CopyBefore=. What fails is appended to `warning`. */
 void sender_run_hooks(const Job *job, Buffer *warning);
 
