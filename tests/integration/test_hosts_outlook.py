@@ -188,9 +188,9 @@ def test_pruning_while_the_clock_is_ahead_keeps_the_history(saver: Host) -> None
     def times() -> set[int]:
         return {one["at"] for one in json.loads(saver.sh("faering offsite list -o json")) if one["kind"] == "backup"}
 
-    cluster = json.loads(saver.sh("faering offsite show -o json"))["settings"]["cluster"]
-    noon = int(time.time()) // 86400 * 86400 - 43200
-    history, superseded = {noon - days * 86400 for days in range(5)}, noon - 2 * 86400 - 1
+    cluster = json.loads(saver.sh("faering offsite list -o json"))[0]["cluster"]
+    yesterday = int(time.time()) // 86400 * 86400 - 42000  # with the second before it in the same hour
+    history, superseded = {yesterday - days * 86400 for days in range(5)}, yesterday - 2 * 86400 - 1
     for at in (*history, superseded):
         saver.sh(f"RESTIC_PASSWORD=secret restic -r /srv/offsite/repository backup -q --host {cluster} --tag faering,kind=backup,at={at} /root/phrase")
     set_clock(saver, "+400d")
