@@ -1,5 +1,6 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/time-text.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
@@ -76,7 +77,8 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                                                amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
                                   : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
                           str_printf("The next attempt is in %s. \"faering entrance renew %s\" tries at once.",
-                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text, host));
+                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text,
+                                     shell_word(host).text));
 }
 
 void judge_entrance(Judge *judge) {
@@ -85,6 +87,14 @@ void judge_entrance(Judge *judge) {
         size_t acme = 0, own = 0, due = 0, public = 0;
         const char *host;
 
+        if (json_object_get(judge->facts, "entranceTrouble"))
+                judge_add_problem(judge, "entrance", "",
+                                  str_printf("The state of the entrance is not known: %s.",
+                                             json_text(judge->facts, "entranceTrouble")),
+                                  strdup("Try \"faering entrance show\" on a voter."));
+        if (json_flag(judge->facts, "entranceSealed"))
+                judge_add_note(judge,
+                               "This report leaves out the entrance, which only a machine with secrets can see.");
         if (json_object_size(certificates) == 0)
                 return;
         if (*json_text(entrance, "problem")) {
