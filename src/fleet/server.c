@@ -167,7 +167,13 @@ static const char *lingers(void *userdata, const char *unit) {
         return cluster_lingering_member(&server->cluster, server->settings->machine.id, unit);
 }
 
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
+static bool is_misplaced(void *userdata, const char *unit) {
+        FleetServer *server = userdata;
+
+        return cluster_is_misplaced(&server->cluster, server->settings->machine.id, unit);
+}
+
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 static void on_routes_changed(void *userdata) {

@@ -111,6 +111,12 @@ static const char *lingers(void *userdata, const char *unit) {
         return cluster_lingering_member(&machine->cluster, machine->id, unit);
 }
 
+static bool is_misplaced(void *userdata, const char *unit) {
+        Machine *machine = userdata;
+
+        return cluster_is_misplaced(&machine->cluster, machine->id, unit);
+}
+
 static void on_pause(void *userdata, const char *unit, bool paused) {
         agent_suspend_health(((Machine *)userdata)->agent, unit, paused, machine_clock(userdata));
 }
@@ -122,7 +128,7 @@ static bool is_in_use(void *userdata, const char *volume) {
 static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced};
 static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
@@ -255,6 +261,7 @@ static void watched_load(Supervisor *supervisor, const char *name, Slice text, c
         if (unit != NOBODY) {
                 machine->loaded[unit] = spec_find(machine->world, tag);
                 machine->guarded[unit] = text_guard_is_in(text);
+                watch_load(machine, (size_t)unit);
         }
         world_tell(machine->world, machine, "loads %s (%.6s)", name, tag);
         applications_watch_load(machine, name, text);

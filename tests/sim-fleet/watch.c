@@ -313,7 +313,26 @@ static void judge_move(World *world, Machine *machine, size_t unit) {
                               known && known->present ? "it is there and well" : "it was well, and its key ran out");
 }
 
+/* ---- loads ---- */
+
+void watch_load(Machine *machine, size_t unit) {
+        const char *name = machine->world->units[unit].name;
+        const RegistryUnit *known = registry_unit(machine->registry, name);
+        const Spec *spec = machine->loaded[unit];
+
+        machine->submitted[unit] = known ? known->order : 0;
+        if (spec && spec->machine != NOBODY && spec->machine != machine->index)
+                world_violate(machine->world, "machine %.4s loads %s, whose MachineID= names another", machine->id, name);
+}
+
 /* ---- stops ---- */
+
+/* The unit that was loaded has been destroyed, and the one that is to run only has its name. */
+static bool is_superseded(const Machine *machine, size_t unit) {
+        const RegistryUnit *known = machine->alive ? registry_unit(machine->registry, machine->world->units[unit].name) : NULL;
+
+        return known && known->order > machine->submitted[unit];
+}
 
 /* What the agent can read in its own mirror says that it is to run, with the text that it has. */
 static bool is_known_as_wanted(Machine *machine, size_t unit) {
@@ -336,7 +355,7 @@ void watch_stop(Machine *machine, size_t unit) {
 
         if (spec && spec->volumes && is_recent(world, machine->disk_changed, REASON_AGE))
                 return;
-        if (machine->leaving || (!wanted && !is_known_as_wanted(machine, unit)))
+        if (machine->leaving || is_superseded(machine, unit) || (!wanted && !is_known_as_wanted(machine, unit)))
                 return;
         if (spec && spec->stop && machine->partitioned &&
             (machine_is_troubled(machine, 2 * world->plan.ttl) || is_recent(world, world->store_troubled, 2 * world->plan.ttl)))

@@ -172,6 +172,7 @@ struct Machine {
         Usec troubled;    /* when something was last wrong with it, now if it is */
         Usec blind;       /* a daemon has ended; what it knew is known again since then. USEC_INFINITY: not yet */
         const Spec *loaded[UNITS_MAX]; /* the text that the supervisor got last */
+        uint64_t submitted[UNITS_MAX]; /* the index at which the unit with that text was submitted */
         bool running[UNITS_MAX];       /* a process of it may be there */
         Usec failed[UNITS_MAX];        /* when it last failed here */
         Usec unwanted[UNITS_MAX];      /* when the store last said that it is not to run here */
@@ -399,6 +400,7 @@ extern const RegistryEvents watch_events; /* of world->seen */
 void watch_init(World *world); /* begins to look around every second */
 void watch_unit_changed(Machine *machine, size_t unit, const SupervisorState *state);
 void watch_leaders(Machine *machine); /* it has had a turn */
+void watch_load(Machine *machine, size_t unit);
 void watch_stop(Machine *machine, size_t unit); /* the agent stops it, or takes it away */
 const Spec *watch_spec(const World *world, size_t unit); /* of the text that the store has; NULL */
 const Spec *watch_spec_on(const World *world, const Machine *machine, const RegistryUnit *known); /* of the one for that machine */

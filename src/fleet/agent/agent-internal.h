@@ -46,6 +46,7 @@ typedef struct AgentUnit {
         Agent *agent;
         char *name;
         UnitHash hash;
+        uint64_t existed;     /* an index at which the loaded unit existed. One that was submitted later only has its name */
         bool loaded;          /* the supervisor has it */
         bool start_asked;
         bool start_known;     /* false: see agent_recall_start() */
@@ -130,6 +131,7 @@ struct Agent {
         bool listed;
         bool met; /* what the supervisor has and what the store says of it have come together */
         bool leaving;
+        bool has_misplaced; /* a unit was not loaded for AgentEvents.is_misplaced, which any other unit can change */
         bool retrying;   /* a state was not taken: `retry` is to be set */
         Usec retry;      /* when to write such states again; 0: there is none */
         Usec held_until; /* 0: no unit is held */

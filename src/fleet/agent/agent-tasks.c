@@ -127,6 +127,7 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
             unit_text_volumes(slice_from(text), unit->name, &unit->volumes) < 0 || agent_network_read(unit, slice_from(text)) < 0)
                 return;
         agent_recall_run(unit);
+        unit->existed = wanted->order;
         unit->loaded = unit->start_known = true;
         unit->start_asked = false;
         if (!agent_is_retrying(unit))

@@ -116,14 +116,39 @@ const SupervisorEvents agent_supervisor_events = {.changed = on_changed, .lost =
 
 /* ---- comparing ---- */
 
+/* A placement names no text. It may have been made for an earlier one, and it stays for as long as no engine leads. */
+static bool agent_may_load(Agent *agent, const RegistryUnit *unit, const AgentUnit *here) {
+        char hash[UNIT_HASH_HEX_SIZE];
+
+        if (here && here->loaded) {
+                unit_hash_to_hex(&here->hash, hash);
+                if (str_equals(hash, unit->hash))
+                        return true;
+        }
+        if (!agent->events->is_misplaced || !agent->events->is_misplaced(agent->userdata, unit->name))
+                return true;
+        agent->has_misplaced = true;
+        return false;
+}
+
+/* A destroyed unit of that name goes first, and so does its state: by that a later daemon tells the two apart. */
+static bool agent_has_namesake(const Agent *agent, const RegistryUnit *unit, const AgentUnit *here) {
+        const RegistryState *state = registry_state(agent->registry, agent->machine, unit->name);
+
+        return here && here->loaded ? here->existed < unit->order : state && state->index < unit->order;
+}
+
 static bool agent_wants(Agent *agent, const RegistryUnit *unit) {
         const AgentUnit *here = agent_unit(agent, unit->name);
 
         if (agent->leaving || !registry_unit_is_complete(unit) || unit->desired == UNIT_INACTIVE)
                 return false;
-        return (unit->machine && str_equals(unit->machine, agent->machine)) ||
-               (unit->source && str_equals(unit->source, agent->machine)) ||
-               agent->runs_global(agent->userdata, unit->name, here && here->loaded);
+        if (agent_has_namesake(agent, unit, here))
+                return false;
+        if (agent->runs_global(agent->userdata, unit->name, here && here->loaded))
+                return true;
+        return ((unit->machine && str_equals(unit->machine, agent->machine)) ||
+                (unit->source && str_equals(unit->source, agent->machine))) && agent_may_load(agent, unit, here);
 }
 
 static ActiveState active_state(const char *word) {
@@ -402,6 +427,15 @@ static void agent_recall_start(AgentUnit *unit) {
                                     active != ACTIVE_FAILED;
 }
 
+/* Without a state nothing speaks against its being the unit that has the name now. */
+static void agent_recall_age(AgentUnit *unit) {
+        const RegistryState *state = registry_state(unit->agent->registry, unit->agent->machine, unit->name);
+        const RegistryUnit *wanted = registry_unit(unit->agent->registry, unit->name);
+
+        if (wanted)
+                unit->existed = state ? state->index : wanted->order;
+}
+
 /* Once both the supervisor and the store have been heard, and whenever the store was read anew: the states that it has
  * of this machine may not be ours. */
 static void agent_meet(Agent *agent) {
@@ -411,6 +445,7 @@ static void agent_meet(Agent *agent) {
                 agent_recall_start(entry->value);
         if (!agent->met)
                 map_foreach(&agent->units, entry) {
+                        agent_recall_age(entry->value);
                         agent_attempt_adopt(entry->value);
                         agent_recall_run(entry->value);
                         agent_network_adopt(entry->value);
@@ -448,6 +483,10 @@ void agent_start(Agent *agent, Supervisor *supervisor) {
 void agent_registry_changed(Agent *agent, RegistryChange change, const char *subject) {
         if (agent->networking)
                 networking_registry_changed(agent->networking, change, subject);
+        if (agent->has_misplaced && (change == REGISTRY_UNIT || change == REGISTRY_PLACEMENT)) {
+                agent->has_misplaced = false;
+                agent_touch_all(agent);
+        }
         switch (change) {
         case REGISTRY_LOADED:
                 agent_paths_unit_changed(agent, NULL);

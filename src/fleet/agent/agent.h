@@ -26,6 +26,8 @@ typedef struct AgentEvents {
         bool (*rests)(void *userdata, const RegistryUnit *unit);
         /* May be NULL. A member of the unit's group that still runs on a machine which it has left, or NULL. Borrowed. */
         const char *(*lingers)(void *userdata, const char *unit);
+        /* May be NULL. Whether the unit's present text forbids this machine, so that the engine will take it away. */
+        bool (*is_misplaced)(void *userdata, const char *unit);
 } AgentEvents;
 
 /* Failures of one unit that are remembered; MoveAfterFailures= counts no further. */

@@ -198,6 +198,20 @@ bool cluster_globals_have_changed(Cluster *cluster, const char *machine) {
         return cluster->globals_seen != before;
 }
 
+/* The agent itself holds a unit back for its volumes and paths. Only the engine knows when a drain gets to a unit. */
+bool cluster_is_misplaced(Cluster *cluster, const char *machine, const char *unit) {
+        const Picture *picture = cluster_picture(cluster);
+        const PictureMachine *self = picture ? picture_machine(picture, machine) : NULL;
+        const PictureUnit *known = picture ? picture_unit(picture, unit) : NULL;
+        ObstacleKind kind;
+
+        if (!self || !known || known->requirements->global || !picture_admits(self, known->requirements))
+                return true;
+        if (schedule_may_stay(picture, known, self, &kind))
+                return false;
+        return kind == OBSTACLE_PEER || kind == OBSTACLE_CONFLICT || kind == OBSTACLE_PORT || kind == OBSTACLE_REPLACED;
+}
+
 static bool lingers_on(const RegistryMachine *machine, const PictureUnit *unit) {
         const RegistryState *state = map_get(&machine->states, slice_from(picture_unit_name(unit)));
 

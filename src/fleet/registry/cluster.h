@@ -26,6 +26,9 @@ bool cluster_runs_global(Cluster *cluster, const char *machine, const char *unit
 /* Whether other global units may run on the machine than when this was last asked: also because of what else runs there. */
 bool cluster_globals_have_changed(Cluster *cluster, const char *machine);
 
+/* See AgentEvents.is_misplaced; `machine` is this daemon's own. */
+bool cluster_is_misplaced(Cluster *cluster, const char *machine, const char *unit);
+
 /* See AgentEvents.lingers; `machine` is this daemon's own. */
 const char *cluster_lingering_member(Cluster *cluster, const char *machine, const char *unit);
 

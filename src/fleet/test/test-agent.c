@@ -112,6 +112,22 @@ static void test_unit_is_started_stopped_and_forgotten(void **state) {
         seat_deinit(&seat);
 }
 
+/* The agent hears of both orders at once. */
+static void test_unit_that_is_made_again_is_started_again(void **state) {
+        Seat seat;
+
+        (void)state;
+        seat_init(&seat);
+        place(&seat, "a.service", BENCH_HASH, UNIT_LAUNCHED);
+        fake_supervisor_unit_exits(seat.supervisor, "a.service", 1);
+        seat_run(&seat);
+        assert_int_equal(registry_destroy_unit(seat.bench.registry, "a.service", NULL, NULL), 0);
+        place(&seat, "a.service", BENCH_HASH, UNIT_LAUNCHED);
+        assert_string_equal(active(&seat, "a.service"), "active");
+        assert_int_equal(fake_supervisor_count(seat.supervisor, FAKE_START), 2);
+        seat_deinit(&seat);
+}
+
 /* Whoever waits for the outcome of a start reads "failed" as that. */
 static void test_start_is_not_told_with_the_state_of_the_run_before(void **state) {
         const RegistryState *told;
@@ -567,6 +583,7 @@ static void test_leaving_unloads_all(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_unit_is_started_stopped_and_forgotten),
+                cmocka_unit_test(test_unit_that_is_made_again_is_started_again),
                 cmocka_unit_test(test_start_is_not_told_with_the_state_of_the_run_before),
                 cmocka_unit_test(test_one_failing_task_holds_up_no_other),
                 cmocka_unit_test(test_states_are_written_only_when_they_change),
