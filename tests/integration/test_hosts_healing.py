@@ -93,6 +93,59 @@ def test_machine_with_a_nearly_full_disk_takes_no_new_units_until_it_has_room(ho
     assert not why() and "the disks have room again" in full.journal("faering-fleet")
 
 
+# ---- units that take over a name ----
+
+LEAVES_TRACE = "ExecStart=/bin/sh -c 'echo {} >>/run/trace; exec sleep 1000'"
+
+
+def trace(host: Host) -> list[str]:
+    return host.sh("cat /run/trace").split()
+
+
+def lose_engine(hosts: Hosts) -> None:
+    """No unit gets or loses a place until the lease of the killed daemon has run out."""
+    for host in hosts:
+        before = host.ok("systemctl", "show", "--value", "-p", "MainPID", "faering-fleet")
+        host.ok("kill", "-KILL", before.strip())
+        wait_until("the daemon is back", lambda host=host: host.run(*FLEET, "list-machines").returncode == 0)
+
+
+@pytest.mark.variant
+@pytest.mark.parametrize("how", ["destroy", "replace", "cordon"])
+def test_new_unit_does_not_start_where_the_earlier_one_was_placed(hosts, how):
+    earlier, later = hosts
+    for host in hosts:
+        host.write("/run/trace", "")
+    earlier.ok(*FLEET, "start", unit(earlier, "app", LEAVES_TRACE.format("old")))
+    try:
+        if how == "cordon":
+            earlier.ok("faering", "machine", "cordon", earlier.name)
+        lose_engine(hosts)
+        if how != "replace":
+            later.ok(*FLEET, "destroy", "app")
+        later.ok(*FLEET, "start", "--replace", unit(later, "app", LEAVES_TRACE.format("new"), "" if how == "cordon" else None))
+        wait_until("the new unit has run", lambda: "new" in trace(earlier) + trace(later))
+        assert (trace(earlier), trace(later)) == (["old"], ["new"])
+    finally:
+        earlier.ok("faering", "machine", "uncordon", earlier.name)
+
+
+@pytest.mark.variant
+def test_unit_that_is_made_again_while_its_daemon_stands_still_is_started_again(hosts):
+    other, host = hosts
+    host.write("/run/trace", "")
+    path = unit(other, "app", LEAVES_TRACE.format("run"), f"MachineID={host.id}")
+    other.ok(*FLEET, "start", path)
+    host.ok("systemctl", "kill", "--signal=STOP", "--kill-whom=main", "faering-fleet")
+    try:
+        other.ok(*FLEET, "destroy", "--no-block", "app")
+        other.ok(*FLEET, "start", "--no-block", path)
+        wait_until("it is placed", lambda: api(other, "instances?prefix=app.")["units"][0].get("machine"))
+    finally:
+        host.ok("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "faering-fleet")
+    wait_until("it has run twice", lambda: trace(host) == ["run", "run"])
+
+
 # ---- units that are tried again ----
 
 RUN = "ExecStartPre=-docker rm -f app\nExecStart={docker} run --name app --net none {image} sleep 1000\nExecStop=docker rm -f app\n"

@@ -263,8 +263,10 @@ static void write_unit_parts(UnitWrite *write) {
         if (!write->text_is_known)
                 write_text(write);
         /* they are of an earlier unit of this name */
-        if (!write->replace && !(known && known->hash))
+        if (!write->replace && !(known && known->hash)) {
                 write->pending += registry_drop_runs(write->base.api->registry, write->base.name, on_runs_dropped, write);
+                write->pending += registry_drop_placements(write->base.api->registry, write->base.name, on_runs_dropped, write);
+        }
         if (!write->replace)
                 write_try(write, registry_create_unit(write->base.api->registry, write->base.name, write->hash, on_created, write));
         write_desired(write);

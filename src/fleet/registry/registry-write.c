@@ -156,6 +156,19 @@ int registry_unplace(Registry *registry, const char *name, const char *machine, 
         return registry_write_key(registry, key_of(registry, "schedule", machine, name), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
+size_t registry_drop_placements(Registry *registry, const char *name, RegistryDone done, void *userdata) {
+        const RegistryUnit *unit = registry_unit(registry, name);
+        size_t count = 0;
+
+        for (size_t i = 0; unit && i < unit->n_placements; i++) {
+                const RegistryPlacement *placement = &unit->placements[i];
+                const StoreRequest request = {.verb = STORE_DELETE, .prev_index = placement->created}; /* a set makes the node anew */
+
+                count += registry_write_key(registry, key_of(registry, "schedule", placement->machine, name), request, done, userdata) >= 0;
+        }
+        return count;
+}
+
 int registry_put_state(Registry *registry, const char *machine, const char *unit, const StateRecord *record, RegistryDone done,
                        void *userdata) {
         _cleanup_buffer_ Buffer value = BUFFER_INIT;

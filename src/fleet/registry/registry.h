@@ -218,6 +218,8 @@ int registry_place(Registry *registry, const char *name, const char *machine, co
 int registry_hand_over(Registry *registry, const char *name, const char *machine, const char *from, const char *reason,
                        RegistryDone done, void *userdata);
 int registry_unplace(Registry *registry, const char *name, const char *machine, RegistryDone done, void *userdata);
+/* Removes the placements that the mirror has of that name, but none that is made meanwhile. Returns how often `done` will be called. */
+size_t registry_drop_placements(Registry *registry, const char *name, RegistryDone done, void *userdata);
 /* CORDON_NONE removes the mark. */
 int registry_set_cordon(Registry *registry, const char *machine, PictureCordon cordon, RegistryDone done, void *userdata);
 int registry_set_rebooting(Registry *registry, const char *machine, bool rebooting, RegistryDone done, void *userdata);
