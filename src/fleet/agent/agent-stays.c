@@ -3,7 +3,9 @@
  * that is stopped while the engine is away, and its files outlive every stop.
  *
  * A "stay" is the time for which a service's container is on this machine. While the unit is stopped here, or has no
- * machine, the container must not run. Once the unit is destroyed or placed elsewhere, the container is removed.
+ * machine, the container must not run. Neither must it after the unit has failed or ended: a client that never reached
+ * the engine has left the container of the text before. Once the unit is destroyed or placed elsewhere, the container
+ * is removed.
  *
  * Only a listing counts. Until one shows the end, the unit stays loaded and is reported as "deactivating", so all
  * who wait for the end of a unit also wait for its container. Only the mirror says that a unit has left. The agent
@@ -75,8 +77,13 @@ static bool has_no_process(const AgentUnit *unit) {
                str_equals(unit->state.active, "failed");
 }
 
+/* It was started, and is over although fleet has not stopped it. */
+static bool has_given_up(const AgentUnit *unit) {
+        return unit->start_asked && unit->in_flight == TASK_NONE && has_no_process(unit);
+}
+
 static bool rests(const AgentUnit *unit) {
-        return !unit || !unit->loaded || (!unit->start_asked && has_no_process(unit));
+        return !unit || !unit->loaded || (!unit->start_asked && has_no_process(unit)) || has_given_up(unit);
 }
 
 static bool needs_ending(const Stay *stay) {
@@ -220,7 +227,9 @@ static bool is_in_doubt(Agent *agent, const Stay *stay, bool *ret_is_over) {
                 *ret_is_over = !is_loaded && stay->is_known && !*stay->id && !agent->stays.is_provisional;
         else /* a machine without an engine would collect the names of all units that ever were */
                 *ret_is_over = !is_loaded && !registry_unit(agent->registry, stay->unit);
-        return stay->has_failed || (!stay->is_known && rests(unit) && (stay->must_end || stay->has_left || !is_loaded));
+        if (stay->has_failed)
+                return true;
+        return !stay->is_known && rests(unit) && (stay->must_end || stay->has_left || !is_loaded || has_given_up(unit));
 }
 
 void agent_tend_stays(Agent *agent) {
