@@ -146,6 +146,25 @@ def test_a_timer_of_ones_own_reports_the_service_that_it_names(one: Machines) ->
         one.sh("m1", "cd /root; faering fleet destroy clock.timer odd*.service")
 
 
+@pytest.mark.parametrize(("program", "pause", "sub"), [
+    ("/bin/true", "1h", "auto-restart"),
+    ("/bin/sh -c 'mkdir /srv/signs/first 2>&- && exit 1; exec sleep 1000'", "1", "running"),
+], ids=["ends-cleanly", "has-crashed-once"])
+def test_a_timers_service_that_is_always_restarted_is_judged_as_a_server(one: Machines, program: str, pause: str, sub: str) -> None:
+    def state() -> dict:
+        answer = json.loads(one.sh("m1", "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/states/poll.service"))
+        return next(iter(answer.get("states", [])), {})
+
+    one.write("m1", "/root/poll.service", f"[Service]\nExecStart={program}\nRestart=always\nRestartSec={pause}\n")
+    one.write("m1", "/root/poll.timer", "[Timer]\nOnActiveSec=1\nAccuracySec=1s\n")
+    try:
+        one.sh("m1", "cd /root; faering fleet load poll.service; faering fleet start poll.timer")
+        wait_for("its first run has ended", lambda: (found := state()).get("restarts") and found["sub"] == sub)
+        assert not problems(one)
+    finally:
+        one.sh("m1", "faering fleet destroy poll.timer poll.service; rm -rf /srv/signs/first")
+
+
 def test_a_setup_may_end_but_a_server_may_not(one: Machines) -> None:
     ends = {"image": "bb", "command": ["sh", "-c", until("end")], **STEERED}
     services = {"setup": ends, "server": {**ends, "ports": ["8080:80"]}, "db": service()}

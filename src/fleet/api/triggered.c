@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "base/human.h"
-#include "unitfile/trigger-options.h"
 
 enum { OVERRUN_SEC_MIN = 600 }; /* a run may well be longer than a short interval */
 
@@ -14,6 +13,8 @@ static bool has_missed_two_runs(const TriggerOptions *options, WallUsec begun, W
                 const TimerValue *timer = &options->timers[i];
                 WallUsec first, second;
 
+                if (timer->base == TIMER_ON_UNIT_ACTIVE && (Usec)(now - begun) / 2 > timer->span)
+                        return true;
                 if (timer->base == TIMER_ON_CALENDAR && calendar_next(&timer->calendar, NULL, begun, &first) == 0 &&
                     calendar_next(&timer->calendar, NULL, first, &second) == 0 && second < now)
                         return true;
@@ -29,10 +30,29 @@ static char *describe_overrun(Usec length) {
         return buffer_steal_string(&text, NULL);
 }
 
-static int judge_service(const TriggerOptions *options, const StateRecord *state, UnitCondition *ret) {
-        const WallUsec now = clock_wall(),
-                       begun = (WallUsec)(min_of(state->triggered, (uint64_t)UINT32_MAX) * USEC_PER_SEC);
-        const bool is_up = str_equals(state->active, "active") && options->kind != TRIGGER_TIMER;
+static bool is_always_restarted(const char *text) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        bool is_always = false;
+
+        if (!text || unitfile_parse(&file, slice_from(text), NULL, NULL) < 0)
+                return false;
+        for (const UnitOption *option = NULL; (option = unitfile_next(&file, "Service", "Restart", option));)
+                is_always = str_equals(option->value, "always");
+        return is_always;
+}
+
+/* A server that runs again is well, and it may never end. A job is not well until one of its runs has succeeded. */
+static bool has_recovered(const TriggerOptions *options, const char *text, const StateRecord *state) {
+        if (state->is_crashing)
+                return false;
+        if (str_equals(state->ended, ENDED_CLEANLY)) /* its Restart= starts it afresh */
+                return !str_equals(state->active, "failed");
+        return str_equals(state->active, "active") && (options->kind != TRIGGER_TIMER || is_always_restarted(text));
+}
+
+int triggered_judge(const TriggerOptions *options, const char *text, const StateRecord *state, WallUsec now,
+                    UnitCondition *ret) {
+        const WallUsec begun = (WallUsec)(min_of(state->triggered, (uint64_t)UINT32_MAX) * USEC_PER_SEC);
 
         if (begun > 0 && now - begun >= (WallUsec)(OVERRUN_SEC_MIN * USEC_PER_SEC) &&
             has_missed_two_runs(options, begun, now)) {
@@ -40,10 +60,11 @@ static int judge_service(const TriggerOptions *options, const StateRecord *state
                 ret->why = describe_overrun((Usec)(now - begun));
                 return ret->why ? 0 : -ENOMEM;
         }
-        /* A server that its socket has started again is well. A job is not, until one of its runs has succeeded. */
-        if (!*state->ended || (is_up && !state->is_crashing))
+        if (!*state->ended || has_recovered(options, text, state))
                 return 0;
         ret->condition = CONDITION_FAILED;
+        ret->is_crashing = state->is_crashing;
+        ret->restarts = state->restarts;
         ret->why = strdup(state->ended);
         return ret->why ? 0 : -ENOMEM;
 }
@@ -70,7 +91,7 @@ int triggered_find_trouble(const Registry *registry, const RegistryUnit *trigger
         state = registry_state(registry, machine, options.unit);
         if (!service || !state || service->desired != UNIT_LOADED || state->record.launched)
                 return 0;
-        r = judge_service(&options, &state->record, ret);
+        r = triggered_judge(&options, service->text, &state->record, clock_wall(), ret);
         if (ret->why)
                 ret->service = service->name;
         return r;
