@@ -101,6 +101,7 @@ struct Rollout {
         Unit *asked; /* about which the driver asks */
         RolloutOutcome outcome;
         Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
+        Usec data_missed;   /* likewise, for `without_data` */
         bool has_named_engine;
 
         /* Of this step: */
@@ -108,8 +109,9 @@ struct Rollout {
         WallUsec wall;
         RolloutAction *actions;
         size_t n_actions, capacity;
-        const Instance *unconfirmed; /* one that is waited for, and whose engine does not say that it has stopped */
-        RolloutAction spare;         /* stands for an action that there was no memory for */
+        const Instance *unconfirmed;  /* one that is waited for, and whose engine does not say that it has stopped */
+        const Instance *without_data; /* one that has its machine, but waits for a volume */
+        RolloutAction spare;          /* stands for an action that there was no memory for */
         bool has_acted, lacks_memory;
 };
 

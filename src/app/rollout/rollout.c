@@ -9,6 +9,8 @@
 #include "app/model/units.h"
 #include "app/rollout/internal.h"
 
+#define VOLUME_WAIT (1800 * USEC_PER_SEC) /* a move or a recovery of much data may take long */
+
 static bool is_switch(ChangeVerb verb) {
         return verb < CHANGE_START;
 }
@@ -406,6 +408,24 @@ static int wait_for_engine(Rollout *run, Error *error) {
                          instance->service.text, instance->machine);
 }
 
+/* A move stands still while its machine cannot show that nothing writes. The version is not at fault for that. */
+static int wait_for_volume(Rollout *run, Error *error) {
+        const Instance *instance = run->without_data;
+        const Usec limit = max_of(run->request.wait, VOLUME_WAIT);
+
+        if (!instance || run->outcome != ROLLOUT_UNDER_WAY) {
+                run->data_missed = 0;
+                return 0;
+        }
+        if (run->data_missed == 0)
+                run->data_missed = run->now;
+        rollout_look_again(run, run->data_missed + limit);
+        if (run->now < run->data_missed + limit || run->has_acted)
+                return 0;
+        return error_set(error, -ETIMEDOUT, "%s still waits for its data: %s", instance->service.text,
+                         instance->waiting);
+}
+
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error) {
         int r;
 
@@ -413,11 +433,14 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
         rollout_forget_actions(rollout);
         rollout->now = now;
         rollout->wall = wall;
-        rollout->unconfirmed = NULL;
+        rollout->unconfirmed = rollout->without_data = NULL;
         r = advance(rollout, error);
         if (r < 0)
                 return r;
         r = wait_for_engine(rollout, error);
+        if (r < 0)
+                return r;
+        r = wait_for_volume(rollout, error);
         if (r < 0 || rollout->lacks_memory)
                 return r < 0 ? r : -ENOMEM;
         *ret = (RolloutStep){.actions = rollout->actions,

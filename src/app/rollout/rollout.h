@@ -84,7 +84,7 @@ CLEANUP_DEFINE(Rollout, rollout_free)
 #define _cleanup_rollout_ _cleanup_(rollout_freep)
 
 /* `now` is monotonic, and never 0. -ENOMEM. With `error`: -EINVAL for a unit that cannot be read, and -ETIMEDOUT if a
- * container engine has not answered for too long. The change stays unfinished then. */
+ * container engine has not answered, or a volume has not been ready, for too long. The change stays unfinished then. */
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error);
 
 void rollout_answer(Rollout *rollout, bool yes);

@@ -388,6 +388,8 @@ static void follow_start(Rollout *run, Unit *unit) {
         }
         if (check_stranded(run, unit, &verdict))
                 return;
+        if (instance->is_present && *instance->waiting && !instance->needs_decision && !instance->is_done)
+                run->without_data = instance;
         if (unit_desired(unit) == UNIT_LOADED && str_equals(instance->state.hash, instance->hash)) {
                 succeed(run, unit, &verdict); /* how its runs go is up to its timer */
                 return;
