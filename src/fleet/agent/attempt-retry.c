@@ -477,7 +477,9 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
         record->young = attempt->steady_at > 0;
         if (attempt->phase != RETRY_NONE) {
                 record->load = "loaded";
-                record->active = record->sub = "failed";
+                /* Once the next attempt is due, "failed" would pass for its outcome. */
+                record->active = attempt->phase == RETRY_WAITING ? "failed" : "activating";
+                record->sub = attempt->phase == RETRY_WAITING ? "failed" : "auto-restart";
                 record->launched = true;
                 record->interrupted = false;
                 record->text = attempt->text ?: "";
