@@ -375,6 +375,15 @@ static bool look(Driver *driver) {
 
 /* ---- the driver ---- */
 
+/* The worker has neither a check nor a port, so only its steady run shows that it works. */
+static void check_words(const Driver *driver, const char *text) {
+        const RegistryUnit *unit = find_unit(driver, "shop-worker@1.service");
+
+        if (unit && mood_of_text(unit->text) == MOOD_CRASHES && str_starts_with(text, "  worker ") &&
+            str_ends_with(text, "  running"))
+                world_violate(driver->world, "the command says that a worker runs which always crashes");
+}
+
 /* The person gives more time once, and never decides about a volume. */
 static bool carry_out(Driver *driver, const RolloutAction *action) {
         World *world = driver->world;
@@ -385,6 +394,9 @@ static bool carry_out(Driver *driver, const RolloutAction *action) {
                 world_tell(world, NULL, "action %d: %s %s", (int)action->kind, action->unit.text,
                            action->kind == ROLLOUT_PUT_UNIT ? unit_state_to_string(action->desired) : "");
         switch (action->kind) {
+        case ROLLOUT_SAY:
+                check_words(driver, action->text);
+                return true;
         case ROLLOUT_WRITE_VERSION:
                 write_version(driver->shop, driver->app.pending);
                 return true;

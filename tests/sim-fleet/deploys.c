@@ -124,10 +124,32 @@ static void check_trials(World *world) {
         }
 }
 
+/*
+ * The last news of a program that is about to crash is that it runs. Random faults hardly ever hit that moment. The rest
+ * of the deploy must be able to end before the machine is missed, so the database is spared, and the TTL must be long.
+ */
+static void silence_doomed_worker(Story *story) {
+        World *world = story->world;
+        const RegistryUnit *unit = registry_unit(world->seen, "shop-worker@1.service");
+        const RegistryState *state = unit ? registry_live_state(world->seen, unit->machine, unit) : NULL;
+        Machine *machine = state ? &world->machines[world_machine(world, unit->machine)] : NULL;
+
+        if (!machine || !machine->alive || !state->record.young || !unit->text ||
+            registry_state(world->seen, machine->id, "shop-db@1.service") ||
+            !str_equals(state->record.hash, unit->hash) || mood_of_text(unit->text) != MOOD_CRASHES)
+                return;
+        story->is_calm = false;
+        programs_forbid_gaps(world, false);
+        world_count(world, COUNT_POWER_LOSSES);
+        machine_power_off(machine);
+}
+
 static bool meddle(void *userdata) {
         Story *story = userdata;
 
         check_trials(story->world);
+        if (story->deaths + story->faults > 0 && story->world->plan.ttl > 5 * USEC_PER_SEC)
+                silence_doomed_worker(story);
         if (story->faults > 0 && draw(story->world, story->faults) == 0)
                 strike(story);
         return story->deaths == 0 || draw(story->world, story->deaths) > 0;
