@@ -37,11 +37,29 @@ static bool continues(const CopyManifest *later, const CopyManifest *copy) {
         return true;
 }
 
+/* A clock that jumps ahead leaves a gap between two copies, and so does a long outage. The gap in which the copy would
+ * expire does not count if it is longer than `keep`, since it would take all history at once. */
+static Usec find_age(const CopyManifest *copies, size_t count, const CopyManifest *copy, WallUsec now, Usec keep) {
+        WallUsec before = copy->at, after = INT64_MAX;
+
+        for (const CopyManifest *other = copies; other < copies + count; other++) {
+                if (!copy_is_regular(other) || other->at > now || !copy_covers(other, copy))
+                        continue;
+                if (copy_age(copy, other->at) <= keep)
+                        before = max_of(before, other->at);
+                else
+                        after = min_of(after, other->at);
+        }
+        if (after <= now && (Usec)(after - before) > keep)
+                return copy_age(copy, now) - (Usec)(after - before);
+        return copy_age(copy, now);
+}
+
 bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUsec now, bool replaced_elsewhere) {
         const CopyManifest *copy = &copies[index], *newest = copy, *scheduled = copy;
         bool last_of_hour = true, last_of_day = true, last_of_generation = true;
         size_t later = 0, later_asked = 0;
-        Usec age;
+        Usec age, keep;
 
         assert(index < count);
         if (copy->reason == COPY_EXPORT || copy->reason == COPY_IMPORT) /* their command was interrupted */
@@ -61,9 +79,10 @@ bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUs
                 newest = is_later(other, newest) ? other : newest;
                 scheduled = other->reason == COPY_SCHEDULE && is_later(other, scheduled) ? other : scheduled;
         }
-        age = copy_age(copy, replaced_elsewhere ? now : min_of(now, newest->at));
         /* A copy on request has the default if the units with CopyKeep= are gone. */
-        if (age > max_of(newest->keep, scheduled->keep))
+        keep = max_of(newest->keep, scheduled->keep);
+        age = find_age(copies, count, copy, replaced_elsewhere ? now : min_of(now, newest->at), keep);
+        if (age > keep)
                 return later < NEWEST_KEPT && !replaced_elsewhere;
         if (last_of_generation)
                 return true;

@@ -95,6 +95,29 @@ static void test_a_copy_from_the_future_makes_no_other_one_expire(void **state) 
         assert_int_equal(shelf->count, 21);
 }
 
+static void test_a_jump_of_the_clocks_costs_no_history(void **state) {
+        const WallUsec jumped = START + 400 * DAY;
+        Shelf *shelf = *state;
+
+        for (int day = 0; day < 7; day++)
+                add(shelf, START + day * DAY, COPY_SCHEDULE, shelf->db);
+        for (int hour = 0; hour < 20; hour++)
+                add(shelf, jumped + hour * HOUR, COPY_SCHEDULE, shelf->db);
+        for (int day = 0; day < 7; day++)
+                assert_true(has_between(shelf, START + day * DAY, START + day * DAY));
+        for (int day = 1; day <= 8; day++)
+                add(shelf, jumped + day * DAY, COPY_SCHEDULE, shelf->db);
+        assert_false(has_between(shelf, START, jumped - 1));
+}
+
+static void test_a_schedule_slower_than_the_time_to_keep_does_not_fill_the_shelf(void **state) {
+        Shelf *shelf = *state;
+
+        for (int round = 0; round < 20; round++)
+                add(shelf, START + round * 8 * DAY, COPY_SCHEDULE, shelf->db);
+        assert_int_equal(shelf->count, 3);
+}
+
 static void test_a_schedule_pushes_out_neither_a_deploy_nor_data_that_was_set_aside(void **state) {
         Shelf *shelf = *state;
 
@@ -147,6 +170,8 @@ int main(void) {
                 TEST(test_a_schedule_keeps_each_hour_of_a_day_and_each_day_of_a_week),
                 TEST(test_nothing_expires_while_no_new_copy_comes),
                 TEST(test_a_copy_from_the_future_makes_no_other_one_expire),
+                TEST(test_a_jump_of_the_clocks_costs_no_history),
+                TEST(test_a_schedule_slower_than_the_time_to_keep_does_not_fill_the_shelf),
                 TEST(test_a_schedule_pushes_out_neither_a_deploy_nor_data_that_was_set_aside),
                 TEST(test_only_a_schedule_shortens_how_long_copies_are_kept),
                 TEST(test_copies_of_an_empty_start_do_not_push_out_the_last_of_the_lost_data),
