@@ -8,6 +8,7 @@
 #include "base/secret.h"
 #include "base/text.h"
 #include "offsite/restic-words.h"
+#include "offsite/schedule.h"
 #include "offsite/scratch.h"
 #include "offsite/snapshots.h"
 
@@ -120,7 +121,7 @@ int offsite_verify_cluster(Offsite *offsite, Error *error) {
 
         if (r < 0)
                 return r;
-        backup = snapshots_find(snapshots, "backup", NULL, offsite_now());
+        backup = snapshots_find(snapshots, "backup", NULL, offsite_now() + OFFSITE_SKEW_SEC);
         digest = json_text(backup, "images");
         r = try_snapshot(offsite, backup, "the cluster's backup", open_backup, text_of(&passphrase), error);
         if (*digest)
