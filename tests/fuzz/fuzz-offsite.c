@@ -17,7 +17,7 @@ static void check_snapshots(const json_t *snapshots) {
         const json_t *newest = snapshots_find(snapshots, "backup", NULL, INT64_MAX), *snapshot;
         size_t i;
 
-        assert(snapshots_expired(snapshots, NOW, KEEP, &ids) == 0);
+        assert(snapshots_expired(snapshots, NOW, KEEP, 3600, &ids) == 0);
         assert(!newest || !string_list_contains(&ids, json_text(newest, "id")));
         json_array_foreach (snapshots, i, snapshot)
                 assert(!str_equals(json_text(snapshot, "kind"), "copy") || !strpbrk(json_text(snapshot, "copy"), "./"));
