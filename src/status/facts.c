@@ -25,7 +25,7 @@ enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each
 
 enum { USAGE_ROUNDS = 12, USAGE_PAUSE_USEC = 500000 }; /* a machine takes five seconds to say that a look hangs */
 
-const char *const facts_of_probes[] = {"usage", "writers", "tunnels", "links", NULL};
+const char *const facts_of_probes[] = {"usage", "unreached", "writers", "tunnels", "links", NULL};
 
 /* ---- the cluster ---- */
 
@@ -141,7 +141,7 @@ static void add_links(FleetClient *fleet, const json_t *machines, json_t *facts)
 
 /* A machine is asked again while it is still looking at what its regular backup needs. */
 static int add_usage(FleetClient *fleet, const json_t *machines, json_t *facts) {
-        json_auto_t *usage = fleet_ask_machines(fleet, "usage", machines);
+        json_auto_t *unreached = json_object(), *usage = fleet_survey_machines(fleet, "usage", machines, unreached);
 
         for (unsigned round = 1; round < USAGE_ROUNDS; round++) {
                 json_auto_t *pending = json_array();
@@ -156,7 +156,9 @@ static int add_usage(FleetClient *fleet, const json_t *machines, json_t *facts) 
                 (void)usleep(USAGE_PAUSE_USEC);
                 (void)json_object_update_new(usage, fleet_ask_machines(fleet, "usage", pending));
         }
-        return json_object_set(facts, "usage", usage) < 0 ? -ENOMEM : 0;
+        return json_object_set(facts, "usage", usage) < 0 || json_object_set(facts, "unreached", unreached) < 0
+                       ? -ENOMEM
+                       : 0;
 }
 
 /* Without the store, no daemon knows which volumes are its machine's. */

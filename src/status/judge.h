@@ -17,6 +17,9 @@ typedef struct Judge {
 void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next);
 void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 
+/* Why a machine that seems to work has not answered at fleet's port. Empty if it has, or if its absence is reported. */
+const char *judge_why_unreached(const Judge *judge, const json_t *machine);
+
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
 

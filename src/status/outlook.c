@@ -24,6 +24,8 @@ static const char *find_holder_obstacle(const Judge *judge, const json_t *machin
                 return "is a worker";
         if (!is_chosen && is_soon && (str_equals(state, "cordoned") || str_equals(state, "draining")))
                 return "is cordoned";
+        if (*judge_why_unreached(judge, machine))
+                return "does not answer at fleet's port";
         if (lacks(judge, id, "rsync"))
                 return "has no rsync";
         return lacks(judge, id, "copyRoom") ? "has no room for copies" : NULL;

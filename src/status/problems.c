@@ -156,6 +156,22 @@ static char *advise_on_absence(const Judge *judge, const json_t *machine) {
                 json_flag(machine, "listed") ? "\"faering store member remove\" and " : "", name);
 }
 
+const char *judge_why_unreached(const Judge *judge, const json_t *machine) {
+        const Slice state = slice_from(json_text(machine, "state"));
+
+        if (!judge->has_majority || slice_find_word(slice_from("up cordoned draining"), ' ', state) < 0)
+                return "";
+        return json_text(json_object_get(judge->facts, "unreached"), json_text(machine, "id"));
+}
+
+static void note_unreached(Judge *judge, const json_t *machine) {
+        _cleanup_free_ char *why = machine_names_apply(&judge->names, judge_why_unreached(judge, machine));
+
+        if (why && *why)
+                judge_add_note(judge, "This report lacks the links, paused containers and next backup of %s: %s.",
+                               json_text(machine, "name"), why);
+}
+
 static void judge_machine(Judge *judge, const json_t *machine) {
         const char *name = json_text(machine, "name"), *state = json_text(machine, "state");
         const char *address = json_text(machine, "address");
@@ -254,8 +270,10 @@ static void judge_all(Judge *judge) {
         judge_disks(judge, DISKS_WITHOUT_DAEMON);
         judge_majority(judge);
         judge_daemons(judge);
-        json_array_foreach (judge->machines, i, item)
+        json_array_foreach (judge->machines, i, item) {
                 judge_machine(judge, item);
+                note_unreached(judge, item);
+        }
         judge_margin(judge);
         judge_disks(judge, DISKS_WITH_DAEMONS);
         judge_memory(judge);

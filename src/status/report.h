@@ -14,6 +14,7 @@
  *     entranceSealed  true if there is none because this machine gets no secrets
  *     changes     application, verb, failed and canGoBack, for each change that is unfinished and has no command
  *     usage       the answers of /faering/v1/usage, by the machine's ID
+ *     unreached   why a registered machine has given no such answer, by its ID
  *     writers     the answers of /faering/v1/writers, by the ID of each machine of report_list_homes()
  *     image-holders  the answer of /faering/v1/image-holders
  *     applicationsUnknown  true if that or the changes could not be read

@@ -79,6 +79,19 @@ def test_no_machine_would_take_the_copy(hosts: Hosts) -> None:
     await_health(hosts)
 
 
+def test_a_firewall_keeps_the_copy_from_all_holders(hosts: Hosts) -> None:
+    one, two, three = hosts
+    one.sh("faering machine cordon h2")
+    three.sh("nft 'add table ip wall; add chain ip wall input { type filter hook input priority 0; }; add rule ip wall input tcp dport 49154 reject'")
+    await_problem(hosts, "h2 is cordoned, h3 does not answer at fleet's port.")
+    one.sh("faering machine uncordon h2")
+    report = json.loads(two.sh("faering status -o json"))
+    print(report["notes"])
+    assert report["ok"] and any(note.startswith("This report lacks") and " of h3: " in note for note in report["notes"])
+    three.sh("nft delete table ip wall")
+    await_health(hosts)
+
+
 def test_a_holder_without_rsync_is_passed_over(hosts: Hosts) -> None:
     holder = next(host for host in hosts if host.name == newest_copy(hosts)["hostname"])
     with without("/usr/bin/rsync", holder):
