@@ -60,6 +60,10 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     write_project(host, "third", deploy={"update_config": {"order": "start-first"}})
     assert "additional instance" in host.sh(f"rm /srv/shop/pages/prices; {DEPLOY} --delete-files")
     host.ok("faering", "app", "restart", "shop", "db")
+    assert host.sh("ls /var/lib/faering/containers/kept-logs")
+    host.ok("docker", "run", "--name", "chatty", "--log-opt", "max-size=10k", "--log-opt", "max-file=2", "tools", "seq", "2000")
+    host.write("/root/notes.service", "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/notes\n")
+    host.sh("mkdir /srv/notes; echo kept >/srv/notes/one; faering fleet start /root/notes.service; faering volume copy /srv/notes; rm /srv/notes/one")
     write_project(host, "fourth", deploy={"update_config": {"order": "start-first"}})
     with subprocess.Popen(host.command("sh", "-c", "cd /srv/shop; echo $$ >/root/pid; exec faering deploy --yes"), stdout=subprocess.PIPE, text=True) as deploy:
         assert any("additional instance" in line for line in deploy.stdout)
@@ -76,6 +80,10 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     host.ok("faering", "app", "rollback", "shop", "--yes")
     assert host.ok("docker", "exec", "shop.web.1", "sh", "-c", "echo $EDITION") == "third\n"
     assert host.ok("docker", "exec", "shop.db.1", "ls", "/pages") == "index\n"
+    lines = [int(line) for line in host.ok("docker", "logs", "chatty").split()]
+    assert lines == list(range(lines[0], 2001)) and lines[0] > 1
+    assert "shop-web@1" in host.ok("faering", "app", "logs", "shop")
+    assert host.sh("faering volume rewind /srv/notes --to latest --yes >/dev/null; cat /srv/notes/one") == "kept\n"
 
     upgrade(host)
     wait_running(host)
