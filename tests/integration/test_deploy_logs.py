@@ -80,6 +80,8 @@ def test_times_and_patterns_select_lines_also_while_following(three, tmp_path):
             app.deploy()
             output.wait(text="new")
             assert [line["text"] for line in output.lines()] == ["2", "2", "12", "2", "new"] and not output.err.read_text()
+        # On a host, the command outlives the nsenter that was killed. Later tests would take it for their deploy.
+        three.sh("m1", "for pid in $(pgrep -f '^faering app logs'); do kill $pid || true; done")
 
         for options, reason in [(["--grep", "("], "not an extended"), (["--grep", "\\d"], "[0-9]"), (["--since", "soon"], "not a time"),
                                 (["--until", "1h", "-f"], "combined"), (["--since", "1h", "--until", "2h"], "later than")]:
