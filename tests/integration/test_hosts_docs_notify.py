@@ -157,7 +157,7 @@ def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> 
 def test_a_unit_that_restarts_at_once_after_each_crash(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()}")
     start(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
-    assert "has failed" in receiver.wait("problems", "unit", "crashing.service")["text"]
+    assert "keeps crashing" in receiver.wait("problems", "unit", "crashing.service")["text"]
     remove_all(host)
     host.sh("faering fleet destroy crashing")
 
