@@ -8,6 +8,7 @@ from hosts import needs_hosts
 from test_status_units import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
+del globals()["test_the_pause_of_a_copy_is_no_problem"]  # only a local machine can stall a copy
 
 
 @pytest.fixture(scope="module", name="one")
