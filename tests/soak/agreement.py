@@ -7,6 +7,8 @@ from journal import Promise, clock
 
 # How long the two may disagree. A health check needs three failures, 3 s apart, and fleet notices a lost machine after 8 s.
 LAG_SECONDS = 20
+# A status that has just turned green is right if the visits that follow it are served. Those before it have failed, of course.
+RETURN_SECONDS = 5
 VISITS_MIN = 4
 SICK = ("failed", "unhealthy", "ended")
 SINGLE_INSTANCES = ("book", "site")
@@ -15,9 +17,9 @@ SINGLE_INSTANCES = ("book", "site")
 Change = tuple[str, float, float]
 
 
-def around(visits: Sequence[Visit], verdict: Verdict) -> list[Visit]:
+def around(visits: Sequence[Visit], verdict: Verdict, after: float) -> list[Visit]:
     """`visits` are sorted by their beginnings."""
-    first, last = (bisect_left(visits, moment, key=lambda one: one.begun) for moment in (verdict.begun - LAG_SECONDS, verdict.ended + 1))
+    first, last = (bisect_left(visits, moment, key=lambda one: one.begun) for moment in (verdict.begun - LAG_SECONDS, verdict.ended + after))
     return list(visits[first:last])
 
 
@@ -47,7 +49,8 @@ def find_slander(verdict: Verdict, visits: list[Visit]) -> Iterator[str]:
 def disagreements(verdicts: Sequence[Verdict], visits: Sequence[Visit], changes: Sequence[Change]) -> Iterator[tuple[Promise, str]]:
     ordered = sorted(visits, key=lambda one: one.begun)
     for verdict in verdicts:
-        near, who = around(ordered, verdict), f"status on {verdict.machine} at {clock(verdict.begun)}"
+        near = around(ordered, verdict, 1 if verdict.problems else RETURN_SECONDS)
+        who = f"status on {verdict.machine} at {clock(verdict.begun)}"
         if verdict.problems:
             yield from ((Promise.NOT_SICK, f"{who}: {text}") for text in find_slander(verdict, near))
         else:
