@@ -39,7 +39,8 @@ static const struct {
 static const char *const programs[] = {
         [SEQUENCE_EXITS] = "exit 0",
         [SEQUENCE_CRASHES] = "exit 1",
-        [SEQUENCE_IS_STOPPED] = "trap 'exit 0' TERM; systemctl stop --no-block %n; sleep 1d & wait",
+        /* A child that is forked while the signal is sent would outlive the shell, and add the state final-sigterm. */
+        [SEQUENCE_IS_STOPPED] = "trap 'exit 0' TERM; systemctl stop --no-block %n; while :; do :; done",
 };
 
 typedef struct Recording {
