@@ -4,6 +4,9 @@
 /* The label of an application's containers and networks. Its value is the application's name. */
 #define APPLICATION_LABEL "faering.application"
 
+/* The label of a container with its instance's host name, which it has unless its Compose file gives it another. */
+#define APPLICATION_HOST_LABEL "faering.host-name"
+
 /* The label of a network with the number of the range that it should get. No two applications have the same, so an address
  * that was meant for one never leads to another, on whichever machine. */
 #define APPLICATION_RANGE_LABEL "faering.range"

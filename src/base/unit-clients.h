@@ -13,3 +13,6 @@
 /* A file beside container.json. It has the microsecond of CLOCK_MONOTONIC before which the container must not start. */
 #define UNIT_CLIENT_PAUSE_FILE ".paused-until"
 #define UNIT_CLIENT_PAUSE_MAX (60 * USEC_PER_SEC)
+
+/* A file beside container.json with the container's host name, if that is not the usual one of its unit. */
+#define UNIT_CLIENT_HOST_FILE ".host-name"

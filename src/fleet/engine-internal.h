@@ -61,7 +61,7 @@ struct Engine {
 
         uint64_t volume_changes; /* registry_volume_changes() when a pass last found nothing to write */
 
-        bool finishes;           /* a unit with Once= may have finished without a record */
+        bool has_to_record;      /* a state may tell of a finished run or a host name that has no record */
         uint64_t loads;          /* registry_loads() when it last looked */
         Usec trials_next;        /* when a trial, or the proof of a move, has to be looked at; 0: none has */
         bool proving;            /* a move waits for the states of its units */

@@ -59,7 +59,7 @@ static void engine_give_up_plan(Engine *engine) {
         engine->cluster->stale = true;
         engine->dirty = true;
         engine->figures.rounds_failed++;
-        engine->finishes = true;
+        engine->has_to_record = true;
         plan_deinit(&engine->plan);
         engine->next_step = 0;
 }
@@ -178,7 +178,7 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                         engine->figures.leads_since = engine->lease_sent;
                         engine->events->note(engine->userdata, "this machine now schedules the cluster's units "
                                                                "(engine leader)");
-                        engine->dirty = engine->suspect_all = engine->finishes = true;
+                        engine->dirty = engine->suspect_all = engine->has_to_record = true;
                         engine->presence_next = 0;
                         engine->events->wake(engine->userdata);
                 }

@@ -39,7 +39,8 @@ static void answer_listing(ContainerEngine *engine) {
                 const Container *container = &engine->containers[i];
 
                 if (*container->unit)
-                        found[listing.count++] = (ServiceContainer){container->unit, container->id, container->runs};
+                        found[listing.count++] = (ServiceContainer){
+                                .unit = container->unit, .id = container->id, .runs = container->runs};
         }
         engine->listed(engine->userdata, &listing);
 }

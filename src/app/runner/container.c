@@ -8,6 +8,9 @@
 #include "app/runner/seed.h"
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/unit-clients.h"
+#include "fleet/unit/host-name.h"
+#include "os/file.h"
 
 typedef struct Making {
         DockerClient *engine;
@@ -18,6 +21,7 @@ typedef struct Making {
         char *folder;        /* of the folder volume; NULL: the service has none */
         json_t *networks;    /* their IDs */
         StringList conflicts;
+        InstanceHost host; /* of the container that is replaced */
 } Making;
 
 static void making_deinit(Making *making) {
@@ -296,6 +300,7 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         if (!str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))
                 return ui_fail(making->engine->ui, "the container %s on this machine does not belong to %s. Rename it",
                                making->name, making->app);
+        making->host = instance_host_of_container(docker_label(found.json, APPLICATION_HOST_LABEL), id);
         if (json_flag(json_object_get(found.json, "State"), "Running"))
                 code = docker_ask_about(making->engine, "POST", "containers", id, "/stop", NULL, &answer);
         if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
@@ -312,6 +317,30 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         return *ret_id ? 0 : out_of_memory(making);
 }
 
+/* The name is no part of the digest, so that a container of 0.3.0 is not replaced for the lack of it. */
+static int give_host_name(Making *making) {
+        const json_t *settings = json_object_get(making->body, "HostConfig");
+        const char *network = json_text(settings, "NetworkMode");
+        _cleanup_free_ char *path = str_printf("%s/" UNIT_CLIENT_HOST_FILE, making->bundle);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Error error = {.text = "out of memory"};
+        const int r = path ? file_read(path, FILE_SMALL_MAX, &text, &error) : -ENOMEM;
+        InstanceHost host = *making->host.text ? making->host : instance_host_read(buffer_string(&text));
+
+        if (r < 0 && r != -ENOENT)
+                return ui_fail(making->engine->ui, "%s", error.text);
+        if (!*host.text)
+                host = instance_host_of_unit(
+                        app_unit_name(making->app, json_text(making->plan, "service"), making->number, "service").text);
+        if (json_object_set_new(json_object_get(making->body, "Labels"), APPLICATION_HOST_LABEL,
+                                json_string(host.text)) < 0)
+                return out_of_memory(making);
+        if (*json_text(making->body, "Hostname") || str_equals(json_text(settings, "UTSMode"), "host") ||
+            str_equals(network, "host") || str_starts_with(network, "container:"))
+                return 0;
+        return json_object_set_new(making->body, "Hostname", json_string(host.text)) < 0 ? out_of_memory(making) : 0;
+}
+
 static int provide_container(Making *making, char **ret_id) {
         json_t *labels = json_object_get(making->body, "Labels");
         json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
@@ -323,6 +352,9 @@ static int provide_container(Making *making, char **ret_id) {
                                                             : out_of_memory(making);
 
         if (code != 0 || *ret_id)
+                return code;
+        code = give_host_name(making);
+        if (code != 0)
                 return code;
         for (i = 0; i < min_of(making->conflicts.length, (size_t)APP_CONFLICTS_MAX); i++)
                 (void)buffer_printf(&conflicts, "%s\n", making->conflicts.items[i]);

@@ -22,7 +22,7 @@ static bool name_matches(void *userdata, const char *value) {
 }
 
 static bool id_matches(void *userdata, const char *value) {
-        return str_starts_with(((Subject *)userdata)->container->id, value);
+        return container_has_id(((Subject *)userdata)->container, value);
 }
 
 static bool status_matches(void *userdata, const char *value) {

@@ -96,6 +96,9 @@ void engine_end_recovery(Engine *engine);
 void engine_close(Engine *engine);
 Engine *container_engine_free(Engine *engine);
 
+/* Whether that begins the container's ID. Programs take their host name for the ID, so that of an instance counts, too. */
+bool container_has_id(const Container *container, const char *start);
+
 /* By name, id, or an unambiguous beginning of an id. -ENOENT, -ENOTUNIQ with Docker's texts. */
 int engine_find(Engine *engine, const char *name, Container **ret, Error *error);
 

@@ -1,10 +1,18 @@
 /* Names of containers: finding by them, making and changing them. */
 #include <errno.h>
 
+#include "base/app-labels.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "containers/engine/engine.h"
 
 enum { NAME_LENGTH_MAX = 4096 };
+
+bool container_has_id(const Container *container, const char *start) {
+        const char *host = json_text(json_object_get(container->config, "Labels"), APPLICATION_HOST_LABEL);
+
+        return str_starts_with(container->id, start) || (*host && str_equals(host, start));
+}
 
 int engine_find(Engine *engine, const char *name, Container **ret, Error *error) {
         Container *found = NULL;
@@ -21,7 +29,7 @@ int engine_find(Engine *engine, const char *name, Container **ret, Error *error)
         map_foreach (&engine->by_id, entry) {
                 Container *container = entry->value;
 
-                if (length == 0 || strncmp(container->id, name, length) != 0)
+                if (length == 0 || !container_has_id(container, name))
                         continue;
                 if (found)
                         return error_set(error, -ENOTUNIQ, "Multiple IDs found with provided prefix: %.80s", name);

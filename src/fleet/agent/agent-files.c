@@ -9,6 +9,7 @@
 #include "base/files-paths.h"
 #include "base/secret.h"
 #include "base/wire.h"
+#include "fleet/agent/agent-stays.h"
 #include "fleet/secrets/service/service.h"
 #include "fleet/secrets/unpack.h"
 #include "fleet/unit/text-files.h"
@@ -102,12 +103,13 @@ static int find_owner(const AgentUnit *unit, UnpackOwner *ret, Error *error) {
         return account->pw_uid != 0;
 }
 
-static int unpack_fetched(const AgentUnit *unit, SecretJob *job) {
+static int unpack_fetched(AgentUnit *unit, SecretJob *job) {
         _cleanup_free_ char *directory = directory_of(unit->agent, unit->name);
         _cleanup_free_ Slice *bundles = calloc(job->words.length, sizeof(*bundles));
         WireReader wire = wire_reader(buffer_slice(&job->out));
         UnpackOwner owner;
         const int has_owner = find_owner(unit, &owner, &job->error);
+        int r;
 
         if (has_owner < 0)
                 return has_owner;
@@ -115,8 +117,11 @@ static int unpack_fetched(const AgentUnit *unit, SecretJob *job) {
                 return error_set(&job->error, -ENOMEM, "out of memory");
         for (size_t i = 0; i < job->words.length; i++)
                 bundles[i] = wire_get_bytes(&wire, SIZE_MAX);
-        return unpack_prepare(job->config->files_dir, &job->error)
-                       ?: unpack(directory, bundles, job->words.length, has_owner ? &owner : NULL, &job->error);
+        r = unpack_prepare(job->config->files_dir, &job->error)
+                    ?: unpack(directory, bundles, job->words.length, has_owner ? &owner : NULL, &job->error);
+        if (r < 0 || has_owner || agent_stay_put_host(unit))
+                return r;
+        return error_set(&job->error, -EIO, "cannot write the container's host name into %s", directory);
 }
 
 /* ---- fetching ---- */

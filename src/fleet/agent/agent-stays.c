@@ -17,6 +17,9 @@
 
 #include "base/app-labels.h"
 #include "base/text.h"
+#include "base/unit-clients.h"
+#include "fleet/agent/agent-files.h"
+#include "fleet/registry/host-names.h"
 
 #define RETRY USEC_PER_SEC
 #define RETRY_IDLE (10 * USEC_PER_SEC) /* when no unit waits for the answer */
@@ -25,6 +28,7 @@ struct Stay {
         char *unit;
         char id[CONTAINER_ID_SIZE]; /* "": there is no container */
         StringList volumes;         /* that its unit has had here */
+        InstanceHost host;          /* of that container */
         bool runs;
         bool is_asked; /* the unit has rested since the listing began that is under way */
         bool is_known; /* it has rested since the listing began that `id` and `runs` are from */
@@ -152,6 +156,18 @@ static void end_call(Agent *agent, const char *problem) {
                 touch(agent, entry->value);
 }
 
+/* A unit that an earlier release has loaded gets the file here. If that fails, it still has its container to go by. */
+static void note_host(Agent *agent, Stay *stay, InstanceHost host) {
+        AgentUnit *unit = agent_unit(agent, stay->unit);
+        const bool is_news = !str_equals(stay->host.text, host.text);
+
+        stay->host = host;
+        if (!is_news || !unit || !unit->loaded || str_equals(host.text, instance_host_of_unit(unit->name).text))
+                return;
+        (void)agent_stay_put_host(unit);
+        touch(agent, stay);
+}
+
 static void on_listed(void *userdata, const ServiceListing *listing) {
         Agent *agent = userdata;
         AgentStays *stays = &agent->stays;
@@ -179,6 +195,7 @@ static void on_listed(void *userdata, const ServiceListing *listing) {
                         continue;
                 TEXT_COPY(stay->id, container->id);
                 stay->runs = container->runs;
+                note_host(agent, stay, container->host);
         }
 }
 
@@ -308,10 +325,30 @@ bool agent_stays_may_write(const Agent *agent, const char *volume) {
         return false;
 }
 
+/* NULL unless the unit has a container here whose host name the cluster has not recorded. */
+static const InstanceHost *find_unrecorded_host(const AgentUnit *unit) {
+        const Stay *stay = find_stay(unit->agent, unit->name);
+
+        if (!stay || !*stay->id || stay->has_left || !*stay->host.text ||
+            str_equals(stay->host.text, registry_host_name(unit->agent->registry, unit->name).text))
+                return NULL;
+        return &stay->host;
+}
+
+bool agent_stay_put_host(AgentUnit *unit) {
+        const InstanceHost *own = find_unrecorded_host(unit);
+        const InstanceHost host = own ? *own : registry_host_name(unit->agent->registry, unit->name);
+
+        return str_equals(host.text, instance_host_of_unit(unit->name).text) ||
+               agent_put_file(unit, UNIT_CLIENT_HOST_FILE, host.text);
+}
+
 void agent_stay_describe(const AgentUnit *unit, StateRecord *record) {
         const AgentStays *stays = &unit->agent->stays;
         const Stay *stay = find_stay(unit->agent, unit->name);
+        const InstanceHost *host = find_unrecorded_host(unit);
 
+        record->host_name = host ? host->text : NULL;
         if (!stay || !stay->must_end || has_ended(stay) || stays->is_dormant || !has_no_process(unit))
                 return;
         record->active = "deactivating";

@@ -16,6 +16,9 @@ bool agent_stay_holds(const AgentUnit *unit);
 /* Whether a container with that volume may still run, although its unit is not loaded. */
 bool agent_stays_may_write(const Agent *agent, const char *volume);
 
+/* Puts the host name of the unit's container beside its files, if that is needed. False: it cannot be written. */
+bool agent_stay_put_host(AgentUnit *unit);
+
 void agent_stay_describe(const AgentUnit *unit, StateRecord *record);
 
 /* Asks the engine, if there is a reason and nothing else is being asked. */

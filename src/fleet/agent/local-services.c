@@ -64,7 +64,11 @@ static int add_found(Found *found, const char *id, const char *name, const json_
             string_list_add(&found->texts, unit.text) < 0 || string_list_add(&found->texts, id) < 0)
                 return -ENOMEM;
         texts = &found->texts.items[found->texts.length - 2];
-        found->items[found->length++] = (ServiceContainer){.unit = texts[0], .id = texts[1], .runs = runs};
+        found->items[found->length++] =
+                (ServiceContainer){.unit = texts[0],
+                                   .id = texts[1],
+                                   .runs = runs,
+                                   .host = instance_host_of_container(json_text(labels, APPLICATION_HOST_LABEL), id)};
         return 0;
 }
 

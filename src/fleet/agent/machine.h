@@ -2,6 +2,7 @@
 /* The seam for what the agent asks of its machine, apart from the supervisor. local-machine.h is the real one. */
 #include "base/error.h"
 #include "fleet/agent/disk-room.h"
+#include "fleet/unit/host-name.h"
 
 typedef enum ContainerPhase {
         CONTAINER_UNKNOWN,   /* the engine that has it cannot be asked */
@@ -32,6 +33,7 @@ typedef void (*ContainersFound)(void *userdata, const UnitContainer *containers,
 typedef struct ServiceContainer {
         const char *unit, *id;
         bool runs;
+        InstanceHost host;
 } ServiceContainer;
 
 /* All is borrowed. */

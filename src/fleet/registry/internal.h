@@ -25,6 +25,7 @@ struct Registry {
         Map moves; /* name → RegistryMove */
         Map rolls; /* name → RegistryRoll */
         Map runs;  /* name → RegistryRuns */
+        Map host_names; /* a unit's name → its record; see host-names.c */
         Map full_disks; /* a RegistryMachine's id → heap string */
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
@@ -130,6 +131,10 @@ int mirror_paths(Registry *registry, const char *id, const char *value, bool qui
 /* runs.c: the key done/UNIT or trial/UNIT, by `kind`. `value` NULL: it is gone. */
 int mirror_runs(Registry *registry, const char *kind, const char *unit, const char *value, uint64_t index, bool quiet);
 void mirror_clear_runs(Registry *registry);
+
+/* host-names.c: the key host-names/UNIT. `value` NULL: it is gone. */
+int mirror_host_name(Registry *registry, const char *unit, const char *value, uint64_t index, bool quiet);
+void mirror_clear_host_names(Registry *registry);
 
 /* roll.c: updates under way. */
 int mirror_roll(Registry *registry, const char *unit, const char *value);

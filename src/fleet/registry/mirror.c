@@ -384,6 +384,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return mirror_state(registry, part[1], part[2], value, modified, quiet);
         if (is_of_runs(&key))
                 return mirror_runs(registry, part[0], part[1], value, modified, quiet);
+        if (str_equals(part[0], "host-names") && key.length == 2)
+                return mirror_host_name(registry, part[1], value, modified, quiet);
         if (str_equals(part[0], "cordon") && key.length == 2)
                 return mirror_cordon(registry, part[1], value, quiet);
         if (str_equals(part[0], "secrets") && key.length == 2)
@@ -477,6 +479,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
                 return 0;
         if (is_of_runs(&key))
                 return mirror_runs(registry, part[0], part[1], NULL, 0, quiet);
+        if (str_equals(part[0], "host-names") && key.length == 2)
+                return mirror_host_name(registry, part[1], NULL, 0, quiet);
         if (str_equals(part[0], "machines"))
                 machine_gone(registry, part[1], key.length > 2 ? part[2] : NULL, key.length > 3 ? part[3] : NULL, quiet);
         else if (str_equals(part[0], "unit"))
@@ -503,6 +507,7 @@ void mirror_clear(Registry *registry) {
         mirror_clear_events(registry);
         mirror_clear_rolls(registry);
         mirror_clear_runs(registry);
+        mirror_clear_host_names(registry);
         mirror_clear_disks(registry);
         mirror_clear_volumes(registry);
         mirror_clear_copies(registry);

@@ -121,6 +121,8 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_u64(&json, "finished", record->finished);
         if (record->address && *record->address)
                 json_field_string(&json, "address", record->address);
+        if (record->host_name && *record->host_name)
+                json_field_string(&json, "hostName", record->host_name);
         if (record->leaving)
                 json_field_bool(&json, "leaving", true);
         json_end_object(&json);
@@ -286,7 +288,7 @@ static const struct {
         {"text", offsetof(StateRecord, text)},      {"health", offsetof(StateRecord, health)},
         {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
         {"ended", offsetof(StateRecord, ended)}, {"awaits", offsetof(StateRecord, awaits)},
-        {"address", offsetof(StateRecord, address)},
+        {"address", offsetof(StateRecord, address)}, {"hostName", offsetof(StateRecord, host_name)},
 };
 
 static Slice state_string(json_t *object, size_t i) {

@@ -5,6 +5,7 @@ fleet_unit_sources = files(
   'fleet-options.c',
   'glob.c',
   'health-check.c',
+  'host-name.c',
   'lint-fleet.c',
   'lint-habits.c',
   'lint-network.c',
@@ -32,7 +33,7 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},

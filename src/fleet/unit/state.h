@@ -60,7 +60,9 @@ typedef struct StateRecord {
         bool young;           /* its container has not been running for VERDICT_STEADY yet */
         const char *address;  /* of its container in the cluster network; may be "" or NULL */
         bool leaving;         /* it is about to be stopped, and takes no new connections */
-        char *room;           /* what was read, and the strings lie in; NULL: they are somebody else's */
+        /* That of its container, if the cluster has another on record; may be "" or NULL. */
+        const char *host_name;
+        char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
 } StateRecord;
 
 /* From a row of /faering/v1/states or /faering/v1/instances, or from NULL. The strings are the row's, and never NULL. */
