@@ -54,33 +54,27 @@ static const ClusterMember *find_member(const Container *container) {
         return document && place && place->up ? cluster_document_unit(document, endpoint_unit(place)) : NULL;
 }
 
-bool cluster_place_resolve(const Container *container, const char *name, StringList *addresses) {
-        const ClusterMember *member = find_member(container);
+ClusterAnswer cluster_place_resolve(const Container *container, const char *name, StringList *addresses) {
         _cleanup_string_list_ StringList own = {0};
-        char room[ADDRESS_TEXT];
-        uint32_t address;
+        const ClusterAsker asker = {cluster_network_document(container->engine->cluster), find_member(container), &own};
 
-        if (!member || string_list_add(&own, container->name) < 0 ||
+        if (!asker.member || string_list_add(&own, container->name) < 0 ||
             string_list_add(&own, container->spec.host_name ?: container->name) < 0 ||
             string_list_add_slice(&own, (Slice){container->id, SHORT_ID_LENGTH}) < 0)
-                return false;
-        return cluster_document_resolve(cluster_network_document(container->engine->cluster), member, &own, name,
-                                        &address) &&
-               string_list_add(addresses, cluster_address_format(address, room)) >= 0;
+                return CLUSTER_UNKNOWN;
+        return cluster_names_resolve(&asker, name, addresses);
 }
 
 char *cluster_place_find_name(const Container *container, const char *address) {
-        const ClusterDocument *document = cluster_network_document(container->engine->cluster);
-        const ClusterMember *member = find_member(container);
+        const ClusterAsker asker = {.document = cluster_network_document(container->engine->cluster),
+                                    .member = find_member(container)};
         const uint32_t wanted = parse_address(address);
 
-        if (member && member->address == wanted)
+        if (!asker.member)
+                return NULL;
+        if (asker.member->address == wanted && !*asker.member->container)
                 return strdup(container->name);
-        for (size_t i = 0; member && i < document->n_services; i++)
-                if (document->services[i].address == wanted &&
-                    cluster_member_is_in(member, document->services[i].network))
-                        return str_printf("%s.%s", document->services[i].name, document->services[i].network);
-        return NULL;
+        return cluster_names_find(&asker, wanted);
 }
 
 /* ---- a new document ---- */

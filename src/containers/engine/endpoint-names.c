@@ -1,9 +1,13 @@
 /* Looks names and addresses up among the engine's containers, for the name server of one of them. */
 #include "containers/engine/endpoint-names.h"
 
+#include "base/app-labels.h"
+#include "base/json.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
+
+#define TASKS "tasks."
 
 enum { SHORT_ID_LENGTH = 12 };
 
@@ -39,6 +43,30 @@ static bool is_called(const Container *container, const Endpoint *endpoint, cons
         return false;
 }
 
+static const char *application_of(const Container *container) {
+        return json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
+}
+
+static bool is_own_in(const Container *asker, const Endpoint *endpoint, const char *name) {
+        if (!*application_of(asker))
+                return false;
+        map_foreach (&asker->engine->by_id, entry) {
+                const Endpoint *there = endpoint_find(entry->value, endpoint->network);
+
+                if (there && is_called(entry->value, there, name) &&
+                    str_equals(application_of(entry->value), application_of(asker)))
+                        return true;
+        }
+        return false;
+}
+
+bool endpoint_names_is_own(const Container *asker, const char *name) {
+        for (size_t i = 0; i < asker->n_endpoints; i++)
+                if (network_of(asker, &asker->endpoints[i]) && is_own_in(asker, &asker->endpoints[i], name))
+                        return true;
+        return false;
+}
+
 /* --link: the other may come, go and come again. */
 static void find_link(const Container *asker, const Endpoint *endpoint, const Network *network, const char *name,
                       StringList *addresses) {
@@ -54,15 +82,21 @@ static void find_link(const Container *asker, const Endpoint *endpoint, const Ne
         }
 }
 
-static void find_name(const Container *asker, const Endpoint *endpoint, const Network *network, const char *name,
-                      StringList *addresses) {
-        (void)network;
+static void add_called(const Container *asker, const Endpoint *endpoint, const char *name, bool only_own,
+                       StringList *addresses) {
         map_foreach (&asker->engine->by_id, entry) {
                 const Endpoint *there = endpoint_find(entry->value, endpoint->network);
 
-                if (there && is_called(entry->value, there, name))
+                if (there && is_called(entry->value, there, name) &&
+                    (!only_own || str_equals(application_of(entry->value), application_of(asker))))
                         add_addresses(there, addresses);
         }
+}
+
+static void find_name(const Container *asker, const Endpoint *endpoint, const Network *network, const char *name,
+                      StringList *addresses) {
+        (void)network;
+        add_called(asker, endpoint, name, endpoint_names_is_own(asker, name), addresses);
 }
 
 static void find_name_with_network(const Container *asker, const Endpoint *endpoint, const Network *network,
@@ -74,7 +108,7 @@ static void find_name_with_network(const Container *asker, const Endpoint *endpo
                 return;
         brief = slice_dup((Slice){name, length - tail});
         if (brief)
-                find_name(asker, endpoint, network, brief, addresses);
+                add_called(asker, endpoint, brief, is_own_in(asker, endpoint, brief), addresses);
 }
 
 /* Docker's order. */
@@ -104,10 +138,17 @@ static bool find_in_first_network(const Container *asker, Finder find, const cha
         return first != NULL;
 }
 
-bool endpoint_names_find(const Container *asker, const char *name, StringList *addresses) {
-        return find_in_first_network(asker, find_link, name, addresses) ||
-               find_in_first_network(asker, find_name, name, addresses) ||
+static bool find_container(const Container *asker, const char *name, StringList *addresses) {
+        return find_in_first_network(asker, find_name, name, addresses) ||
                find_in_first_network(asker, find_name_with_network, name, addresses);
+}
+
+/* "tasks." is for applications alone. In Docker, only the services of a swarm have such names. */
+bool endpoint_names_find(const Container *asker, const char *name, StringList *addresses) {
+        if (find_in_first_network(asker, find_link, name, addresses) || find_container(asker, name, addresses))
+                return true;
+        return *application_of(asker) && str_starts_with(name, TASKS) &&
+               find_container(asker, name + strlen(TASKS), addresses);
 }
 
 char *endpoint_names_find_by_address(const Container *asker, const char *address) {

@@ -27,7 +27,12 @@ Endpoint *endpoints_find_lead(Container *container) {
 /* ---- names ---- */
 
 static bool find_name(void *owner, const char *name, StringList *addresses) {
-        return cluster_place_resolve(owner, name, addresses) || endpoint_names_find(owner, name, addresses);
+        const ClusterAnswer answer = cluster_place_resolve(owner, name, addresses);
+
+        if (answer == CLUSTER_OWN || (answer == CLUSTER_FOREIGN && !endpoint_names_is_own(owner, name)))
+                return true;
+        string_list_deinit(addresses);
+        return endpoint_names_find(owner, name, addresses);
 }
 
 static char *find_by_address(void *owner, const char *address) {

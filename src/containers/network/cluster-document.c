@@ -144,7 +144,12 @@ static int read_member(Reader *reader, const json_t *json, size_t at) {
         *member = (ClusterMember){.networks = json_object_get(json, "networks"),
                                   .unit = json_string_value(unit),
                                   .names = json_object_get(json, "names"),
-                                  .internal = json_is_true(internal)};
+                                  .internal = json_is_true(internal),
+                                  .application = json_text(json, "application"),
+                                  .container = json_text(json, "container"),
+                                  .host_name = json_text(json, "hostName"),
+                                  .instance = json_text(json, "instance"),
+                                  .calls_as = json_text(json, "callsAs")};
         r = read_unit_address(reader, json_object_get(json, "address"), &member->address);
         if (r < 0)
                 return r;
@@ -168,9 +173,39 @@ static int read_member(Reader *reader, const json_t *json, size_t at) {
         return other ? error_set(reader->error, -EINVAL, "the unit %s is listed twice", member->unit) : 0;
 }
 
+static int read_addresses(const Reader *reader, const json_t *json, const char *key, ClusterAddresses *ret) {
+        const json_t *list = json_object_get(json, key);
+
+        if (!json_is_array(list))
+                return error_set(reader->error, -EINVAL, "\"%s\" must be a list of addresses", key);
+        ret->items = calloc(json_array_size(list) + 1, sizeof(*ret->items));
+        if (!ret->items)
+                return -ENOMEM;
+        for (; ret->length < json_array_size(list); ret->length++) {
+                const int r = read_unit_address(reader, json_array_get(list, ret->length), &ret->items[ret->length]);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int add_offer(const Reader *reader, const json_t *json, const char *application, ClusterService *service) {
+        ClusterOffer *offer = &service->offers[service->n_offers++];
+        int r;
+
+        *offer = (ClusterOffer){.application = application, .is_direct = json_flag(json, "direct")};
+        r = read_addresses(reader, json, "instances", &offer->instances);
+        if (r < 0)
+                return r;
+        return read_addresses(reader, json, json_object_get(json, "tasks") ? "tasks" : "instances", &offer->tasks);
+}
+
 static int read_service(Reader *reader, const json_t *json, size_t at) {
-        const json_t *instances = json_object_get(json, "instances");
+        json_t *applications = json_object_get(json, "applications"), *own;
         ClusterService *service = &reader->document->services[at];
+        const char *name;
+        int r;
 
         *service = (ClusterService){.network = json_text(json, "network"), .name = json_text(json, "name")};
         if (!address_parse_ipv4(json_text(json, "address"), &service->address) ||
@@ -180,15 +215,15 @@ static int read_service(Reader *reader, const json_t *json, size_t at) {
         if (!is_name(service->network) || !is_name(service->name))
                 return error_set(reader->error, -EINVAL, "\"network\" and \"name\" must have 1 to %d characters",
                                  TEXT_MAX);
-        if (!json_is_array(instances))
-                return error_set(reader->error, -EINVAL, "\"instances\" must be a list of addresses");
-        service->instances = calloc(json_array_size(instances) + 1, sizeof(*service->instances));
-        if (!service->instances)
+        service->offers = calloc(json_object_size(applications) + 1, sizeof(*service->offers));
+        if (!service->offers)
                 return -ENOMEM;
-        for (; service->n_instances < json_array_size(instances); service->n_instances++) {
-                int r = read_unit_address(reader, json_array_get(instances, service->n_instances),
-                                          &service->instances[service->n_instances]);
-
+        r = add_offer(reader, json, json_text(json, "application"), service);
+        if (r < 0)
+                return r;
+        json_object_foreach (applications, name, own) {
+                r = is_name(name) ? add_offer(reader, own, name, service)
+                                  : error_set(reader->error, -EINVAL, "an application must have a name");
                 if (r < 0)
                         return r;
         }
@@ -297,11 +332,19 @@ int cluster_document_parse(Slice text, ClusterDocument **ret, Error *error) {
         return 0;
 }
 
+static void service_deinit(ClusterService *service) {
+        for (size_t i = 0; i < service->n_offers; i++) {
+                free(service->offers[i].instances.items);
+                free(service->offers[i].tasks.items);
+        }
+        free(service->offers);
+}
+
 ClusterDocument *cluster_document_free(ClusterDocument *document) {
         if (!document)
                 return NULL;
         for (size_t i = 0; i < document->n_services; i++)
-                free(document->services[i].instances);
+                service_deinit(&document->services[i]);
         map_deinit(&document->by_address);
         map_deinit(&document->by_unit);
         free(document->peers);
@@ -342,58 +385,16 @@ bool cluster_document_keeps(const ClusterDocument *document, const ClusterMember
         return true;
 }
 
-static bool list_has_name(const StringList *list, const char *name) {
-        for (size_t i = 0; i < list->length; i++)
-                if (strcasecmp(list->items[i], name) == 0)
-                        return true;
-        return false;
+const ClusterOffer *cluster_service_offer(const ClusterService *service, const char *application) {
+        for (size_t i = 1; i < service->n_offers; i++)
+                if (str_equals(service->offers[i].application, application))
+                        return &service->offers[i];
+        return &service->offers[0];
 }
 
-static bool has_name(const ClusterMember *member, const char *name) {
-        for (size_t i = 0; i < json_array_size(member->names); i++)
-                if (strcasecmp(json_string_value(json_array_get(member->names, i)), name) == 0)
+bool cluster_addresses_have(const ClusterAddresses *addresses, uint32_t address) {
+        for (size_t i = 0; i < addresses->length; i++)
+                if (addresses->items[i] == address)
                         return true;
-        return false;
-}
-
-/* The document does not say in which of its networks a member has a name. If it has several, only the instances show that. */
-static bool serves(const ClusterMember *member, const ClusterService *service) {
-        for (size_t i = 0; i < service->n_instances; i++)
-                if (service->instances[i] == member->address)
-                        return true;
-        return json_array_size(member->networks) == 1 && has_name(member, service->name);
-}
-
-bool cluster_document_resolve(const ClusterDocument *document, const ClusterMember *member,
-                              const StringList *more_names, const char *name, uint32_t *ret) {
-        const size_t length = strlen(name), n_networks = json_array_size(member->networks);
-
-        *ret = member->address;
-        if (has_name(member, name) || list_has_name(more_names, name))
-                return true;
-        for (size_t i = 0; i < n_networks; i++) {
-                const ClusterService *service = cluster_document_service(
-                        document, json_string_value(json_array_get(member->networks, i)), name);
-
-                if (service) {
-                        *ret = service->address;
-                        return true;
-                }
-        }
-        for (size_t i = 0; i < n_networks; i++) {
-                const char *network = json_string_value(json_array_get(member->networks, i));
-                const size_t tail = strlen(network) + 1;
-                const ClusterService *service;
-                char brief[TEXT_MAX + 1];
-
-                if (length <= tail || name[length - tail] != '.' || strcasecmp(name + length - tail + 1, network) != 0)
-                        continue;
-                (void)snprintf(brief, sizeof(brief), "%.*s", (int)(length - tail), name);
-                service = cluster_document_service(document, network, brief);
-                if (service && !serves(member, service))
-                        *ret = service->address;
-                if (service || list_has_name(more_names, brief))
-                        return true;
-        }
         return false;
 }

@@ -23,13 +23,30 @@ typedef struct ClusterMember {
         const char *unit;       /* NULL: it is on another machine */
         const json_t *names;    /* strings; may be NULL */
         bool internal;
+        /* These are "" unless it is an instance of an application. */
+        const char *application, *container, *host_name;
+        const char *instance; /* the name in its networks that it alone has */
+        const char *calls_as; /* the name from whose address its connections arrive; "": they come from its own */
 } ClusterMember;
+
+typedef struct ClusterAddresses {
+        uint32_t *items;
+        size_t length;
+} ClusterAddresses;
+
+/* The containers behind a name. */
+typedef struct ClusterOffer {
+        const char *application;    /* that all of them belong to, or "" */
+        ClusterAddresses instances; /* that get new connections */
+        ClusterAddresses tasks;     /* all that run */
+        bool is_direct;             /* the name has their addresses in place of its own */
+} ClusterOffer;
 
 typedef struct ClusterService {
         uint32_t address;
         const char *network, *name;
-        uint32_t *instances;
-        size_t n_instances;
+        ClusterOffer *offers; /* the first has all containers. If an application shares the name, its own follow */
+        size_t n_offers;
 } ClusterService;
 
 typedef struct ClusterDocument {
@@ -62,9 +79,10 @@ bool cluster_document_keeps(const ClusterDocument *document, const ClusterMember
 
 bool cluster_member_is_in(const ClusterMember *member, const char *network);
 
-/* The address that `name`, in lower case, has for `member`. `more_names` are its own, too. False: it has none. */
-bool cluster_document_resolve(const ClusterDocument *document, const ClusterMember *member,
-                              const StringList *more_names, const char *name, uint32_t *ret);
+/* What the name leads to for a container of that application, which may be "". Never NULL. */
+const ClusterOffer *cluster_service_offer(const ClusterService *service, const char *application);
+
+bool cluster_addresses_have(const ClusterAddresses *addresses, uint32_t address);
 
 /* Returns `room`. */
 const char *cluster_address_format(uint32_t address, char room[static ADDRESS_TEXT]);

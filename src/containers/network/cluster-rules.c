@@ -7,6 +7,9 @@
  * size. Instead the map network_N gives the N-th network of a member of this machine, and the set `members` says whether the
  * other end is in it. nft cannot use the result of one look-up as the key of another, so the number is parked in the packet's
  * priority, which the kernel has just derived from the TOS field. Only the first packet of a connection gets that far.
+ *
+ * The map `callers` gives a sender the address of its name, on the receiver's machine and after all filters. `own_services`
+ * and `own_instances` take the place of `services` and `instances` where the sender's application shares a name with others.
  */
 #include "containers/network/cluster-rules.h"
 
@@ -49,6 +52,9 @@ static void format_sets(size_t n_networks, Buffer *to) {
         format_empty_set("set", "members", "type classid . ipv4_addr", to);
         format_empty_set("map", "services", "type ipv4_addr : verdict", to);
         format_empty_set("map", "instances", "typeof ip daddr . numgen random mod 2 : ip daddr", to);
+        format_empty_set("map", "own_services", "type ipv4_addr . ipv4_addr : verdict", to);
+        format_empty_set("map", "own_instances", "typeof ip saddr . ip daddr . numgen random mod 2 : ip daddr", to);
+        format_empty_set("map", "callers", "type classid . ipv4_addr : ipv4_addr", to);
         for (size_t i = 0; i < n_networks; i++) {
                 char name[32];
 
@@ -58,22 +64,27 @@ static void format_sets(size_t n_networks, Buffer *to) {
 }
 
 static int format_spreading(const ClusterDocument *document, Buffer *to) {
+        const ClusterService *end = document->services + document->n_services;
         _cleanup_free_ bool *is_used = NULL;
         size_t most = USUAL_INSTANCES;
 
-        for (size_t i = 0; i < document->n_services; i++)
-                most = max_of(most, document->services[i].n_instances);
+        for (const ClusterService *service = document->services; service < end; service++)
+                for (size_t k = 0; k < service->n_offers; k++)
+                        most = max_of(most, service->offers[k].instances.length);
         is_used = calloc(most + 1, sizeof(*is_used));
         if (!is_used)
                 return -ENOMEM;
-        for (size_t i = 0; i < document->n_services; i++)
-                is_used[document->services[i].n_instances] = true;
+        for (const ClusterService *service = document->services; service < end; service++)
+                for (size_t k = 0; k < service->n_offers; k++)
+                        is_used[service->offers[k].instances.length] = true;
         for (size_t n = 1; n <= most; n++)
                 if (n <= USUAL_INSTANCES || is_used[n])
                         (void)buffer_printf(
                                 to,
-                                "  chain one_of_%zu { dnat ip to ip daddr . numgen random mod %zu map @instances; }\n",
-                                n, n);
+                                "  chain one_of_%zu { dnat ip to ip daddr . numgen random mod %zu map @instances; }\n"
+                                "  chain own_one_of_%zu {\n"
+                                "    dnat ip to ip saddr . ip daddr . numgen random mod %zu map @own_instances\n  }\n",
+                                n, n, n, n);
         return 0;
 }
 
@@ -92,6 +103,7 @@ static void format_services(Buffer *to) {
         for (int i = 0; i < TRIES; i++)
                 (void)buffer_printf(to,
                                     "  chain prerouting%s {\n    type nat hook prerouting priority %d; policy accept;\n"
+                                    "    iifname " VETHS " ip saddr . ip daddr vmap @own_services\n"
                                     "    iifname " VETHS " ip daddr vmap @services\n  }\n"
                                     "  chain output%s {\n    type nat hook output priority %d; policy accept;\n"
                                     "    ip daddr vmap @services\n  }\n",
@@ -99,18 +111,24 @@ static void format_services(Buffer *to) {
                                     DSTNAT_PRIORITY + i);
 }
 
-static void format_masquerading(const char *range, const char *services, Buffer *to) {
-        (void)buffer_printf(
-                to,
-                "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
-                "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
-                /* Without the next two, the answer would not come back the way that undoes the translation. */
-                "    ip saddr . ip daddr @itself masquerade\n"
-                "    oifname " TUNNEL " ip saddr != %s masquerade\n"
-                /* to a published port, from the machine's loopback or from a container */
-                "    oifname " VETHS " ip saddr 127.0.0.0/8 masquerade\n"
-                "    oifname " VETHS " ip saddr %s ct status dnat ct original ip daddr != %s masquerade\n  }\n",
-                range, range, range, range, services);
+static void format_masquerading(const char *range, const char *services, size_t n_networks, Buffer *to) {
+        (void)buffer_printf(to,
+                            "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
+                            "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
+                            /* to a published port, from the machine's loopback or from a container */
+                            "    oifname " VETHS " ip saddr 127.0.0.0/8 masquerade\n"
+                            "    oifname " VETHS " ip saddr %s ct status dnat ct original ip daddr != %s masquerade\n",
+                            range, range, range, services);
+        for (size_t i = 0; i < TRIES * n_networks; i++)
+                (void)buffer_printf(to,
+                                    "    oifname " VETHS " meta priority set ip daddr map @network_%zu "
+                                    "snat ip to meta priority . ip saddr map @callers\n",
+                                    i % n_networks);
+        /* Without these two, the answer would not come back the way that undoes the translation. */
+        (void)buffer_printf(to,
+                            "    ip saddr . ip daddr @itself masquerade\n"
+                            "    oifname " TUNNEL " ip saddr != %s masquerade\n  }\n",
+                            range);
 }
 
 /* The range exists only on our own links. That holds also while the tunnel is away, and its route with it. */
@@ -186,7 +204,7 @@ static char *format_chains(const ClusterDocument *document) {
         if (!services || format_spreading(document, &text) < 0)
                 return NULL;
         format_services(&text);
-        format_masquerading(document->range, services, &text);
+        format_masquerading(document->range, services, n_networks, &text);
         format_borders(document->range, &text);
         format_machine(services, &text);
         format_forward(document, services, n_networks, &text);
@@ -231,9 +249,24 @@ static int add_own_member(ClusterRules *rules, json_t *taken, const ClusterMembe
         return add_element(rules, "itself %s . %s", address, address);
 }
 
+/* Nothing is needed for a network in which this machine has no member. */
+static int add_place(ClusterRules *rules, const ClusterDocument *document, const ClusterMember *member,
+                     const char *network) {
+        const ClusterService *name = cluster_document_service(document, network, member->calls_as);
+        const uint32_t number = number_of(rules, network);
+        char address[ADDRESS_TEXT], room[ADDRESS_TEXT];
+
+        if (number == 0)
+                return 0;
+        (void)cluster_address_format(member->address, address);
+        if (name && add_element(rules, "callers %x:%x . %s : %s", number >> 16, number & UINT16_MAX, address,
+                                cluster_address_format(name->address, room)) < 0)
+                return -ENOMEM;
+        return add_element(rules, "members %x:%x . %s", number >> 16, number & UINT16_MAX, address);
+}
+
 static int add_members(ClusterRules *rules, const ClusterDocument *document) {
         json_auto_t *taken = json_object();
-        char room[ADDRESS_TEXT];
 
         for (size_t i = 0; i < document->n_members; i++)
                 if (document->members[i].unit && add_own_member(rules, taken, &document->members[i]) < 0)
@@ -241,30 +274,44 @@ static int add_members(ClusterRules *rules, const ClusterDocument *document) {
         for (size_t i = 0; i < document->n_members; i++) {
                 const ClusterMember *member = &document->members[i];
 
-                for (size_t k = 0; k < json_array_size(member->networks); k++) {
-                        const uint32_t number =
-                                number_of(rules, json_string_value(json_array_get(member->networks, k)));
-
-                        if (number > 0 && add_element(rules, "members %x:%x . %s", number >> 16, number & UINT16_MAX,
-                                                      cluster_address_format(member->address, room)) < 0)
+                for (size_t k = 0; k < json_array_size(member->networks); k++)
+                        if (add_place(rules, document, member, json_item(member->networks, k)) < 0)
                                 return -ENOMEM;
-                }
         }
         return 0;
 }
 
-/* A service without instances gets no element. Its address then stays as it is, and the filters refuse that. */
-static int add_service(ClusterRules *rules, const ClusterService *service) {
-        char address[ADDRESS_TEXT], room[ADDRESS_TEXT];
+/*
+ * `kind` is "" or "own_", and begins the names of the maps and the chain. `key` is what these maps are looked up with.
+ * Without instances the address stays as it is, and the filters refuse that. Another application must not answer instead.
+ */
+static int add_offer(ClusterRules *rules, const char *kind, const char *key, const ClusterAddresses *instances) {
+        char room[ADDRESS_TEXT];
+
+        for (size_t i = 0; i < instances->length; i++)
+                if (add_element(rules, "%sinstances %s . %zu : %s", kind, key, i,
+                                cluster_address_format(instances->items[i], room)) < 0)
+                        return -ENOMEM;
+        if (instances->length > 0)
+                return add_element(rules, "%sservices %s : goto %sone_of_%zu", kind, key, kind, instances->length);
+        return *kind ? add_element(rules, "%sservices %s : accept", kind, key) : 0;
+}
+
+static int add_service(ClusterRules *rules, const ClusterDocument *document, const ClusterService *service) {
+        char address[ADDRESS_TEXT], room[ADDRESS_TEXT], pair[2 * ADDRESS_TEXT + 2];
 
         (void)cluster_address_format(service->address, address);
-        for (size_t i = 0; i < service->n_instances; i++)
-                if (add_element(rules, "instances %s . %zu : %s", address, i,
-                                cluster_address_format(service->instances[i], room)) < 0)
+        for (size_t i = 0; service->n_offers > 1 && i < document->n_members; i++) {
+                const ClusterMember *member = &document->members[i];
+                const ClusterOffer *own = cluster_service_offer(service, member->application);
+
+                if (!member->unit || own == &service->offers[0])
+                        continue;
+                (void)snprintf(pair, sizeof(pair), "%s . %s", cluster_address_format(member->address, room), address);
+                if (add_offer(rules, "own_", pair, &own->instances) < 0)
                         return -ENOMEM;
-        return service->n_instances > 0
-                       ? add_element(rules, "services %s : goto one_of_%zu", address, service->n_instances)
-                       : 0;
+        }
+        return add_offer(rules, "", address, &service->offers[0].instances);
 }
 
 static int add_machines(ClusterRules *rules, const ClusterDocument *document) {
@@ -302,7 +349,7 @@ int cluster_rules_make(const ClusterDocument *document, ClusterRules *ret) {
         if (!ret->chains || !ret->numbers || add_machines(ret, document) < 0 || add_members(ret, document) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < document->n_services; i++)
-                if (add_service(ret, &document->services[i]) < 0)
+                if (add_service(ret, document, &document->services[i]) < 0)
                         return -ENOMEM;
         string_list_sort(&ret->elements);
         remove_repeats(&ret->elements);

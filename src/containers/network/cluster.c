@@ -86,13 +86,6 @@ static void forget_flows(const ClusterDocument *before, const ClusterDocument *d
         conntrack_forget_addresses(gone, n);
 }
 
-static bool has_instance(const ClusterService *service, uint32_t address) {
-        for (size_t i = 0; service && i < service->n_instances; i++)
-                if (service->instances[i] == address)
-                        return true;
-        return false;
-}
-
 /* A UDP flow has no end. For as long as its sender keeps sending, it would stay with an instance that is stopped or unhealthy. */
 static void forget_withdrawn(const ClusterDocument *before, const ClusterDocument *document) {
         _cleanup_free_ uint32_t *withdrawn = NULL;
@@ -102,10 +95,14 @@ static void forget_withdrawn(const ClusterDocument *before, const ClusterDocumen
                 const ClusterService *earlier = &before->services[i];
                 const ClusterService *service = cluster_document_service(document, earlier->network, earlier->name);
 
-                for (size_t k = 0; k < earlier->n_instances; k++)
-                        if (!has_instance(service, earlier->instances[k]) &&
-                            array_reserve(&withdrawn, &capacity, n + 1) == 0)
-                                withdrawn[n++] = earlier->instances[k];
+                for (const ClusterOffer *old = earlier->offers; old < earlier->offers + earlier->n_offers; old++) {
+                        const ClusterOffer *offer = service ? cluster_service_offer(service, old->application) : NULL;
+
+                        for (size_t k = 0; k < old->instances.length; k++)
+                                if ((!offer || !cluster_addresses_have(&offer->instances, old->instances.items[k])) &&
+                                    array_reserve(&withdrawn, &capacity, n + 1) == 0)
+                                        withdrawn[n++] = old->instances.items[k];
+                }
         }
         conntrack_forget_udp_to(withdrawn, n);
 }

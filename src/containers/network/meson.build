@@ -5,6 +5,7 @@ container_network_sources = files(
   'bolt.c',
   'bridge-options.c',
   'cluster-document.c',
+  'cluster-names.c',
   'cluster-rules.c',
   'cluster.c',
   'conntrack.c',
@@ -33,7 +34,7 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, jansson])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, jansson])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'mending', 'rules', 'subnet', 'subnet6', 'wireguard-plan']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-names', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'mending', 'rules', 'subnet', 'subnet6', 'wireguard-plan']}]
 fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'cluster-document', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]

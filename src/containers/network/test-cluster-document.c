@@ -46,30 +46,6 @@ static void test_what_is_refused(void **state) {
         }
 }
 
-static void test_names(void **state) {
-        static const char *const cases[][2] = {
-                {"db", "10.210.128.1"}, {"db.shop", "10.210.128.1"},
-                {"web", "10.210.1.2"},  {"web.back", "10.210.128.2"},
-                {"host", "10.210.1.2"}, {"host.shop", "10.210.1.2"},
-                {"cache", ""},          {"cache.blog", ""},
-                {"db.back", ""},        {".shop", ""},
-        };
-        _cleanup_(cluster_document_freep) ClusterDocument *document = test_document("{}");
-        _cleanup_string_list_ StringList own = {0};
-
-        (void)state;
-        assert_int_equal(string_list_add(&own, "Host"), 0);
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                char text[ADDRESS_TEXT] = "";
-                uint32_t address;
-
-                if (cluster_document_resolve(document, cluster_document_unit(document, "web.service"), &own,
-                                             cases[i][0], &address))
-                        (void)cluster_address_format(address, text);
-                assert_string_equal(text, cases[i][1]);
-        }
-}
-
 static bool keeps(const char *changes) {
         _cleanup_(cluster_document_freep)
                 ClusterDocument *before = test_document("{'members':[" MEMBER("10.210.1.2", ",'unit':'a'") "]}"),
@@ -90,7 +66,6 @@ static void test_flows_end_when_a_member_may_do_less(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_what_is_refused),
-                cmocka_unit_test(test_names),
                 cmocka_unit_test(test_flows_end_when_a_member_may_do_less),
         };
 

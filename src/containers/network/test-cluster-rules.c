@@ -56,6 +56,31 @@ static void test_names_with_one_checksum_get_different_numbers(void **state) {
         assert_non_null(strstr(text, "network_0 {\n 10.210.1.2 : a1e8:2736,\n 10.210.1.3 : a1e8:2737,\n}\n"));
 }
 
+static void test_a_sender_gets_the_address_of_its_name(void **state) {
+        _cleanup_free_ char *text = change_to(
+                "{'members':[{'address':'10.210.1.2','networks':['shop','Back'],'unit':'web.service','callsAs':'web'},"
+                "{'address':'10.210.2.2','networks':['shop'],'callsAs':'db'},"
+                "{'address':'10.210.2.3','networks':['blog'],'callsAs':'cache'}]}");
+
+        (void)state;
+        assert_string_equal(text, "add" TABLE "callers {\n 93f2:6bd4 . 10.210.1.2 : 10.210.128.2,\n"
+                                  " b7af:651 . 10.210.2.2 : 10.210.128.1,\n}\n");
+}
+
+static void test_a_shared_name_leads_to_the_senders_application(void **state) {
+        _cleanup_free_ char *text = change_to(
+                "{'members':[{'address':'10.210.1.2','networks':['shop'],'unit':'a','application':'shop'},"
+                "{'address':'10.210.1.3','networks':['shop'],'unit':'b','application':'wiki'},"
+                "{'address':'10.210.1.4','networks':['shop'],'unit':'c','application':'proxy'}],"
+                "'services':[{'address':'10.210.128.1','network':'shop','name':'db','instances':['10.210.2.2'],"
+                "'applications':{'shop':{'instances':['10.210.2.2']},'wiki':{'instances':[]}}}]}");
+
+        (void)state;
+        assert_non_null(strstr(text, "own_instances {\n 10.210.1.2 . 10.210.128.1 . 0 : 10.210.2.2,\n}\n"));
+        assert_non_null(strstr(text, "own_services {\n 10.210.1.2 . 10.210.128.1 : goto own_one_of_1,\n"
+                                     " 10.210.1.3 . 10.210.128.1 : accept,\n}\n"));
+}
+
 static void test_new_chains_are_written_in_place(void **state) {
         _cleanup_free_ char *text = change_to("{'mtu':1400}");
 
@@ -71,6 +96,8 @@ int main(void) {
                 cmocka_unit_test(test_an_instance_moves),
                 cmocka_unit_test(test_networks_keep_their_numbers),
                 cmocka_unit_test(test_names_with_one_checksum_get_different_numbers),
+                cmocka_unit_test(test_a_sender_gets_the_address_of_its_name),
+                cmocka_unit_test(test_a_shared_name_leads_to_the_senders_application),
                 cmocka_unit_test(test_new_chains_are_written_in_place),
         };
 
