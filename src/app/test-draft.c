@@ -384,6 +384,8 @@ static void test_an_option_for_copies_holds_until_the_file_changes_that_key(void
         }
 }
 
+#define ENDPOINT "Endpoint=vip\n"
+
 /* Returns the unit that "job" gets in the second project, as version 5 after the first. The caller frees it. */
 static char *finish_after(const char *first, const char *second, const char *bundle, const char *lacks, bool is_old) {
         _cleanup_compose_project_ ComposeProject old_project = {0}, project = {0};
@@ -394,7 +396,13 @@ static char *finish_after(const char *first, const char *second, const char *bun
         assert_int_equal(draft_bundle(slice_from(first), &old_project, &old, NULL), 0);
         assert_int_equal(draft_bundle(slice_from(second), &project, &draft, NULL), 0);
         assert_int_equal(string_list_add(&lacking, lacks), 0);
-        version_service(old.version, "job")->has_old_unit = is_old;
+        job = version_service(old.version, "job");
+        job->has_old_unit = is_old;
+        if (is_old) { /* the text that 0.3.0 wrote */
+                char *line = strstr(job->unit, ENDPOINT);
+
+                memmove(line, line + strlen(ENDPOINT), strlen(line + strlen(ENDPOINT)) + 1);
+        }
         job = version_service(draft.version, "job");
         assert_int_equal(app_draft_finish(&draft, job, bundle, &(AppEarlier){old.version, &lacking, 5}), 0);
         return strdup(job->unit);
@@ -423,7 +431,7 @@ static void test_a_job_keeps_its_text_until_it_changes_or_meets_new_data(void **
         }
 }
 
-static void test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change(void **state) {
+static void test_a_unit_of_the_last_release_gets_the_new_keys_with_its_next_change(void **state) {
         const char *required = WITH_DATA("one", ""), *optional = WITH_DATA("one", ", required: false");
         _cleanup_free_ char *kept = finish_after(required, optional, "b@v", "", true);
         _cleanup_free_ char *changed = finish_after(required, optional, "b@w", "", true);
@@ -431,8 +439,8 @@ static void test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_ne
 
         (void)state;
         assert_true(str_ends_with(kept, "Application=project\nSince=1\n"));
-        assert_true(str_ends_with(changed, "\nOptional=project-pool@.service\nSince=5\n"));
-        assert_true(str_ends_with(asked, "\nOptional=project-pool@.service\nSince=5\n"));
+        assert_true(str_ends_with(changed, "\nOptional=project-pool@.service\n" ENDPOINT "Since=5\n"));
+        assert_true(str_ends_with(asked, "\nOptional=project-pool@.service\n" ENDPOINT "Since=5\n"));
 }
 
 static void test_a_slip_in_our_extension_is_reported(void **state) {
@@ -497,7 +505,7 @@ int main(void) {
                 cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
                 cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes_or_meets_new_data),
-                cmocka_unit_test(test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change),
+                cmocka_unit_test(test_a_unit_of_the_last_release_gets_the_new_keys_with_its_next_change),
                 cmocka_unit_test(test_a_slip_in_our_extension_is_reported),
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),

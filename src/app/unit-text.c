@@ -126,6 +126,15 @@ static void write_optional(Buffer *to, const Writing *writing) {
                                 app_unit_name(writing->app, writing->needs.keys.items[i], 0, "service").text);
 }
 
+/* fleet/network/document.c acts on it. */
+static void write_endpoint(Buffer *to, const Writing *writing) {
+        const json_t *model = json_object_get(json_object_get(writing->draft->work, writing->service->name), "model");
+        const bool is_direct = str_equals(json_text(json_object_get(model, "deploy"), "endpoint_mode"), "dnsrr");
+
+        if (!writing->service->has_old_unit && writing->service->n_cluster > 0)
+                (void)buffer_printf(to, APP_ENDPOINT "%s\n", is_direct ? "dnsrr" : "vip");
+}
+
 /* The line changes a unit whenever that of the other service changes, so that both are replaced. */
 static int write_follows(Buffer *to, const Service *other) {
         char digest[APP_DIGEST_TEXT];
@@ -256,9 +265,10 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
                 if (write_service(&text, &writing) < 0)
                         return -ENOMEM;
         }
-        /* 0.3.0 wrote no Optional=, and an upgrade must restart nothing. */
+        /* 0.3.0 wrote neither Optional= nor Endpoint=, and an upgrade must restart nothing. */
         service->has_old_unit = rest_of(old, &text) && old->has_old_unit && !runs_again;
         write_optional(&text, &writing);
+        write_endpoint(&text, &writing);
         /* fleet remembers which texts of a job have finished. A rollback brings such a text back, and a deploy never. */
         if (service->kind == SERVICE_JOB && rest_of(old, &text) && !runs_again)
                 (void)buffer_append_string(&text, rest_of(old, &text));

@@ -33,7 +33,7 @@ static const Limitation of_service[] = {
         {"cpu_rt_period", false, "Faering's engine does not schedule in real time", NULL},
         {"cpu_rt_runtime", false, "Faering's engine does not schedule in real time", NULL},
         {"credential_spec", true, WINDOWS, NULL},
-        {"deploy.endpoint_mode", false, SWARM, NULL},
+        {"deploy.endpoint_mode", false, "the modes are vip and dnsrr", "vip dnsrr"},
         {"deploy.labels", false, SWARM, NULL},
         {"deploy.mode", false, SWARM, "replicated"},
         {"deploy.placement.constraints", false, SWARM ": choose machines under x-faering", NULL},

@@ -30,6 +30,9 @@ enum {
 /* Followed by a unit's name, it is the network that gives a container that unit's place in the cluster network. */
 #define APP_CLUSTER_NETWORK "cluster:"
 
+/* In [X-Faering], this is followed by the service's endpoint_mode. */
+#define APP_ENDPOINT "Endpoint="
+
 /* It stands for the number of the instance in the names of volumes, and in that of the cluster network. */
 #define APP_INSTANCE "%i"
 

@@ -46,12 +46,15 @@ typedef enum StandIn {
         STAND_IN_GONE,
 } StandIn;
 
+/* Which of a service's texts a unit has. */
+typedef enum Form { FORM_SERVICE, FORM_TIMER, FORM_STAND_IN, FORMS } Form;
+
 /* One service. */
 struct Part {
         const Service *service;
         unsigned replicas;
-        char *texts[2]; /* of its service and its timer */
-        char hashes[2][UNIT_HASH_HEX_SIZE];
+        char *texts[FORMS];
+        char hashes[FORMS][UNIT_HASH_HEX_SIZE];
         Unit *units; /* its timers come last */
         size_t n_units;
         bool starts_first;
@@ -123,12 +126,18 @@ static inline UnitVerdict unit_verdict_now(const Rollout *run, const Unit *unit)
         return instance_verdict(unit_instance(run, unit), unit->part->service->kind);
 }
 
+static inline Form unit_form(const Unit *unit) {
+        if (unit == &unit->part->extra)
+                return FORM_STAND_IN;
+        return unit->is_timer ? FORM_TIMER : FORM_SERVICE;
+}
+
 static inline const char *unit_text(const Unit *unit) {
-        return unit->part->texts[unit->is_timer];
+        return unit->part->texts[unit_form(unit)];
 }
 
 static inline bool unit_has_its_text(const Rollout *run, const Unit *unit) {
-        return str_equals(unit_instance(run, unit)->hash, unit->part->hashes[unit->is_timer]);
+        return str_equals(unit_instance(run, unit)->hash, unit->part->hashes[unit_form(unit)]);
 }
 
 /* The service of a timer is only loaded. */

@@ -23,8 +23,8 @@ static void forget_parts(Rollout *run) {
                         free(part->units[i].told);
                 free(part->extra.told);
                 free(part->units);
-                free(part->texts[0]);
-                free(part->texts[1]);
+                for (Form form = 0; form < FORMS; form++)
+                        free(part->texts[form]);
         }
         free(take_ptr(run->parts));
         run->n_parts = 0;
@@ -51,6 +51,15 @@ static Unit make_unit(const Rollout *run, Part *part, unsigned number, bool is_t
                 .is_timer = is_timer};
 }
 
+/* With the mark, fleet does not take the stand-in for a second instance. One instance connects from the address of its name. */
+static int write_stand_in(Part *part) {
+        const char *text = part->texts[FORM_SERVICE];
+
+        part->texts[FORM_STAND_IN] = str_printf("%s%s", text, strstr(text, "\n" APP_ENDPOINT) ? "StandIn=true\n" : "");
+        return part->texts[FORM_STAND_IN] ? text_hash(part->texts[FORM_STAND_IN], part->hashes[FORM_STAND_IN], NULL)
+                                          : -ENOMEM;
+}
+
 static int add_part(Rollout *run, const Service *service, Error *error) {
         const size_t forms = *service->timer ? 2 : 1;
         Part *part = &run->parts[run->n_parts++];
@@ -69,7 +78,8 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
         }
         unchanged = count_unchanged(run, part);
         part->units = calloc(forms * part->replicas + 1, sizeof(*part->units));
-        if (unchanged < 0 || !part->units || map_put(&run->by_service, slice_from(service->name), part, NULL) < 0)
+        if (unchanged < 0 || !part->units || write_stand_in(part) < 0 ||
+            map_put(&run->by_service, slice_from(service->name), part, NULL) < 0)
                 return -ENOMEM;
         for (; part->n_units < forms * part->replicas; part->n_units++) {
                 Unit *unit = &part->units[part->n_units];

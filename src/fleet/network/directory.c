@@ -29,6 +29,21 @@ static char *owner_of(const UnitFile *file, const char *name) {
         return at ? str_printf("%.*s@%s", (int)(at - name), name, strrchr(at, '.') ?: "") : strdup(name);
 }
 
+static bool has_mark(const UnitFile *file, const char *key, const char *value) {
+        const UnitOption *option = unitfile_next(file, "X-Faering", key, NULL);
+
+        return option && str_equals(option->value, value);
+}
+
+static void read_marks(const UnitFile *file, DirectoryText *to) {
+        to->is_of_application = unitfile_next(file, "X-Faering", "Application", NULL);
+        to->is_stand_in = has_mark(file, "StandIn", "true");
+        if (has_mark(file, "Endpoint", "vip"))
+                to->endpoint = ENDPOINT_NAMED;
+        else if (has_mark(file, "Endpoint", "dnsrr"))
+                to->endpoint = ENDPOINT_DIRECT;
+}
+
 static int text_from_file(const UnitFile *file, const char *name, DirectoryText *to) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
 
@@ -39,6 +54,7 @@ static int text_from_file(const UnitFile *file, const char *name, DirectoryText 
         to->networking = requirements.networking;
         requirements.networking = (UnitNetworking){0};
         to->global = requirements.global;
+        read_marks(file, to);
         to->owner = owner_of(file, name);
         return to->owner ? 0 : -ENOMEM;
 }

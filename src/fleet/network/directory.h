@@ -13,12 +13,20 @@ typedef enum Fitness {
         FITNESS_HEALTHY,
 } Fitness;
 
+/* What Endpoint= says of a service. */
+typedef enum EndpointMode {
+        ENDPOINT_PLAIN,  /* nothing: its names have lasting addresses, and it connects from its container's */
+        ENDPOINT_NAMED,  /* while it has one instance, it also connects from the address of its name */
+        ENDPOINT_DIRECT, /* its names have the addresses of its containers */
+} EndpointMode;
+
 /* A unit's file, as far as it matters here. */
 typedef struct DirectoryText {
         char hash[UNIT_HASH_HEX_SIZE];
         UnitNetworking networking;
         char *owner; /* its application, or else its template or its name */
-        bool global;
+        bool global, is_of_application, is_stand_in;
+        EndpointMode endpoint;
 } DirectoryText;
 
 typedef struct DirectoryInstance {

@@ -6,10 +6,13 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 
+#include "app/model/instance.h"
 #include "base/array.h"
 #include "base/json-write.h"
 #include "base/json.h"
+#include "fleet/registry/host-names.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
@@ -20,8 +23,8 @@ typedef struct Member {
         uint64_t index;       /* the latest claim to an address counts */
         const OwnMember *own; /* NULL: it is on another machine */
         const UnitNetworking *networking;
-        const DirectoryUnit *unit; /* these two are NULL while the mirror does not show an own member */
-        const DirectoryInstance *instance;
+        const DirectoryUnit *unit;         /* may be NULL for an own member */
+        const DirectoryInstance *instance; /* NULL while the mirror does not show an own member */
 } Member;
 
 /* A service, and one instance of it. Each also has one without an address. */
@@ -29,6 +32,7 @@ typedef struct Offer {
         const RegistryGrant *service;
         Fitness fitness;
         uint32_t address;
+        const DirectoryText *text;
 } Offer;
 
 typedef struct Draft {
@@ -38,6 +42,7 @@ typedef struct Draft {
         JsonWriter json;
         Map peers; /* their IDs */
         Map services;
+        Map replicated; /* the templates of applications that have several instances → one of these */
         Member *members;
         Offer *offers;
         size_t n_members, members_capacity, n_offers, offers_capacity;
@@ -46,6 +51,7 @@ typedef struct Draft {
 static void draft_deinit(Draft *draft) {
         map_deinit(&draft->peers);
         map_deinit(&draft->services);
+        map_deinit(&draft->replicated);
         free(draft->members);
         free(draft->offers);
 }
@@ -170,14 +176,12 @@ static int add_member(Draft *draft, const char *machine, Member member) {
 
 static int add_own_member(Draft *draft, const OwnMember *own) {
         const DirectoryUnit *unit = map_get(&draft->directory->units, slice_from(own->unit));
-        Member member = {.address = own->address, .own = own, .networking = &own->networking};
+        Member member = {.address = own->address, .own = own, .networking = &own->networking, .unit = unit};
 
         for (size_t i = 0; unit && i < unit->n_instances; i++)
                 if (str_equals(unit->instances[i].machine, draft->machine) &&
-                    unit->instances[i].address == own->address) {
-                        member.unit = unit;
+                    unit->instances[i].address == own->address)
                         member.instance = &unit->instances[i];
-                }
         return add_member(draft, draft->machine, member);
 }
 
@@ -214,8 +218,53 @@ static int find_members(Draft *draft, const Map *own) {
         return 0;
 }
 
-static void write_member(JsonWriter *json, const Member *member) {
+static Slice template_of(const DirectoryUnit *unit) {
+        return (Slice){unit->name, strcspn(unit->name, "@")};
+}
+
+/* The unit of a one-off container has no names, and does not count. Neither does the stand-in of a deploy. */
+static int find_replicated(Draft *draft) {
+        _cleanup_map_ Map seen = {0};
+
+        map_foreach (&draft->directory->units, entry) {
+                DirectoryUnit *unit = entry->value;
+                const DirectoryText *text = &unit->wanted;
+                void *other;
+
+                if (!text->is_of_application || text->is_stand_in || text->networking.n_networks == 0 ||
+                    text->networking.networks[0].names.length == 0)
+                        continue;
+                if (map_put(&seen, template_of(unit), unit, &other) < 0 ||
+                    ((other || text->global) && map_put(&draft->replicated, template_of(unit), unit, NULL) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The stored text counts, since it changes before the container does. A unit that was destroyed has only the one that runs. */
+static void write_identity(Draft *draft, const Member *member) {
+        const DirectoryUnit *unit = member->unit;
+        const DirectoryText *text = unit->wanted.owner || !member->instance ? &unit->wanted : &member->instance->text;
+        JsonWriter *json = &draft->json;
+        AppName service, instance;
+        unsigned number;
+
+        if (!text->is_of_application)
+                return;
+        service = instance_service_of(text->owner, unit->name, &number);
+        json_field_string(json, "application", text->owner);
+        json_field_string(json, "container", app_container_name(text->owner, service.text, number).text);
+        json_field_string(json, "hostName", registry_host_name(draft->registry, unit->name).text);
+        (void)snprintf(instance.text, sizeof(instance.text), "%.*s-%.*s-%u", APP_NAME_MAX, text->owner, APP_SERVICE_MAX,
+                       str_lower(service.text), number);
+        json_field_string(json, "instance", instance.text);
+        if (text->endpoint == ENDPOINT_NAMED && !map_get(&draft->replicated, template_of(unit)))
+                json_field_string(json, "callsAs", service.text);
+}
+
+static void write_member(Draft *draft, const Member *member) {
         const UnitNetworking *networking = member->networking;
+        JsonWriter *json = &draft->json;
         bool internal = true;
 
         json_begin_object(json);
@@ -226,6 +275,8 @@ static void write_member(JsonWriter *json, const Member *member) {
                 internal &= networking->networks[i].internal;
         }
         json_end_array(json);
+        if (member->unit)
+                write_identity(draft, member);
         if (member->own) {
                 json_field_string(json, "unit", member->own->unit);
                 json_field_bool(json, "internal", internal);
@@ -257,7 +308,8 @@ static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *mem
                                 continue;
                         if (array_reserve(&draft->offers, &draft->offers_capacity, draft->n_offers + 1) < 0)
                                 return -ENOMEM;
-                        draft->offers[draft->n_offers++] = (Offer){service, fitness, member ? member->address : 0};
+                        draft->offers[draft->n_offers++] =
+                                (Offer){service, fitness, member ? member->address : 0, &unit->wanted};
                 }
         return lacks;
 }
@@ -284,7 +336,7 @@ static int find_offers(Draft *draft) {
         }
         for (size_t i = 0; i < draft->n_members; i++) {
                 const Member *member = &draft->members[i];
-                const Fitness fitness = member->unit
+                const Fitness fitness = member->instance
                                                 ? directory_fitness(draft->directory, member->unit, member->instance)
                                                 : FITNESS_NONE;
 
@@ -296,24 +348,99 @@ static int find_offers(Draft *draft) {
         return lacks;
 }
 
-/* Returns the position of the next service's offers. */
-static size_t write_service(Draft *draft, size_t at) {
-        const Offer *best = &draft->offers[at];
-        const char *holder = best->service->holder, *blank = strchr(holder, ' ');
+/* The offers of one name, the fittest first. */
+typedef struct Offers {
+        const Offer *begin, *end;
+        const char *application; /* only its offers count; NULL: all do */
+} Offers;
+
+/* "" for a unit that somebody has written by hand. */
+static const char *application_of(const Offer *offer) {
+        return offer->text->is_of_application ? offer->text->owner : "";
+}
+
+static bool counts(const Offers *offers, const Offer *offer) {
+        return !offers->application || str_equals(application_of(offer), offers->application);
+}
+
+static void write_addresses(JsonWriter *json, const char *key, const Offers *offers, Fitness least) {
+        json_field_array(json, key);
+        for (const Offer *offer = offers->begin; offer < offers->end; offer++)
+                if (offer->address && offer->fitness >= least && counts(offers, offer))
+                        json_write_string(json, slice_from(address_text(offer->address, 0).text));
+        json_end_array(json);
+}
+
+/* The members of a database must find each other before any of them is healthy, so "tasks" has all that run. */
+static void write_offers(JsonWriter *json, const Offers *offers) {
+        Fitness best = FITNESS_NONE;
+        bool has_more = false, is_direct = true;
+
+        for (const Offer *offer = offers->begin; offer < offers->end; offer++) {
+                if (!counts(offers, offer))
+                        continue;
+                best = max_of(best, offer->fitness);
+                has_more |= offer->fitness == FITNESS_RUNNING && best > FITNESS_RUNNING;
+                is_direct &= offer->text->endpoint == ENDPOINT_DIRECT;
+        }
+        write_addresses(json, "instances", offers, best);
+        if (has_more)
+                write_addresses(json, "tasks", offers, FITNESS_RUNNING);
+        if (is_direct)
+                json_field_bool(json, "direct", true);
+}
+
+static int write_applications(JsonWriter *json, const Offers *all) {
+        _cleanup_string_list_ StringList names = {0};
+
+        for (const Offer *offer = all->begin; offer < all->end; offer++)
+                if (!string_list_contains(&names, application_of(offer)) &&
+                    string_list_add(&names, application_of(offer)) < 0)
+                        return -ENOMEM;
+        if (names.length == 1 && *names.items[0])
+                json_field_string(json, "application", names.items[0]);
+        if (names.length == 1)
+                return 0;
+        string_list_sort(&names);
+        json_field_object(json, "applications");
+        for (size_t i = 0; i < names.length; i++) {
+                if (!*names.items[i])
+                        continue;
+                json_field_object(json, names.items[i]);
+                write_offers(json, &(Offers){all->begin, all->end, names.items[i]});
+                json_end_object(json);
+        }
+        json_end_object(json);
+        return 0;
+}
+
+static int write_service(Draft *draft, const Offers *offers) {
+        const RegistryGrant *service = offers->begin->service;
+        const char *holder = service->holder, *blank = strchr(holder, ' ');
         const AddressPlan *plan = &registry_network(draft->registry)->plan;
         JsonWriter *json = &draft->json;
 
         json_begin_object(json);
-        json_field_string(json, "address", address_text(address_plan_service(plan, best->service->number), 0).text);
+        json_field_string(json, "address", address_text(address_plan_service(plan, service->number), 0).text);
         json_field_slice(json, "network", (Slice){holder, (size_t)(blank - holder)});
         json_field_string(json, "name", blank + 1);
-        json_field_array(json, "instances");
-        for (; at < draft->n_offers && draft->offers[at].service == best->service; at++)
-                if (draft->offers[at].address && draft->offers[at].fitness == best->fitness)
-                        json_write_string(json, slice_from(address_text(draft->offers[at].address, 0).text));
-        json_end_array(json);
+        write_offers(json, offers);
+        if (write_applications(json, offers) < 0)
+                return -ENOMEM;
         json_end_object(json);
-        return at;
+        return 0;
+}
+
+static int write_services(Draft *draft) {
+        json_field_array(&draft->json, "services");
+        for (size_t at = 0, end = 0; at < draft->n_offers; at = end) {
+                while (end < draft->n_offers && draft->offers[end].service == draft->offers[at].service)
+                        end++;
+                if (write_service(draft, &(Offers){&draft->offers[at], &draft->offers[end], NULL}) < 0)
+                        return -ENOMEM;
+        }
+        json_end_array(&draft->json);
+        return 0;
 }
 
 int document_write(const Directory *directory, const char *machine, const Map *own, Buffer *to) {
@@ -329,16 +456,14 @@ int document_write(const Directory *directory, const char *machine, const Map *o
         json_field_u64(json, "port", plan->port);
         json_field_u64(json, "mtu", plan->mtu);
         lacks = write_machines(&draft) ?: find_members(&draft, own) ?: find_offers(&draft);
-        if (lacks < 0)
-                return lacks;
+        if (lacks < 0 || find_replicated(&draft) < 0)
+                return -ENOMEM;
         json_field_array(json, "members");
         for (size_t i = 0; i < draft.n_members; i++)
-                write_member(json, &draft.members[i]);
+                write_member(&draft, &draft.members[i]);
         json_end_array(json);
-        json_field_array(json, "services");
-        for (size_t at = 0; at < draft.n_offers;)
-                at = write_service(&draft, at);
-        json_end_array(json);
+        if (write_services(&draft) < 0)
+                return -ENOMEM;
         json_end_object(json);
         return buffer_failed(to) ?: lacks;
 }
