@@ -42,8 +42,9 @@ typedef struct App {
         StringList crowded;             /* the services that have no room for an additional instance */
         json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
-        bool lacks_key;                 /* the cluster has none for secrets yet, and a dry run makes none */
-        bool lacks_bundles;             /* a comparison has said that it could not read them */
+        json_t *foreign_names; /* "NETWORK NAME" → another application that has the name there; NULL likewise */
+        bool lacks_key;        /* the cluster has none for secrets yet, and a dry run makes none */
+        bool lacks_bundles;    /* a comparison has said that it could not read them */
 } App;
 
 void app_deinit(App *app);

@@ -6,6 +6,7 @@ app_deploy_sources = files(
   'forecast.c',
   'images.c',
   'lock.c',
+  'namesakes.c',
   'neighbours.c',
   'paths.c',
   'project-files.c',

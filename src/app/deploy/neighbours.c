@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/namesakes.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "fleetclient/names.h"
@@ -32,7 +33,7 @@ static int note_version(App *app, const char *name, unsigned number) {
         const int code = number > 0 ? app_find_version(&other, number, &version) : 0;
 
         version_foreach (version, service)
-                if (note_service(app, service, "the application", name) < 0)
+                if (note_service(app, service, "the application", name) < 0 || namesakes_note(app, service, name) < 0)
                         return app_out_of_memory(app);
         return code;
 }
@@ -40,6 +41,7 @@ static int note_version(App *app, const char *name, unsigned number) {
 int neighbours_read(App *app, const Heads *heads) {
         app->on_bridge = json_object();
         app->off_bridge = json_object();
+        app->foreign_names = json_object();
         for (size_t i = 0; i < heads->names.length; i++) {
                 const char *name = heads->names.items[i];
 
@@ -153,4 +155,5 @@ void neighbours_describe(const App *app, const Version *version) {
                 for (size_t i = 0; i < service->n_cluster; i++)
                         describe_network(app, service, service->cluster[i].network, told);
         }
+        namesakes_warn(app, version);
 }

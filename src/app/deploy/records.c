@@ -19,6 +19,7 @@ void app_deinit(App *app) {
         json_decref(app->routes);
         json_decref(app->on_bridge);
         json_decref(app->off_bridge);
+        json_decref(app->foreign_names);
         json_decref(app->paths.reports);
         pairs_deinit(&app->paths.data);
         pairs_deinit(&app->paths.shares);
