@@ -65,12 +65,13 @@ def test_all_kinds_of_data_are_copied_once_and_a_removed_volume_starts_empty(pai
         attribute = "python3 -c \"import os; path = '/var/lib/faering/containers/volumes/%s/_data/hard'; %s\""
         pair.sh("m1", attribute % ("shop_rows", "os.setxattr(path, 'user.note', b'kept')"))
         assert "shop-db-1" in refusal(app.try_deploy()) and "shop-db-1" in refusal(app.try_deploy("--takeover", "none"))
+        host = compose(app, "exec -T db hostname").strip()
         compose(app, "stop")
         assert "left no data" in refusal(app.try_deploy("--takeover", "m9"))
         assert "--yes" in refusal(pair.run("m1", "env", "-C", app.folder, "faering", "deploy")) and not volumes(pair)
         output = app.deploy()
         assert "has data on m1. It is copied" in output and "B) becomes shop.volume.rows on m2" in output, output
-        assert app.sh("db", LIST) == before.strip()
+        assert app.sh("db", LIST) == before.strip() and app.sh("db", "hostname") == host
         assert app.sh("db", "cat /own/note /unnamed/note /files/note; echo new >/rows/hard").split() == ["own", "unnamed", "files"]
         assert pair.sh("m2", attribute % ("shop.volume.rows", "print(os.getxattr(path, 'user.note'))")) == "b'kept'\n"
         assert pair.sh("m1", "docker run --rm -v shop_rows:/rows bb cat /rows/hard") == "one\n"
@@ -78,7 +79,7 @@ def test_all_kinds_of_data_are_copied_once_and_a_removed_volume_starts_empty(pai
 
         assert "shop-db@1.service" in refusal(pair.run("m1", "faering", "volume", "remove", "--yes", "shop.volume.rows"))
         app.app("remove", "--yes")
-        assert "Compose" not in app.deploy() and app.sh("db", "cat /rows/hard") == "new"
+        assert "Compose" not in app.deploy() and app.sh("db", "hostname; cat /rows/hard") == f"{host}\nnew"
         app.app("remove", "--yes")
         pair.sh("m2", "docker create --name user -v shop.volume.rows:/rows bb true")
         assert "container user on m2" in refusal(pair.run("m1", "faering", "volume", "remove", "--yes", "shop.volume.rows"))

@@ -16,6 +16,7 @@ app_deploy_sources = files(
   'running.c',
   'supply.c',
   'takeover-files.c',
+  'takeover-hosts.c',
   'takeover-sites.c',
   'takeover.c',
   'units.c',

@@ -9,6 +9,7 @@
 #include "app/deploy/claims.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/takeover-files.h"
+#include "app/deploy/takeover-hosts.h"
 #include "base/app-labels.h"
 #include "base/human.h"
 #include "base/json.h"
@@ -593,6 +594,8 @@ int takeover_copy(Takeover *takeover) {
                 code = app_check_lock(app) ?: takeover_send_volume(app, takeover->site, copy, home_of(takeover, name));
         }
         code = code ?: former_look_again(app, takeover->site) ?: refuse_running(takeover, takeover->site, names);
+        if (code == 0)
+                code = takeover_host_names(app, takeover->project->draft.version, takeover->site);
         /* The second "fill" makes the machine look again, since "adopt" goes by what it has reported. */
         code = code ?: order_all(takeover, "fill") ?: order_all(takeover, "adopt");
         if (code != 0)

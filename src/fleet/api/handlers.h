@@ -118,6 +118,7 @@ void fleet_paths_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_rolls_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_host_names_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path);
 /* The answer of /faering/v1/instances, which the simulation of deploys reads, too. -ENOMEM. */
 int fleet_write_instances(const Registry *registry, const Picture *picture, uint64_t changes, const char *prefix,

@@ -15,6 +15,7 @@ fleet_api_sources = files(
   'explain.c',
   'failure.c',
   'forecast.c',
+  'host-names.c',
   'instances.c',
         'json-fault.c',
   'json-shape.c',
