@@ -39,6 +39,11 @@ typedef struct ComposeProject {
 
 /* Fills the zeroed `ret`, which stays zeroed on failure. -EINVAL and -EMSGSIZE come with "FILE:LINE:COLUMN: reason". */
 int compose_load(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
+
+/* The same for `name`, `is_named` and `directory` alone, so mistakes in the services do not matter. The name is "" if the
+ * folder gives none. -ENOENT: there is no Compose file. */
+int compose_find_name(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
+
 void compose_project_deinit(ComposeProject *project);
 #define _cleanup_compose_project_ _cleanup_(compose_project_deinit)
 

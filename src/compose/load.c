@@ -348,7 +348,8 @@ static void search_files(Loader *l, json_t *paths) {
         const char *directory = l->request->directory;
 
         while (l->r == 0 && !add_first(l, paths, directory, names)) {
-                if (str_equals(directory, "/"))
+                l->has_no_file = str_equals(directory, "/");
+                if (l->has_no_file)
                         loader_fail(l, NULL,
                                     "there is no compose.yaml or docker-compose.yml in %s or above it: name the file "
                                     "with -f",
@@ -417,6 +418,35 @@ int compose_load(const ComposeRequest *request, const ComposeDisk *disk, Compose
                 return l->r;
         project.directory = strdup(l->directory);
         if (!project.directory || json_object_update_missing(project.variables, l->borrowed) < 0)
+                return -ENOMEM;
+        *ret = project;
+        project = (ComposeProject){0};
+        return 0;
+}
+
+int compose_find_name(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error) {
+        _cleanup_compose_project_ ComposeProject project = {.places = calloc(1, sizeof(ComposePlaces))};
+        Loader loader = {.project = &project, .request = request, .disk = disk, .error = error}, *l = &loader;
+        _cleanup_free_ Source *sources = NULL;
+        const json_t *paths;
+
+        if (!project.places)
+                return -ENOMEM;
+        project.places->warned = json_object();
+        paths = find_files(l);
+        sources = calloc(json_array_size(paths) + 1, sizeof(*sources));
+        if (!project.places->warned || !sources)
+                return -ENOMEM;
+        for (size_t i = 0; i < json_array_size(paths); i++)
+                sources[i].start = file_parse(l, json_array_get(paths, i), &sources[i].tree);
+        if (l->r == 0)
+                set_name(l, sources, json_array_size(paths));
+        for (size_t i = 0; i < json_array_size(paths); i++)
+                config_tree_deinit(&sources[i].tree);
+        if (l->r < 0 && (!project.name || project.is_named))
+                return l->has_no_file ? -ENOENT : l->r;
+        project.directory = strdup(l->directory);
+        if (!project.directory)
                 return -ENOMEM;
         *ret = project;
         project = (ComposeProject){0};

@@ -58,7 +58,8 @@ typedef struct Loader {
         const char *directory; /* relative paths start here */
         json_t *borrowed;      /* variables of included projects that their secrets and configs name */
         size_t values, bytes, nesting;
-        Place nowhere; /* of a node that has no place */
+        bool has_no_file; /* none was named, and the search has found none */
+        Place nowhere;    /* of a node that has no place */
         int r;
         Error *error;
 } Loader;
