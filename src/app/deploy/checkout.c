@@ -43,18 +43,25 @@ static void make_printable(char *text) {
                         *text = '?';
 }
 
+char *checkout_name_folder(const char *directory) {
+        char host[HOST_NAME_MAX + 1] = "", *folder;
+
+        (void)gethostname(host, sizeof(host) - 1);
+        folder = str_printf("%s:%s", host, directory);
+        if (folder)
+                make_printable(folder);
+        return folder;
+}
+
 int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         _cleanup_free_ char *remotes = NULL;
-        char host[HOST_NAME_MAX + 1] = "";
         Origin *origin = &checkout->origin;
         Slice rest, line, key;
 
-        (void)gethostname(host, sizeof(host) - 1);
         checkout->directory = project->compose.directory;
-        origin->folder = str_printf("%s:%s", host, checkout->directory);
+        origin->folder = checkout_name_folder(checkout->directory);
         if (!origin->folder)
                 return app_out_of_memory(app);
-        make_printable(origin->folder);
         origin->path = ask_git(checkout, (const char *[4]){"rev-parse", "--show-prefix"});
         if (!origin->path)
                 return 0;

@@ -11,6 +11,9 @@ typedef struct Checkout {
 
 void checkout_deinit(Checkout *checkout);
 
+/* "HOST:/PATH", as an Origin has it. The caller frees it. NULL without memory. */
+char *checkout_name_folder(const char *directory);
+
 /* Fills the zeroed `checkout`. Without git or without a repository, it knows only the folder. */
 int checkout_read(const App *app, const Project *project, Checkout *checkout);
 

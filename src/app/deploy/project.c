@@ -93,6 +93,24 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         return r < 0 ? ui_check(ui, r, &error) : project_redraft(ui, project, &(AppKnown){0});
 }
 
+/* Only a deploy may wait for a pipe, or use up standard input. */
+static int read_regular_file(void *userdata, const char *path, Buffer *content) {
+        struct stat status;
+
+        if (str_equals(path, "/dev/stdin") || (stat(path, &status) == 0 && S_ISFIFO(status.st_mode)))
+                return -ESPIPE;
+        return read_file(userdata, path, content);
+}
+
+int project_find_name(Project *project, Error *error) {
+        _cleanup_free_ char *directory = get_current_dir_name();
+
+        if (!directory)
+                return error_set_errno(error, -errno, "cannot find the current directory");
+        return compose_find_name(&(ComposeRequest){.directory = directory, .environment = environ},
+                                 &(ComposeDisk){.read = read_regular_file}, &project->compose, error);
+}
+
 int project_remember_published(const Ui *ui, Project *project, const json_t *given, AppOptions *options) {
         Error error = ERROR_NONE;
         const int r = app_publish_remember(&project->compose, given, options, &error);

@@ -14,6 +14,9 @@ void project_deinit(Project *project);
 /* Reads the project and drafts it, so that every mistake shows before the cluster is asked. */
 int project_read(const Ui *ui, ComposeRequest *request, Project *project);
 
+/* compose_find_name() for the working directory. It says nothing, and returns a negative errno with `error`. */
+int project_find_name(Project *project, Error *error);
+
 /* Drafts it again with what the cluster knows. */
 int project_redraft(const Ui *ui, Project *project, const AppKnown *known);
 

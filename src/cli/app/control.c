@@ -2,6 +2,7 @@
 #include "app/deploy/event.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
@@ -65,8 +66,10 @@ static int control_open(Control *control, FleetGroup *group, VerbCall *call, Cha
 /* False after the help or a failure was printed; the verb then returns call->exit_code. */
 static bool control_begin(Control *control, FleetGroup *group, VerbCall *call, ChangeVerb verb) {
         const Option options[] = {DRY_RUN_OPTION(true, control->dry), {0}};
+        const AppWords then = verb == CHANGE_SCALE ? APP_THEN_SCALE : APP_THEN_SERVICES;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = then, .changes = true, .asks = !control->dry}))
                 return false;
         call->exit_code = control_open(control, group, call, verb);
         return call->exit_code == 0;
@@ -249,7 +252,7 @@ int app_verb_resume(void *group, VerbCall *call) {
         _cleanup_(change_deinit) Change unfinished = {0};
         _cleanup_app_ App app = {0};
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){.changes = true}))
                 return call->exit_code;
         if (app_open_in(&app, group, call->arguments.items[0], true) != 0)
                 return CLI_FAILED;

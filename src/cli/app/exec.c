@@ -6,6 +6,7 @@
 #include "cli/app/change.h"
 #include "cli/app/command.h"
 #include "cli/app/list.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
 
@@ -18,28 +19,58 @@ void app_command_deinit(AppCommand *command) {
         free(command->directory);
 }
 
-/* Options may stand anywhere before the command, whose own begin at its first word or after "--". */
-static bool read_words(VerbCall *call, const Option *options) {
+/* Reads the options behind the word at *at, and moves that to the next word. There are no options after "--". */
+static bool skip_options(VerbCall *call, const Option *options, int *at, bool *has_ended) {
+        VerbCall part;
+        bool is_read;
+
+        if (*has_ended || *at == call->argc) {
+                *at = min_of(*at + 1, call->argc);
+                return true;
+        }
+        part = verb_call(call->verb, call->program, call->argc - *at, call->argv + *at);
+        is_read = verb_read_options(&part, options);
+        *at = call->argc - (int)part.arguments.length;
+        *has_ended = str_equals(call->argv[*at - 1], "--");
+        call->exit_code = part.exit_code;
+        string_list_deinit(&part.arguments);
+        return is_read;
+}
+
+/* Keeps the first `kept` arguments, and appends the words from `from` up to `to`. */
+static bool set_arguments(VerbCall *call, size_t kept, int from, int to) {
+        const StringList more = {.items = call->argv + from, .length = (size_t)(min_of(to, call->argc) - from)};
+        _cleanup_string_list_ StringList all = {0};
+
+        if (string_list_add_all(&all, &(StringList){.items = call->arguments.items,
+                                                    .length = min_of(kept, call->arguments.length)}) < 0 ||
+            string_list_add_all(&all, &more) < 0) {
+                call->exit_code = cli_fail(call->program, "out of memory");
+                return false;
+        }
+        string_list_swap(&all, &call->arguments);
+        return true;
+}
+
+/*
+ * Options may stand anywhere before the command, whose own begin at its first word or after "--". The second word is
+ * that of the command already if the application is not named.
+ */
+static bool read_words(FleetGroup *group, VerbCall *call, const Option *options) {
+        bool has_ended = false;
+        size_t count;
         int at = 0;
 
-        call->exit_code = CLI_FAILED; /* if memory runs out */
-        for (size_t round = 0; round < 3; round++) {
-                VerbCall part = verb_call(call->verb, call->program, call->argc - at, call->argv + at);
-                const bool is_read = verb_read_options(&part, options);
-                _cleanup_string_list_ StringList rest = part.arguments;
-
-                if (!is_read) {
-                        call->exit_code = part.exit_code;
-                        return false;
-                }
-                at = call->argc - (int)rest.length;
-                if (rest.length == 0)
-                        break;
-                if (round == 2 || str_equals(call->argv[at - 1], "--"))
-                        return string_list_add_all(&call->arguments, &rest) >= 0 && verb_check_arguments(call);
-                if (string_list_add(&call->arguments, call->argv[at]) < 0)
-                        return false;
-        }
+        if (!skip_options(call, options, &at, &has_ended) || !set_arguments(call, 0, at, at + 1) ||
+            !skip_options(call, options, &at, &has_ended) || !set_arguments(call, 1, at, call->argc))
+                return false;
+        count = call->arguments.length;
+        if (!app_complete_arguments(group, call, (AppUse){.then = APP_THEN_COMMAND, .changes = true}))
+                return false;
+        if (call->arguments.length > count)
+                return true;
+        if (!skip_options(call, options, &at, &has_ended) || !set_arguments(call, 2, at, call->argc))
+                return false;
         return verb_check_arguments(call);
 }
 
@@ -71,7 +102,7 @@ bool app_command_read(AppCommand *command, FleetGroup *group, VerbCall *call, co
                 options[6 + i] = own[i];
         }
         command->tty = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
-        if (!read_words(call, options))
+        if (!read_words(group, call, options))
                 return false;
         command->tty &= !no_tty;
         command->arguments = &call->arguments;

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/listing.h"
 #include "fleetclient/names.h"
@@ -167,7 +168,7 @@ int app_verb_ps(void *group, VerbCall *call) {
         _cleanup_app_ App app = {0};
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){0}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)

@@ -1,6 +1,7 @@
 /* "faering app logs": the journal of an application's units, from whichever machines have run them. */
 #include "base/json.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/journal.h"
 
@@ -71,7 +72,8 @@ int app_verb_logs(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList units = {0};
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = APP_THEN_SERVICES}))
                 return call->exit_code;
         if (filter.has_until && journal.follow)
                 return fleet_refuse(group, "--until and --follow cannot be combined, because that time has passed");

@@ -5,6 +5,7 @@ cli_sources += files(
   'exec.c',
   'list.c',
   'logs.c',
+  'naming.c',
   'plan.c',
   'preview.c',
   'published.c',

@@ -2,6 +2,7 @@
 #include "app/deploy/event.h"
 #include "base/json.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/volumes.h"
@@ -84,7 +85,7 @@ int app_verb_remove(void *group, VerbCall *call) {
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
         _cleanup_app_ App app = {0};
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){.changes = true}))
                 return call->exit_code;
         return app_open_in(&app, group, call->arguments.items[0], true) != 0 ? CLI_FAILED : app_remove(&app, yes);
 }

@@ -1,6 +1,7 @@
 /* "faering app versions", "diff" and "rollback". */
 #include "base/json.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
@@ -71,7 +72,7 @@ int app_verb_versions(void *group, VerbCall *call) {
         int code;
         const Head *head = &app.state.head;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){0}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         for (size_t i = 0; code == 0 && i < head->versions.length; i++)
@@ -101,7 +102,8 @@ int app_verb_diff(void *group, VerbCall *call) {
         json_t *phrases;
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = APP_THEN_VERSIONS}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
@@ -172,7 +174,8 @@ int app_verb_rollback(void *group, VerbCall *call) {
         _cleanup_app_ App app = {0};
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = APP_THEN_VERSIONS, .changes = true}))
                 return call->exit_code;
         if (app_open_in(&app, group, call->arguments.items[0], !dry) != 0)
                 return CLI_FAILED;

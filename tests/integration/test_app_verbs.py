@@ -1,0 +1,87 @@
+"""The daily commands: verbs without a name, `app cp` and `app remove --volumes`, on three local machines."""
+import json
+import os
+import shlex
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+from applications import Application, prepare, service
+from machines import Machines
+
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+
+
+@pytest.fixture(scope="module", name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("verbs")) as machines:
+        yield prepare(machines)
+
+
+def typed(three: Machines, folder: str, line: str, *variables: str) -> subprocess.CompletedProcess:
+    return three.run("m1", "env", "-C", folder, *variables, "faering", "app", *shlex.split(line))
+
+
+def said(three: Machines, folder: str, line: str, *variables: str) -> str:
+    done = typed(three, folder, line, *variables)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_in_a_projects_folder_the_verbs_need_no_name(three: Machines) -> None:
+    with Application(three, "shop", {"web": service("echo hello from web"), "db": service()}) as app:
+        app.deploy()
+        app.services["web"]["environment"] = {"MOOD": "new"}
+        app.deploy()
+        app.services["web"]["env_file"] = "${UNSET:?only a deploy needs this}"
+        app.command()
+        app.write("deep/below/file", "")
+        below = f"{app.folder}/deep/below"
+        for line in ("ps --json", "versions --json", "diff", "diff 1 2", "logs web", "stop --dry-run db", "scale web=2 --dry-run", "resume"):
+            verb, *rest = line.split()
+            assert said(three, below, line) == app.app(verb, *rest) != "", line
+        for line in ("exec web echo -n -x", "exec -T web -u 0 -- echo -n -x", "exec -- web echo -n -x", "exec shop -T web -u 0 echo -n -x",
+                     "exec shop -- web echo -n -x", "run web echo -n -x", "run --no-deps shop web -- echo -n -x"):
+            assert said(three, below, line) == "-x", line
+        said(three, below, "stop db")
+        assert app.states() == {"db.1": "stopped", "web.1": "running"}
+        said(three, below, "start")
+        said(three, below, "rollback 1 --yes")
+        assert said(three, "/", "exec web -- sh -c 'echo mood $MOOD'", "COMPOSE_PROJECT_NAME=shop") == "mood\n"
+
+        assert 'there is no application "wbe", and shop has no such service' in typed(three, below, "stop wbe").stderr
+        for folder, line in (("/", "stop"), ("/", "exec shop web"), (below, "scale shop"), (below, "exec web"), (below, "rollback 1 2"), (below, "ps a b")):
+            done = typed(three, folder, line)
+            assert done.returncode == 2 and "Usage: " in done.stderr, line
+        app.write("compose.yaml", "{")
+        assert "cannot be read" in typed(three, below, "stop").stderr and said(three, below, "logs shop web")
+        app.command()
+        assert "shop is removed" in said(three, below, "remove --yes")
+        assert "is not deployed" in typed(three, below, "ps").stderr
+
+
+def test_a_name_keeps_its_meaning_and_no_stranger_is_changed(three: Machines) -> None:
+    with Application(three, "blog", {"web": service(environment={"WHO": "service"})}) as blog, \
+            Application(three, "web", {"main": service(environment={"WHO": "application"})}) as web, Application(three, "trial", {}) as trial:
+        blog.deploy()
+        web.deploy()
+        assert said(three, blog.folder, "exec web main sh -c 'echo $WHO'") == "application\n"
+        assert said(three, blog.folder, "exec web -- sh -c 'echo $WHO'") == "service\n"
+        done = typed(three, blog.folder, "stop web")
+        assert done.returncode == 0 and 'run "faering app stop blog web"' in done.stderr, done.stderr
+        assert (web.states(), blog.states()) == ({"main.1": "stopped"}, {"web.1": "running"})
+        asked = three.sh("m1", f"cd {blog.folder}; echo n | script -qc 'faering app start web' /dev/null")
+        assert "Go on with the application?" in asked and web.states() == {"main.1": "stopped"}
+
+        three.write("m1", "/root/blog/compose.yaml", json.dumps(blog.file))
+        assert "blog is not known to come from this project" in typed(three, "/root/blog", "remove --yes").stderr
+        for path, text in ((".env", "COMPOSE_PROJECT_NAME=web"), ("compose.override.yaml", "name: web")):
+            three.write("m1", f"/root/blog/{path}", text)
+            assert "main" in said(three, "/root/blog", "ps")
+            three.sh("m1", f"rm /root/blog/{path}")
+
+        blog.deploy("--name", "trial")
+        assert "several applications: blog, trial" in typed(three, blog.folder, "remove --yes").stderr
+        assert said(three, blog.folder, "versions --json") == blog.app("versions", "--json")
+        blog.app("remove", "--yes")
+        assert "Using trial" in typed(three, blog.folder, "stop").stderr and trial.states() == {"web.1": "stopped"}
