@@ -89,7 +89,7 @@ static int collect_needs(Writing *writing, const Service *service, bool is_requi
                 const Dependency *need = &service->needs[i];
                 const bool
                         requires
-                = is_required && !json_has_text(optional, need->service);
+                = is_required && !(optional ? json_has_text(optional, need->service) : need->is_optional);
                 const bool is_waited_for = need->kind != NEED_DONE || service == writing->service;
 
                 if (is_waited_for && !str_equals(pairs_get(&writing->needs, need->service), "healthy") &&
