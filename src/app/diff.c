@@ -175,6 +175,9 @@ int app_diff(AppSide from, AppSide to, json_t *phrases) {
                                                                 stays(from, to, container, value) ? APP_DIFF_STAYS
                                                                                                   : " (removed)")) < 0)
                         return -ENOMEM;
+        if (from.service->recreated != to.service->recreated &&
+            app_list_add(phrases, to.service->kind == SERVICE_JOB ? "runs again" : "new containers") < 0)
+                return -ENOMEM;
         if (json_array_size(phrases) > before || str_equals(from.service->unit, to.service->unit))
                 return 0;
         if (only_runs_again(from.service, to.service))

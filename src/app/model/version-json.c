@@ -129,6 +129,7 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->is_spread = json_flag(record, "spread");
         service->writes_data = notes ? json_flag(notes, "writes") : service->volumes.length > 0;
         service->has_buildkit_rules = json_flag(notes, "buildkit");
+        service->recreated = json_count(notes, "recreated");
         service->has_old_unit = !notes || json_flag(notes, "oldUnit");
         return service_read_image(service, json_object_get(record, "image"));
 }
@@ -225,9 +226,10 @@ json_t *service_write(const Service *service) {
 }
 
 static json_t *write_notes(const Service *service) {
-        return json_pack("{s:b, s:b, s:b, s:s*}", "writes", service->writes_data, "buildkit",
+        return json_pack("{s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
                          service->has_buildkit_rules, "oldUnit", service->has_old_unit, "cleaned",
-                         unless_empty(service->cleaned));
+                         unless_empty(service->cleaned), "recreated",
+                         service->recreated > 0 ? json_integer(service->recreated) : NULL);
 }
 
 json_t *version_write(const Version *version) {

@@ -52,6 +52,7 @@ typedef struct Service {
         ServiceImage image;
         bool has_buildkit_rules; /* its image was built by them */
         bool has_old_unit;       /* its unit is still the one that 0.3.0 has written */
+        unsigned recreated;      /* the last version that has asked for new containers; 0: none */
         uint64_t health_msec;    /* how long its health check may take to decide; 0: it has none */
         Dependency *needs;
         size_t n_needs, needs_capacity;
