@@ -11,8 +11,8 @@ int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **a
         Context *context;
         int r;
 
-        /* of ssh's words only the first is surely its own */
-        if (context_asks_for_help(str_equals(verb->name, "ssh") ? min_of(argc, 2) : argc, argv))
+        /* of a verb that passes on a command, such as "df -h", only the first word is surely its own */
+        if (context_asks_for_help(verb->flags & VERB_PASSES_REST ? min_of(argc, 2) : argc, argv))
                 return CLI_OK;
         r = fleet_client_follow_context(&group->client, &error);
         if (r == -EHOSTUNREACH && str_equals(verb->name, "lint")) {
