@@ -8,6 +8,7 @@ app_sources = files(
   'misplaced.c',
   'mounts.c',
   'networks.c',
+  'partial.c',
   'placement.c',
   'publish.c',
   'schedule.c',

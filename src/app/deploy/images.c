@@ -19,8 +19,7 @@ enum { TAG_DIGITS = 16 };
 
 typedef struct Resolver {
         App *app;
-        bool pull;
-        AppBuilder *build;
+        ImageWishes wishes;
         json_t *known;      /* name and platform → image */
         StringList servers; /* the machines that serve images to others, the preferred first */
         const char *first;
@@ -172,7 +171,8 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
                                                                    : "NONE"));
         if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
                 return app_out_of_memory(resolver->app);
-        if (resolver->build && (tag(engine, id, own) != 0 || (!digest && copy_to_second(resolver, holder, image) != 0)))
+        if (resolver->wishes.builder &&
+            (tag(engine, id, own) != 0 || (!digest && copy_to_second(resolver, holder, image) != 0)))
                 return UI_FAILED;
         *ret = take_ptr(image);
         return 0;
@@ -243,10 +243,16 @@ static int list_arguments(const Resolver *resolver, const json_t *wanted, const 
                 r = string_list_take(words, str_printf("--platform=%s", json_text(wanted, "platform")));
         if (r == 0 && dockerfile)
                 r = string_list_take(words, str_printf("--file=%s", dockerfile));
-        if (r == 0 && resolver->pull)
+        if (r == 0 && resolver->wishes.pull)
                 r = string_list_add(words, "--pull");
-        for (size_t i = 0; r == 0 && i < json_array_size(arguments); i++)
+        for (size_t i = 0; r == 0 && i < json_array_size(arguments); i++) {
+                /* It comes after "no_cache: false" of the file. */
+                const bool ends_options = resolver->wishes.no_cache && i + 2 == json_array_size(arguments);
+
+                if (ends_options && string_list_add(words, "--no-cache") < 0)
+                        return -ENOMEM;
                 r = string_list_add(words, json_item(arguments, i));
+        }
         return r;
 }
 
@@ -264,7 +270,7 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
         r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
         if (r < 0)
                 ui_complain(resolver->app->ui, "cannot prepare the build: %s", strerror(-r));
-        code = r < 0 ? UI_FAILED : resolver->build(resolver->app->ui, resolver->engine, &words);
+        code = r < 0 ? UI_FAILED : resolver->wishes.builder(resolver->app->ui, resolver->engine, &words);
         if (fd >= 0)
                 (void)unlink(dockerfile);
         return code;
@@ -296,7 +302,8 @@ static int build_image(Resolver *resolver, Service *service, const json_t *wante
         const Service *old = version_service(resolver->app->state.current, service->name);
 
         if (old && old->image.is_built && !old->has_buildkit_rules && !*(getenv(RULES_VARIABLE) ?: "")) {
-                if (build_by_rules(resolver, wanted, name, false, ret) == 0 && is_image_of(old, ret->json))
+                if (!resolver->wishes.no_cache && build_by_rules(resolver, wanted, name, false, ret) == 0 &&
+                    is_image_of(old, ret->json))
                         return 0;
                 json_answer_deinit(ret);
                 ui_say(resolver->app->ui, "%s has changed, and is built by BuildKit's rules from now on\n",
@@ -371,14 +378,29 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
 }
 
 static int obtain(Resolver *resolver, Service *service, const json_t *wanted, bool upgrades, json_t **ret) {
-        if (!resolver->build)
+        if (!resolver->wishes.builder)
                 return guess(resolver, service->name, wanted, upgrades, ret);
         return json_object_get(wanted, "arguments") ? build(resolver, service, wanted, ret)
                                                     : fix_named(resolver, wanted, upgrades, ret);
 }
 
+/* For a service that is left out, the image only serves to tell whether the file differs. The caller releases it. */
+static json_t *assume(Resolver *resolver, const char *service, const json_t *wanted, const char *key) {
+        const Service *old = version_service(resolver->app->state.current, service);
+        json_t *built = json_object_get(resolver->known, key);
+        json_auto_t *image = old ? service_write_image(old) : json_object();
+
+        if (json_object_get(wanted, "arguments") && old && old->image.is_built) /* a named one may use it */
+                return built || json_object_set(resolver->known, key, image) == 0 ? take_ptr(image) : NULL;
+        if (!json_object_get(wanted, "arguments") && json_flag(built, "built"))
+                return json_incref(built);
+        if (json_object_get(wanted, "arguments") || !is_same_wish(old, wanted))
+                (void)json_object_del(image, "use");
+        return take_ptr(image);
+}
+
 static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const json_t *wanted) {
-        const bool upgrades = resolver->pull || str_equals(json_text(wanted, "pull"), "always");
+        const bool upgrades = resolver->wishes.pull || str_equals(json_text(wanted, "pull"), "always");
         _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
         const bool is_built = json_object_get(wanted, "arguments");
         json_auto_t *image = NULL;
@@ -387,7 +409,12 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
 
         if (!key)
                 return app_out_of_memory(resolver->app);
-        if (!is_built)
+        if (resolver->wishes.only && !string_list_contains(resolver->wishes.only, service->name)) {
+                image = assume(resolver, service->name, wanted, key);
+                if (!image)
+                        return app_out_of_memory(resolver->app);
+        }
+        if (!image && !is_built)
                 image = json_incref(json_object_get(resolver->known, key));
         if (!image && !is_built && !upgrades)
                 image = find_fixed(resolver->app, service->name, wanted);
@@ -402,9 +429,8 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
 }
 
 /* Builds come first, because a service may name the image that another one builds. */
-int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder) {
-        _cleanup_(resolver_deinit)
-                Resolver resolver = {.app = app, .pull = pull, .build = builder, .known = json_object()};
+int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes) {
+        _cleanup_(resolver_deinit) Resolver resolver = {.app = app, .wishes = *wishes, .known = json_object()};
         const size_t count = draft->version->n_services;
 
         for (size_t i = 0; i < 2 * count; i++) {

@@ -11,9 +11,15 @@
 /* Runs "docker WORDS…", a build, with that engine. The command line has it, since Compose's settings become its options. */
 typedef int AppBuilder(const Ui *ui, DockerClient *engine, const StringList *words);
 
+typedef struct ImageWishes {
+        bool pull, no_cache;
+        const StringList *only; /* the services to build and pull for; NULL: all */
+        AppBuilder *builder;    /* NULL: nothing is built, pulled or tagged */
+} ImageWishes;
+
 /* Sets the image of each service. A name keeps the meaning that it has in the current version, unless `pull` is set.
- * Without a `builder`, nothing is built, pulled or tagged, and an image that no machine has is left without a "use". */
-int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder);
+ * An image that is neither at hand nor fetched is left without a "use". */
+int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes);
 
 /* Makes sure that the engine has an image of a version. */
 int app_provide_image(DockerClient *engine, const char *use, const char *platform);

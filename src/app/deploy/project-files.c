@@ -58,6 +58,14 @@ static int mark_cleaning(json_t *container, Service *service, const Service *old
         return 0;
 }
 
+/* Any change of container.json gives a new container. This mark stays, too. */
+static int mark_recreation(json_t *container, Service *service, const Service *old) {
+        if (service->recreated == 0 && old)
+                service->recreated = old->recreated;
+        return service->recreated > 0 ? json_object_set_new(container, "recreated", json_integer(service->recreated))
+                                      : 0;
+}
+
 static int gather(FilesGathered *gathered, const Project *project, Service *service, const Service *old, Error *error) {
         json_t *work = json_object_get(project->draft.work, service->name);
         json_t *container = json_object_get(work, "container"), *item;
@@ -84,7 +92,8 @@ static int gather(FilesGathered *gathered, const Project *project, Service *serv
         if (gathered->files && (app_digest_json(gathered->files, digest) < 0 ||
                                 json_object_set_new(container, "files", json_string(digest)) < 0))
                 return -ENOMEM;
-        if (mark_cleaning(container, service, old, project->deletes_files) < 0)
+        if (mark_cleaning(container, service, old, project->deletes_files) < 0 ||
+            mark_recreation(container, service, old) < 0)
                 return -ENOMEM;
         text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
         return text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;

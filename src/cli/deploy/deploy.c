@@ -9,6 +9,7 @@
 #include "app/deploy/paths.h"
 #include "app/deploy/project.h"
 #include "app/deploy/takeover.h"
+#include "app/partial.h"
 #include "app/publish.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -16,6 +17,7 @@
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
+#include "cli/deploy/only.h"
 #include "cli/fleet/dry-run.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
@@ -27,7 +29,10 @@ typedef struct Deploy {
         json_t *names;                 /* what the last two say, checked */
         char *copy_options[COPY_KEYS]; /* as they were given, or NULL */
         CopySettings copies;           /* the same, checked */
-        bool print, pull, no_copy, dry;
+        bool print, no_copy, dry, recreate;
+        ImageWishes images;
+        DeployOnly only;
+        StringList concerned; /* with --only: its services, and those that they depend on */
         Project project;
         Checkout checkout;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
@@ -61,6 +66,8 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->lacking);
         string_list_deinit(&deploy->uploads);
         pairs_deinit(&deploy->copied);
+        deploy_only_deinit(&deploy->only);
+        string_list_deinit(&deploy->concerned);
 }
 
 /* A job that the interrupted deploy has run already must not run again, so its unit counts as an earlier one, too. */
@@ -162,16 +169,27 @@ static int seal(Deploy *deploy, Service *service, json_t *files, bool look) {
 }
 
 static int gather_all(Deploy *deploy) {
+        const Application *state = &deploy->app.state;
+
+        version_foreach (deploy->project.draft.version, service) {
+                json_auto_t *files = NULL;
+
+                if (deploy->recreate && deploy_only_takes(&deploy->only, service->name))
+                        service->recreated = state->head.last + 1;
+                if (project_gather(deploy->app.ui, &deploy->project, service, application_service(state, service->name),
+                                   &files) != 0 ||
+                    seal(deploy, service, files, true) != 0)
+                        return CLI_FAILED;
+        }
+        return 0;
+}
+
+static int list_uploads(Deploy *deploy) {
         AppDraft *draft = &deploy->project.draft;
 
         version_foreach (draft->version, service) {
                 const json_t *own = json_object_get(json_object_get(draft->work, service->name), "uploads");
-                json_auto_t *files = NULL;
 
-                if (project_gather(deploy->app.ui, &deploy->project, service,
-                                   application_service(&deploy->app.state, service->name), &files) != 0 ||
-                    seal(deploy, service, files, true) != 0)
-                        return CLI_FAILED;
                 for (size_t i = 0; i < json_array_size(own); i++)
                         if (list_add_once(&draft->version->uploads, json_text(json_array_get(own, i), "incoming")) <
                                     0 ||
@@ -203,21 +221,53 @@ static int seal_all(Deploy *deploy) {
 /* As in Compose, a service whose profile is not selected is left as it is. */
 static int keep_other_profiles(Deploy *deploy) {
         AppDraft *draft = &deploy->project.draft;
-        Pairs *orders = &deploy->app.state.head.options.orders;
 
         version_foreach (deploy->app.state.current, service) {
                 bool is_whole = string_list_contains(&deploy->project.compose.disabled, service->name);
 
                 for (size_t i = 0; i < service->n_needs; i++)
                         is_whole &= version_service(draft->version, service->needs[i].service) != NULL;
-                if (!is_whole)
-                        continue;
-                if (version_copy_service(draft->version, service) < 0 ||
-                    string_list_add(&deploy->plan.left_out, service->name) < 0 ||
-                    (pairs_has(orders, service->name) &&
-                     pairs_set(&draft->orders, service->name, pairs_get(orders, service->name)) < 0))
+                if (is_whole && (version_copy_service(draft->version, service) < 0 ||
+                                 string_list_add(&deploy->plan.left_out, service->name) < 0))
                         return app_out_of_memory(&deploy->app);
         }
+        return 0;
+}
+
+/* The named services are finished again, since their units can depend on those of the others. */
+static int keep_unnamed(Deploy *deploy) {
+        const AppDraft *draft = &deploy->project.draft;
+        Error error = {.text = "out of memory"};
+        App *app = &deploy->app;
+
+        if (deploy->takeover.site)
+                return ui_fail(app->ui, "docker compose has data for this project, which only a deploy of all services "
+                                        "copies. Nothing was changed: leave out --only, or add --takeover none");
+        if (deploy_only_narrow(&deploy->only, app, &deploy->project) != 0)
+                return CLI_FAILED;
+        version_foreach (draft->version, service) {
+                if (!deploy_only_takes(&deploy->only, service->name))
+                        (void)json_object_del(deploy->bundles, service->name);
+                else if (finish_service(deploy, service, strchr(service->bundle, '@') + 1) != 0)
+                        return CLI_FAILED;
+        }
+        if (app_check_others_stay(&app->state, draft->version, &deploy->only.named, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        if (string_list_add_all(&deploy->concerned, &deploy->only.named) < 0)
+                return app_out_of_memory(app);
+        deploy->change.request.services = &deploy->concerned;
+        return app_add_dependencies(app, draft->version, &deploy->concerned);
+}
+
+/* A service that is left as it is has no work, and keeps its order. */
+static int settle_orders(Deploy *deploy) {
+        AppDraft *draft = &deploy->project.draft;
+        Pairs *orders = &deploy->app.state.head.options.orders;
+
+        version_foreach (draft->version, service)
+                if (!json_object_get(draft->work, service->name) && pairs_has(orders, service->name) &&
+                    pairs_set(&draft->orders, service->name, pairs_get(orders, service->name)) < 0)
+                        return app_out_of_memory(&deploy->app);
         pairs_deinit(orders);
         *orders = draft->orders;
         draft->orders = (Pairs){0};
@@ -246,6 +296,22 @@ static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
         return containers_run_verb(ui->program, engine, words);
 }
 
+static int resolve_images(Deploy *deploy) {
+        const AppDraft *draft = &deploy->project.draft;
+        const json_t *work;
+        bool builds = false;
+        const char *name;
+
+        json_object_foreach (draft->work, name, work)
+                builds |= deploy_only_takes(&deploy->only, name) &&
+                          json_object_get(json_object_get(work, "image"), "arguments");
+        if (deploy->images.no_cache && !builds)
+                ui_complain(deploy->app.ui, "warning: this deploy builds no image, so --no-cache has no effect");
+        deploy->images.only = deploy->only.named.length > 0 ? &deploy->only.named : NULL;
+        deploy->images.builder = deploy->dry ? NULL : build;
+        return app_resolve_images(&deploy->app, &deploy->project.draft, &deploy->images);
+}
+
 static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
         int code;
@@ -261,19 +327,19 @@ static int prepare(Deploy *deploy) {
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
         if (code != 0)
                 return code;
-        code = app_check_published(app, deploy->project.draft.version)
-                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull, deploy->dry ? NULL : build);
-        if (code != 0)
-                return code;
+        if (app_check_published(app, deploy->project.draft.version) != 0 || resolve_images(deploy) != 0)
+                return CLI_FAILED;
         code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, &app->state.head.options);
         if (code != 0)
                 return code;
         code = takeover_plan(&deploy->takeover);
         if (code != 0)
                 return code;
-        if (find_lacking(deploy) != 0 || gather_all(deploy) != 0)
+        if (find_lacking(deploy) != 0 || gather_all(deploy) != 0 ||
+            (deploy->only.named.length > 0 ? keep_unnamed(deploy) : keep_other_profiles(deploy)) != 0 ||
+            list_uploads(deploy) != 0)
                 return CLI_FAILED;
-        return keep_other_profiles(deploy);
+        return settle_orders(deploy);
 }
 
 static int carry_out(Deploy *deploy) {
@@ -319,11 +385,12 @@ static int run(Deploy *deploy) {
         deploy->plan.checkout = &deploy->checkout;
         if (app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
+        deploy_only_describe(&deploy->only);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (deploy->plan.has_changes)
                 app_suggest_published(&deploy->project.draft);
-        else if (!deploy->pull)
+        else if (!deploy->images.pull)
                 printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
         return deploy->dry ? end_dry_run(deploy) : carry_out(deploy);
 }
@@ -347,6 +414,16 @@ static int read_names(FleetGroup *group, const StringList *list, bool takes_back
                         return fleet_refuse(group, "%s", error.text);
         }
         return 0;
+}
+
+/* The name of a given option that concerns all services, or NULL. */
+static const char *find_general_option(const Deploy *deploy) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++)
+                if (deploy->copy_options[key])
+                        return "the options for copies";
+        if (deploy->publish.length + deploy->unpublish.length > 0)
+                return "--publish or --unpublish";
+        return deploy->print ? "--print" : NULL;
 }
 
 static int run_deploy(void *userdata, VerbCall *call) {
@@ -383,8 +460,15 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"delete-files", 0, OPTION_SWITCH, NULL, NULL,
                  "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,
                  NULL},
-                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
-                 NULL},
+                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now",
+                 &deploy.images.pull, NULL},
+                {"only", 0, OPTION_LIST, "SERVICE", NULL, "deploy this service, and leave the others as they are",
+                 &deploy.only.named, NULL},
+                {"recreate", 0, OPTION_SWITCH, NULL, NULL, "make new containers, although nothing has changed",
+                 &deploy.recreate, NULL},
+                {"force-recreate", 0, OPTION_SWITCH, NULL, NULL, NULL, &deploy.recreate, NULL},
+                {"no-cache", 0, OPTION_SWITCH, NULL, NULL, "build the images without the cache",
+                 &deploy.images.no_cache, NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
                  "where to copy the data of docker compose from: a machine, docker, or none", &deploy.takeover.from,
                  NULL},
@@ -402,6 +486,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return fleet_refuse(group, "give one FILE, or each of several with -f");
         if (call->arguments.length > 0)
                 string_list_swap(&call->arguments, &deploy.request.files);
+        if (deploy.only.named.length > 0 && find_general_option(&deploy))
+                return fleet_refuse(group, "--only cannot be combined with %s: that concerns the whole application",
+                                    find_general_option(&deploy));
         deploy.request.name = deploy.name;
         code = read_names(group, &deploy.publish, false, deploy.names)
                        ?: read_names(group, &deploy.unpublish, true, deploy.names);
@@ -414,6 +501,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return CLI_FAILED;
         if (deploy.print)
                 return project_print(&group->ui, &deploy.project, &deploy.scale, &deploy.copies, deploy.names);
+        if (deploy_only_check(&deploy.only, &group->ui, &deploy.project, &deploy.scale) != 0)
+                return CLI_FAILED;
         deploy.app = app_of_group(group, deploy.project.compose.name);
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;

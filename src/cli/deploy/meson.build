@@ -1,3 +1,4 @@
 cli_sources += files(
   'deploy.c',
+  'only.c',
 )
