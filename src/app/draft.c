@@ -296,9 +296,20 @@ static int add_image_volume(AppDraft *draft, Service *service, const char *writt
                        : 0;
 }
 
+int app_apply_image(Service *service, json_t *container) {
+        json_t *body = json_object_get(container, "create");
+        const ServiceImage *image = &service->image;
+
+        service->health_msec = (uint64_t)health_msec(json_object_get(body, "Healthcheck"), image->health);
+        if (json_object_set_new(body, "Image", json_string(image->use)) < 0 ||
+            json_object_set_new(container, "image",
+                                json_pack("{s:s, s:s}", "tag", image->tag, "platform", image->platform)) < 0)
+                return -ENOMEM;
+        return 0;
+}
+
 int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record, Error *error) {
         json_t *container = json_object_get(json_object_get(draft->work, service->name), "container");
-        json_t *body = json_object_get(container, "create");
         /* A migration often runs in its database's image. That image's VOLUME must not make it wait for a machine. */
         const bool is_free_job = service->kind == SERVICE_JOB && !service_shares_machine(service);
         const ServiceImage *image = &service->image;
@@ -311,10 +322,5 @@ int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record,
         if (service->volumes.length > UNIT_VOLUMES_MAX)
                 return error_set(error, -EINVAL, "%s has more than %d volumes, with those of its image", service->name,
                                  UNIT_VOLUMES_MAX);
-        service->health_msec = (uint64_t)health_msec(json_object_get(body, "Healthcheck"), image->health);
-        if (json_object_set_new(body, "Image", json_string(image->use)) < 0 ||
-            json_object_set_new(container, "image",
-                                json_pack("{s:s, s:s}", "tag", image->tag, "platform", image->platform)) < 0)
-                return -ENOMEM;
-        return 0;
+        return app_apply_image(service, container);
 }

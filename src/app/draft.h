@@ -78,6 +78,9 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error);
  */
 int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record, Error *error);
 
+/* The part of that which needs no draft: puts the service's image into its container.json, and sets `health_msec`. -ENOMEM. */
+int app_apply_image(Service *service, json_t *container);
+
 /* What a service's units depend on besides its draft. */
 typedef struct AppEarlier {
         const Version *version;    /* that runs; may be NULL */
