@@ -74,6 +74,9 @@ static inline const char *docker_label(const json_t *thing, const char *label) {
 /* Gets an image; its progress goes to `out`. 0 or UI_FAILED. */
 int docker_pull(DockerClient *client, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out);
 
+/* Lets the engine ask the registry for the digest that a tag has now, which the caller frees. Errors with `error`. */
+int docker_look_up(DockerClient *client, const char *name, char **ret_digest, Error *error);
+
 /* Writes a file or folder as an archive. `name`: what the topmost one is called there; NULL: what is in the folder comes alone. 0 or UI_FAILED. */
 int docker_pack(const DockerClient *client, const char *path, const char *name, bool follow, int file);
 

@@ -8,7 +8,7 @@
 #include "dockerclient/lines.h"
 #include "os/libarchive.h"
 
-enum { BLOCK = 65536 };
+enum { BLOCK = 65536, DESCRIPTION_MAX = 1 << 20 };
 
 const char *docker_find_version(const char *name) {
         const char *at = strchr(name, '@'), *colon = strrchr(name, ':');
@@ -41,6 +41,27 @@ int docker_pull(DockerClient *client, const char *name, const char *platform, bo
         if (code != 0 && docker_in_unit()) /* fleet reads the unit's log, and tries again */
                 ui_complain(client->ui, UNIT_CLIENT_PULL_FAILED);
         return code;
+}
+
+int docker_look_up(DockerClient *client, const char *name, char **ret_digest, Error *error) {
+        _cleanup_free_ char *target = docker_target("distribution", name, "/json"), *headers = credentials_header(name);
+        const HttpCallSpec spec = {.url = &client->endpoint,
+                                   .method = "GET",
+                                   .target = target,
+                                   .headers = headers,
+                                   .body_limit = DESCRIPTION_MAX};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int r = target && headers ? json_call(&client->loop, client->http, &spec, &answer, error) : -ENOMEM;
+        const char *digest = json_text(json_object_get(answer.json, "Descriptor"), "digest");
+
+        if (r < 0)
+                return r;
+        if (answer.status != 200 || !*digest)
+                return error_set(error, -EIO, "%s",
+                                 *json_text(answer.json, "message") ? json_text(answer.json, "message")
+                                                                    : "the container engine cannot be asked");
+        *ret_digest = strdup(digest);
+        return *ret_digest ? 0 : -ENOMEM;
 }
 
 int docker_upload(DockerClient *client, const char *method, const char *target, int file) {
