@@ -55,8 +55,8 @@ static int check(FleetGroup *group, const json_t *volume) {
         return fleet_fail(
                 group,
                 "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
-                "for good, run \"%s abandon %s\" first",
-                name, buffer_string(&text) ?: "", group->program, shell_word(name).text);
+                "for good, run \"faering volume abandon %s\" first",
+                name, buffer_string(&text) ?: "", shell_word(name).text);
 }
 
 /* A copy is whole or absent, so it stays while one of its volumes does. */
@@ -126,8 +126,9 @@ static int delete_files(FleetGroup *group, const json_t *volume) {
                 fleet_complain(group, "%s had no files of volume %s", fleet_machine_label(machine).text, name);
         if (code != 0)
                 fleet_complain(group,
-                               "volume %s is not removed yet. Repeat the command, or keep it with \"%s adopt %s %s\"",
-                               name, group->program, shell_word(name).text, fleet_machine_label(machine).text);
+                               "volume %s is not removed yet. Repeat the command, or keep it with \"faering volume "
+                               "adopt %s %s\"",
+                               name, shell_word(name).text, fleet_machine_label(machine).text);
         return code;
 }
 
@@ -146,12 +147,27 @@ static int remove_one(FleetGroup *group, json_t *volume) {
         return code;
 }
 
+int volume_remove(FleetGroup *group, json_t *volume) {
+        return check(group, volume) ?: remove_one(group, volume);
+}
+
+void volume_describe_removal(FleetGroup *group, const json_t *all, json_t *chosen, Buffer *facts) {
+        json_auto_t *sizes = json_object();
+        const char *name;
+        json_t *volume;
+
+        json_object_foreach (chosen, name, volume) {
+                volume_add_sizes(group, volume, sizes);
+                describe(volume, all, chosen, facts);
+        }
+}
+
 int volume_verb_remove(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        json_auto_t *all = NULL, *sizes = json_object(), *chosen = json_object();
+        json_auto_t *all = NULL, *chosen = json_object();
         const char *name;
         json_t *volume;
         int code;
@@ -171,10 +187,7 @@ int volume_verb_remove(void *userdata, VerbCall *call) {
         }
         if (code != 0)
                 return code;
-        json_object_foreach (chosen, name, volume) {
-                volume_add_sizes(group, volume, sizes);
-                describe(volume, all, chosen, &facts);
-        }
+        volume_describe_removal(group, all, chosen, &facts);
         code = fleet_ask_user(group, &facts, yes);
         json_object_foreach (chosen, name, volume)
                 code = code ?: remove_one(group, volume);

@@ -32,6 +32,12 @@ void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known);
 /* Appends such a size, which may be NULL. */
 void volume_format_size(const json_t *size, Buffer *to);
 
+/* Appends a line for each volume in the object `chosen`, with its size and what becomes of its copies. */
+void volume_describe_removal(FleetGroup *group, const json_t *all, json_t *chosen, Buffer *facts);
+
+/* Deletes the volume without a question, unless something uses it. 0, or the exit code after saying why. */
+int volume_remove(FleetGroup *group, json_t *volume);
+
 /* ---- command.c. Functions that return int give 0, or the exit code after saying why ---- */
 
 typedef struct VolumeCommand {
