@@ -85,3 +85,30 @@ def test_a_name_keeps_its_meaning_and_no_stranger_is_changed(three: Machines) ->
         assert said(three, blog.folder, "versions --json") == blog.app("versions", "--json")
         blog.app("remove", "--yes")
         assert "Using trial" in typed(three, blog.folder, "stop").stderr and trial.states() == {"web.1": "stopped"}
+
+
+def test_cp_goes_to_all_instances_and_comes_from_the_first(three: Machines) -> None:
+    with Application(three, "files", {"web": service(deploy={"replicas": 3})}) as app:
+        app.deploy()
+        assert len(set(app.places())) == 3
+        three.sh("m2", """mkdir -p /root/cp/tree/below; cd /root/cp; echo leaf >tree/below/leaf; echo colon >a:b; ln -s a:b link
+                          faering app cp files tree web:/tmp && faering app cp files tree/. web:/tmp/renamed &&
+                          faering app cp files ./a:b web:/tmp/file && faering app cp -L files link web:/tmp/followed --index 2 &&
+                          tar -c a:b | faering app cp files - web:/tmp --instance 3""")
+        for number in (1, 2, 3):
+            assert app.sh("web", "cd /tmp; cat tree/below/leaf renamed/below/leaf file", number).split() == ["leaf", "leaf", "colon"]
+        assert [app.sh("web", "cd /tmp; ls followed a:b || true", number) for number in (1, 2, 3)] == ["", "followed", "a:b"]
+        assert app.sh("web", "cat /tmp/followed", 2) == "colon"
+
+        for number in (1, 2):
+            app.sh("web", f"echo {number} >/who; chown 7:8 /who", number)
+        app.app("stop")
+        said(three, app.folder, "cp web:/who first")
+        said(three, app.folder, "cp -a --instance 2 web:/who second")
+        assert three.sh("m1", f"cd {app.folder}; cat first second; stat -c %u first second").split() == ["1", "2", "0", "7"]
+        assert three.sh("m3", "faering app cp files web:/tmp/tree - | tar -t").split() == ["tree/", "tree/below/", "tree/below/leaf"]
+        for line, code, why in (("cp a b", 2, "must be SERVICE:PATH"), ("cp web:/a web:/b", 2, "must be SERVICE:PATH"), ("cp db:/a .", 1, "no service"),
+                                ("cp web:/nothing .", 1, "/nothing"), ("cp --index 4 first web:/", 1, "no such instance"), ("cp - web:/", 1, "--instance"),
+                                ("cp first web:/no/folder/", 1, "3 of the 3 instances"), ("cp web:/who", 2, "missing TARGET")):
+            done = typed(three, app.folder, line)
+            assert done.returncode == code and why in done.stderr, (line, done.stderr)

@@ -34,6 +34,10 @@ def test_a_laptop_builds_and_deploys_to_a_worker_that_may_have_secrets(tmp_path:
         assert f"shop is running on {worker.name}" in keyholder(laptop, "deploy", "shop/compose.yaml", "--yes")
         assert keyholder(laptop, "app", "exec", "shop", "web", "--", "cat", "/built", "/note") == "a note\n"
         assert laptop.run(*as_keyholder("faering", "app", "run", "shop", "web", "--", "wc", "-c"), input="x" * 5_000_000).stdout == "5000000\n"
+        keyholder(laptop, "app", "cp", "shop", "shop/note", "web:/sent")
+        keyholder(laptop, "app", "cp", "shop", "web:/sent", "returned")
+        assert laptop.sh(f"cat {HOME}/returned") == "a note\n"
+        assert keyholder(laptop, "app", "exec", "shop", "web", "echo", "-h") == "-h\n"
 
         assert " running " in keyholder(laptop, "--context", "viewer", "app", "ps", "shop")
         for words in (["exec", "shop", "web", "true"], ["stop", "shop"]):

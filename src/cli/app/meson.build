@@ -1,6 +1,7 @@
 cli_sources += files(
   'control.c',
   'copies.c',
+  'cp.c',
   'drive.c',
   'exec.c',
   'list.c',

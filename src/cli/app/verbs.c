@@ -10,6 +10,8 @@ const Verb app_verbs[] = {
          "exec shop db -- psql", VERB_PASSES_REST},
         {"run", "[APP] SERVICE [-- COMMAND…]", "run a command in a new container of a service", app_verb_run,
          "run shop web -- sh", VERB_PASSES_REST},
+        {"cp", "[APP] SOURCE TARGET", "copy files to or from SERVICE:PATH", app_verb_cp, "cp shop db:/tmp/dump.sql .",
+         0},
         {"stop", "[APP] [SERVICE…]", "stop services; their data stays", app_verb_stop, "stop shop web", 0},
         {"start", "[APP] [SERVICE…]", "start services, and those that they depend on", app_verb_start, "start shop", 0},
         {"restart", "[APP] [SERVICE…]", "restart the instances of services one by one", app_verb_restart,
@@ -21,7 +23,8 @@ const Verb app_verbs[] = {
         {"rollback", "[APP] [VERSION]", "go back to an earlier version; data stays as it is", app_verb_rollback,
          "rollback shop", 0},
         {"resume", "[APP]", "finish a change that was interrupted", app_verb_resume, "resume shop", 0},
-        {"remove", "[APP]", "remove an application, but keep its volumes", app_verb_remove, "remove shop", 0},
+        {"remove", "[APP]", "remove an application, but keep its volumes", app_verb_remove, "remove shop",
+         0},
         {0},
 };
 
