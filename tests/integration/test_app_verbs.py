@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 from applications import Application, prepare, service
+from fleets import wait_for
 from machines import Machines
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
@@ -112,3 +113,44 @@ def test_cp_goes_to_all_instances_and_comes_from_the_first(three: Machines) -> N
                                 ("cp first web:/no/folder/", 1, "3 of the 3 instances"), ("cp web:/who", 2, "missing TARGET")):
             done = typed(three, app.folder, line)
             assert done.returncode == code and why in done.stderr, (line, done.stderr)
+
+
+def volumes(three: Machines) -> dict[str, dict]:
+    return {volume["name"]: volume for volume in json.loads(three.sh("m1", "faering volume list --json"))}
+
+
+def test_remove_deletes_only_the_applications_own_volumes(three: Machines) -> None:
+    declared = {"rows": {}, "lent": {}, "unit": {}, "guarded": {},
+                "dropped": {"name": "dropped"}, "named": {"name": "named"}, "outer": {"name": "data.x", "external": True}}
+    mounts = [*(f"{name}:/{name}" for name in declared), "/unnamed", "./folder:/folder", "/srv/path:/path"]
+    three.sh("m2", "docker volume create data.x; mkdir -p /srv/path; echo kept >/srv/path/file")
+    db = service("head -c 3000000 /dev/urandom >/rows/file", volumes=mounts)
+    guest = {"web": service(volumes=["lent:/lent"], deploy={"replicas": 0})}
+    with Application(three, "data", {"db": db}, volumes=declared) as app, \
+            Application(three, "guest", guest, volumes={"lent": {"name": "data_lent", "external": True}}) as other:
+        app.deploy()
+        declared["guarded"] = {"name": "data_guarded", "external": True}
+        mounts.remove("dropped:/dropped")
+        app.deploy()
+        other.deploy()
+        three.write("m1", "/root/user.service", "[Service]\nExecStart=/bin/true\n[X-Fleet]\nVolume=data_unit\n")
+        three.sh("m1", "faering fleet submit /root/user.service && faering volume copy data_rows")
+        before = set(volumes(three))
+
+        asked = typed(three, app.folder, "remove --volumes")
+        assert asked.returncode == 1 and "--yes" in asked.stderr and app.states() == {"db.1": "running"}
+        for line in ("This deletes volume data_rows on m2 (2.9", "copy also has other volumes", "data_lent stays, since guest uses it",
+                     "data_unit stays, since user.service uses it", "data_guarded stays, since it is external", "/srv/path stays"):
+            assert line in asked.stdout, asked.stdout
+        three.pull_plug("m2")
+        wait_for("m2 is away", lambda: not volumes(three)["data_rows"]["present"], seconds=120)
+        done = typed(three, app.folder, "remove --volumes --yes")
+        assert done.returncode == 1 and "is on m2, which is away. Nothing was changed" in done.stderr, done.stderr
+        assert "m2, which is away" in typed(three, app.folder, "cp db:/rows/file .").stderr
+        three.up("m2")
+        wait_for("it runs again", lambda: app.states() == {"db.1": "running"}, seconds=120)
+
+        said(three, app.folder, "rm -v --yes")
+        staying = {"data_lent", "data_unit", "data_guarded", "data.x"}
+        assert len(before) == 10 and set(volumes(three)) == {*staying, "/srv/path"}
+        assert set(three.sh("m2", "docker volume ls -q").split()) == staying and three.sh("m2", "cat /srv/path/file") == "kept\n"

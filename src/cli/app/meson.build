@@ -7,6 +7,7 @@ cli_sources += files(
   'list.c',
   'logs.c',
   'naming.c',
+  'own-volumes.c',
   'plan.c',
   'preview.c',
   'published.c',

@@ -1,8 +1,10 @@
-/* "faering app remove": takes away the units, versions and images of an application, and names the data that stays. */
+/* "faering app remove": takes away the units, versions and images of an application, and names or deletes its data. */
 #include "app/deploy/event.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/app/naming.h"
+#include "cli/app/own-volumes.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/volumes.h"
@@ -57,22 +59,29 @@ static int forget_versions(App *app) {
         return app_write_head(app) != 0 ? CLI_FAILED : app_prune(app);
 }
 
-int app_remove(App *app, bool yes) {
+/* `facts` are whole lines on its volumes. */
+static int ask_and_remove(App *app, const char *facts, bool yes) {
         AppChange change = {.request = {.verb = CHANGE_REMOVE, .version = application_latest(&app->state)}, .yes = yes};
-        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         Error error = ERROR_NONE;
 
-        if (describe_volumes(app, &volumes) != 0)
-                return CLI_FAILED;
         if (!yes)
-                printf("This stops all services of %s, and forgets its versions and secrets. Its volumes stay.\n",
-                       app->name);
-        if (cli_ask("Remove it?", yes, &error) < 0)
+                printf("This stops all services of %s, and forgets its versions and secrets.%s\n", app->name,
+                       *facts ? "" : " Its volumes stay.");
+        printf("%s", facts);
+        if (cli_ask(*facts ? "Remove it with that data?" : "Remove it?", yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         app_warn_if_away(app);
         if ((change.request.version && app_drive(app, &change) != 0) || forget_versions(app) != 0)
                 return CLI_FAILED;
         app_record_event(app, "removed", NULL, "was removed");
+        return 0;
+}
+
+int app_remove(App *app, bool yes) {
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+
+        if (describe_volumes(app, &volumes) != 0 || ask_and_remove(app, "", yes) != 0)
+                return CLI_FAILED;
         printf("%s is removed. %s\n%s", app->name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:"
                                            : "It had no volumes.",
@@ -80,12 +89,28 @@ int app_remove(App *app, bool yes) {
         return CLI_OK;
 }
 
+static int remove_with_volumes(App *app, bool yes) {
+        _cleanup_(own_volumes_deinit) OwnVolumes own = {.facts = BUFFER_INIT};
+
+        if (own_volumes_find(app, &own) != 0 || ask_and_remove(app, text_of(&own.facts), yes) != 0)
+                return CLI_FAILED;
+        printf("%s is removed.\n", app->name);
+        return own_volumes_remove(app, &own);
+}
+
 int app_verb_remove(void *group, VerbCall *call) {
-        bool yes = false;
-        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
+        bool yes = false, with_volumes = false;
+        const Option options[] = {
+                {"volumes", 'v', OPTION_SWITCH, NULL, NULL, "also delete its own volumes, with their copies",
+                 &with_volumes, NULL},
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
+                {0},
+        };
         _cleanup_app_ App app = {0};
 
         if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){.changes = true}))
                 return call->exit_code;
-        return app_open_in(&app, group, call->arguments.items[0], true) != 0 ? CLI_FAILED : app_remove(&app, yes);
+        if (app_open_in(&app, group, call->arguments.items[0], true) != 0)
+                return CLI_FAILED;
+        return with_volumes ? remove_with_volumes(&app, yes) : app_remove(&app, yes);
 }

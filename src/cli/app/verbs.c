@@ -23,7 +23,7 @@ const Verb app_verbs[] = {
         {"rollback", "[APP] [VERSION]", "go back to an earlier version; data stays as it is", app_verb_rollback,
          "rollback shop", 0},
         {"resume", "[APP]", "finish a change that was interrupted", app_verb_resume, "resume shop", 0},
-        {"remove", "[APP]", "remove an application, but keep its volumes", app_verb_remove, "remove shop",
+        {"remove", "[APP]", "remove an application; its volumes stay, unless --volumes", app_verb_remove, "remove shop",
          0},
         {0},
 };

@@ -1,0 +1,17 @@
+#pragma once
+/* The volumes that "faering app remove --volumes" deletes. Functions return 0, or the exit code after saying why. */
+#include "cli/app/change.h"
+
+/* Zeroed is empty. */
+typedef struct OwnVolumes {
+        StringList names;
+        Buffer facts; /* a line for each of them, and for each that the application uses and that stays */
+} OwnVolumes;
+
+void own_volumes_deinit(OwnVolumes *own);
+
+/* While the application still has its versions. It fails if one of them is on a machine that is away. */
+int own_volumes_find(App *app, OwnVolumes *own);
+
+/* Once its units are gone. One that fails does not keep the others. */
+int own_volumes_remove(App *app, const OwnVolumes *own);
