@@ -11,6 +11,7 @@ app_sources = files(
   'partial.c',
   'placement.c',
   'publish.c',
+  'revise.c',
   'schedule.c',
   'unit-settings.c',
   'unit-text.c',
@@ -18,5 +19,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'records']}]
+unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'partial', 'records']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]

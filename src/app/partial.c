@@ -222,6 +222,8 @@ static int check_stays(const Application *app, const Version *version, const Ser
 int app_check_others_stay(const Application *app, const Version *version, const StringList *only, Error *error) {
         const char *half = find_half_changed(app, app->pending, only);
 
+        if (head_unfinished(&app->head) == CHANGE_REMOVE)
+                return error_set(error, -EINVAL, "the removal of %s was interrupted" DEPLOY_ALL, app->name);
         for (size_t i = 0; !half && i < app->n_superseded; i++)
                 half = find_half_changed(app, app->superseded[i], only);
         if (half)
