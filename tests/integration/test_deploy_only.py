@@ -1,13 +1,15 @@
 """Changes of single services: `deploy --only`, `--recreate` and `--no-cache`, and `app update`, on three local machines."""
 import json
 import os
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, kill_at, prepare, service
+from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from released_build import build_release
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
@@ -26,9 +28,17 @@ def replaced(app: Application, starts: dict[str, str]) -> list[str]:
     return names
 
 
+def uploads(app: Application, number: int) -> list[str]:
+    """What keeps the large files of that version from being pruned."""
+    answer = app.machines.sh("m1", f"curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-versions/{app.name}@{number}")
+    return json.loads(json.loads(answer)["records"][0]["value"])["uploads"]
+
+
 def test_only_leaves_the_other_services_as_they_are(three: Machines) -> None:
-    services = {"web": service(depends_on=["db"]), "db": service(volumes=["rows:/rows"]), "old": service(), "idle": service()}
+    services = {"web": service(depends_on=["db"]), "db": service(volumes=["rows:/rows"]), "old": service(volumes=["./large:/large:ro"]), "idle": service()}
     with Application(three, "part", services, volumes={"rows": {}}) as app:
+        app.write("large/file", "")
+        three.sh("m1", f"head -c 4000000 /dev/zero >{app.folder}/large/file")
         app.deploy()
         app.app("stop", "idle")
         starts = app.starts()
@@ -36,7 +46,9 @@ def test_only_leaves_the_other_services_as_they_are(three: Machines) -> None:
             services[name]["environment"] = {"EDITION": "2"}
         del services["old"]
         services["new"] = service(image="nowhere.invalid/new")
+        assert "differ from the file: db." in app.deploy("--only", "web", "--dry-run") and replaced(app, starts) == []
         output = app.deploy("--only", "web")
+        assert uploads(app, 2) == uploads(app, 1) != []
         assert "part: 4 services, 1 to change" in output
         for line in ("differ from the file: db.", "new in the file: new.", "the file has dropped: old."):
             assert line in output, output
@@ -92,3 +104,114 @@ def test_no_cache_builds_again_and_the_next_deploy_keeps_that_image(three: Machi
         assert "3 services, unchanged" in app.deploy()
         output = app.deploy("--no-cache", "--pull", "--only", "user")
         assert "3 services, unchanged" in output and "--no-cache has no effect" in output
+
+
+@pytest.fixture(scope="module", name="registry")
+def registry_fixture(three: Machines) -> str:
+    """Its tags move with the file /tmp/tag of m1."""
+    registry = f"{three.address('m1')}:5000"
+    three.write("m1", "/root/registries.py", Path(__file__).with_name("registries.py").read_text())
+    three.write("m1", "/root/registry.service", "[Service]\nExecStart=/usr/bin/python3 /root/registries.py 5000 /tmp\n[X-Fleet]\nMachineName=m1\n")
+    for name in three.names:
+        three.write(name, "/etc/docker/daemon.json", json.dumps({"insecure-registries": [registry]}))
+    start_registry(three, registry)
+    return registry
+
+
+def start_registry(three: Machines, registry: str) -> None:
+    three.sh("m1", "faering fleet start /root/registry.service")
+    wait_for("it listens", lambda: three.run("m2", "curl", "-s", f"http://{registry}/v2/").returncode == 0)
+
+
+def pulled(image: str, **keys: object) -> dict:
+    return {"image": image, "command": ["sh", "-c", "trap 'exit 0' TERM; busybox sleep 86400 & wait"], **keys}
+
+
+def check(three: Machines, *words: str) -> tuple[int, dict[str, str]]:
+    done = three.run("m2", "faering", "app", "update", "--check", "--json", *words)
+    return done.returncode, {f"{row['application']}.{row['service']}": row["state"] for row in json.loads(done.stdout)}
+
+
+def test_only_with_pull_upgrades_one_image(three: Machines, registry: str) -> None:
+    three.write("m1", "/tmp/tag", "-1")
+    with Application(three, "one", {"web": pulled(f"{registry}/same"), "db": pulled(f"{registry}/same")}) as app:
+        app.deploy()
+        three.write("m1", "/tmp/tag", "-2")
+        app.deploy("--only", "web", "--pull")
+        assert [app.sh(name, "cat /name") for name in ("web", "db")] == ["same-2", "same-1"]
+        assert "2 services, unchanged" in app.deploy()
+
+
+def test_update_rolls_out_newer_images_and_data_only_if_named(three: Machines, registry: str) -> None:
+    three.write("m1", "/tmp/tag", "-1")
+    three.sh("m2", f"echo secret | faering registry login http://{registry}/ --username me --password-stdin")
+    done_first = {"migrate": {"condition": "service_completed_successfully"}}
+    services = {"web": pulled(f"{registry}/private", volumes=["./page:/page:ro"], depends_on=done_first),
+                "migrate": {"image": f"{registry}/private", "command": ["sh", "-c", "cat /name; echo"]},
+                "beside": service(network_mode="service:web"),
+                "nightly": {"image": f"{registry}/variants", "x-faering": {"schedule": "yearly"}},
+                "db": pulled(f"{registry}/db", volumes=["rows:/rows", "./large:/large"]), "dump": pulled(f"{registry}/db"), "off": pulled(f"{registry}/off"),
+                "made": service(image="made", build=".")}
+    with Application(three, "up", services, volumes={"rows": {}}) as app, Application(three, "pin", {}) as pinned:
+        app.write("page", "text")
+        app.write("large/file", "")
+        three.sh("m1", f"head -c 4000000 /dev/zero >{app.folder}/large/file")
+        app.write("Dockerfile", "FROM bb\nRUN true\n")
+        app.deploy()
+        pinned.services["web"] = pulled(app.inspect("db.1")["Config"]["Image"])
+        pinned.deploy()
+        app.app("stop", "off")
+        assert "No tag has a newer image" in app.app("update")
+
+        three.write("m1", "/tmp/tag", "-2")
+        starts, images = app.starts(), [three.sh(name, "docker images -qa | sort") for name in three.names]
+        assert check(three) == (0, {"pin.web": "digest", "up.made": "built", "up.beside": "loaded", "up.nightly": "current",
+                                    **{f"up.{name}": "newer" for name in ("web", "migrate", "db", "dump", "off")}})
+        assert check(three, "up", "db") == (0, {"up.db": "newer"})
+        assert [three.sh(name, "docker images -qa | sort") for name in three.names] == images
+        for words, why in ((["up"], "add --yes"), (["up", "made"], "is built"), (["pin", "web"], "digest"), (["up", "nope"], "no service")):
+            done = three.run("m2", "faering", "app", "update", *words)
+            assert done.returncode == 1 and why in done.stderr, done.stderr
+        assert replaced(app, starts) == []
+
+        output = app.app("update", "--yes", machine="m3")
+        for line in ("db has a newer image, but it has data", "dump has a newer image, but shares it with db", "off has a newer image, but it is stopped",
+                     "made is left out", "up: 8 services, 3 to change", "To return to it: faering volume rewind up"):
+            assert line in output, output
+        assert replaced(app, starts) == ["beside.1", "migrate.1", "web.1"] and app.states()["off.1"] == "stopped"
+        assert (app.sh("web", "cat /name /page"), app.sh("db", "cat /name")) == ("private-2text", "db-1")
+
+        done = three.run("m1", "env", "-C", app.folder, "faering", "app", "update", "db", "--yes")
+        assert done.returncode == 0 and "dump has shared its image" in done.stderr, done.stderr
+        assert done.stdout.index("To return to it: faering volume rewind up") < done.stdout.index("replacing")
+        assert replaced(app, starts) == ["db.1"] and app.sh("db", "cat /name") == "db-2"
+        assert app.sh("db", "busybox wc -c </large/file") == "4000000" and "too large" not in app.app("logs", "db")
+        assert "8 services, unchanged" in app.deploy()
+        app.app("rollback", "--yes")
+        assert app.sh("db", "cat /name") == "db-1"
+
+        three.sh("m1", "faering fleet destroy registry")
+        try:
+            assert check(three, "up", "web") == (1, {"up.web": "unknown"})
+            done = three.run("m1", "faering", "app", "update", "up", "--yes")
+            assert done.returncode == 1 and "it is not known whether" in done.stderr, done.stderr
+        finally:
+            start_registry(three, registry)
+
+
+@pytest.mark.full
+def test_release_0_3_0_reads_and_makes_such_versions(three: Machines, registry: str) -> None:
+    shutil.copy(build_release("2f994627") / "src/cli/faering", f"/proc/{three.status()['m1']['pid']}/root/var/faering")
+    three.write("m1", "/tmp/tag", "-1")
+    with Application(three, "back", {"web": pulled(f"{registry}/back"), "db": service()}) as app:
+        app.command()
+        three.sh("m1", f"cd {app.folder}; /var/faering deploy --yes")
+        three.write("m1", "/tmp/tag", "-2")
+        app.app("update", "--yes")
+        assert "unchanged" in app.deploy() and "unchanged" in three.sh("m1", f"cd {app.folder}; /var/faering deploy --yes")
+        app.deploy("--only", "db", "--recreate")
+        rows = json.loads(three.sh("m1", "/var/faering app versions back --json"))
+        assert [row["changed"] for row in rows] == [[], ["web"], ["db"]]
+        for number, name in ((1, "back-1"), (3, "back-2")):
+            three.sh("m1", f"/var/faering app rollback back {number} --yes")
+            assert app.sh("web", "cat /name") == name

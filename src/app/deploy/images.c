@@ -20,6 +20,7 @@ enum { TAG_DIGITS = 16 };
 typedef struct Resolver {
         App *app;
         ImageWishes wishes;
+        bool is_dry;
         json_t *known;      /* name and platform → image */
         StringList servers; /* the machines that serve images to others, the preferred first */
         const char *first;
@@ -171,7 +172,7 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
                                                                    : "NONE"));
         if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
                 return app_out_of_memory(resolver->app);
-        if (resolver->wishes.builder &&
+        if (!resolver->is_dry &&
             (tag(engine, id, own) != 0 || (!digest && copy_to_second(resolver, holder, image) != 0)))
                 return UI_FAILED;
         *ret = take_ptr(image);
@@ -228,6 +229,14 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
         if (code != 0)
                 return code;
         return *ret ? 0 : UI_FAILED;
+}
+
+int app_pull_again(App *app, const ServiceImage *image, json_t **ret) {
+        json_auto_t *wanted = json_pack("{s:s, s:s}", "name", image->name, "platform", image->platform);
+        _cleanup_(resolver_deinit) Resolver resolver = {.app = app};
+
+        *ret = NULL;
+        return wanted ? fix_named(&resolver, wanted, true, ret) : app_out_of_memory(app);
 }
 
 /* ---- building ---- */
@@ -378,7 +387,7 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
 }
 
 static int obtain(Resolver *resolver, Service *service, const json_t *wanted, bool upgrades, json_t **ret) {
-        if (!resolver->wishes.builder)
+        if (resolver->is_dry)
                 return guess(resolver, service->name, wanted, upgrades, ret);
         return json_object_get(wanted, "arguments") ? build(resolver, service, wanted, ret)
                                                     : fix_named(resolver, wanted, upgrades, ret);
@@ -430,7 +439,8 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
 
 /* Builds come first, because a service may name the image that another one builds. */
 int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes) {
-        _cleanup_(resolver_deinit) Resolver resolver = {.app = app, .wishes = *wishes, .known = json_object()};
+        _cleanup_(resolver_deinit)
+                Resolver resolver = {.app = app, .wishes = *wishes, .is_dry = !wishes->builder, .known = json_object()};
         const size_t count = draft->version->n_services;
 
         for (size_t i = 0; i < 2 * count; i++) {

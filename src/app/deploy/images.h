@@ -21,5 +21,8 @@ typedef struct ImageWishes {
  * An image that is neither at hand nor fetched is left without a "use". */
 int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes);
 
+/* Pulls the image's tag, and returns what that means now in the form of service_write_image(). The caller releases it. */
+int app_pull_again(App *app, const ServiceImage *image, json_t **ret);
+
 /* Makes sure that the engine has an image of a version. */
 int app_provide_image(DockerClient *engine, const char *use, const char *platform);

@@ -65,6 +65,10 @@ int app_preview(App *app, const RolloutRequest *request);
 
 /* ---- switch.c ---- */
 
+/* The current or the pending version if it has the same services, or else `drafted` with the next number. Borrowed. NULL
+ * without memory. */
+Version *app_choose_version(App *app, Version *drafted, const char *folder, const char *commit);
+
 /* Makes the request's version the current one, or goes back to that if it fails. */
 int app_switch(App *app, AppChange *change);
 
@@ -126,11 +130,14 @@ bool app_copies_begin(const App *app, const Version *version);
 /* Prints the plan's line about the copies of the version's data, if it has data. */
 void app_describe_copies(const App *app, const Version *version);
 
+/* Whether a change also copies data that has no schedule for copies. */
+typedef enum AppCopyScope { APP_COPY_SCHEDULED, APP_COPY_ALL } AppCopyScope;
+
 /* Copies the data of the services that the switch to the version replaces or removes; all data if it runs a job. It sets
  * the ID of each copy for a volume of its group. */
-int app_copy_before(App *app, const Version *version, Pairs *copies);
+int app_copy_before(App *app, const Version *version, AppCopyScope scope, Pairs *copies);
 /* Only says whose data that would copy. */
-int app_preview_copy(App *app, const Version *version);
+int app_preview_copy(App *app, const Version *version, AppCopyScope scope);
 #define APP_NO_COPY_OPTION(no_copy)                                                                                    \
         {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
 

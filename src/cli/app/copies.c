@@ -159,7 +159,8 @@ static int copy_group(App *app, const char *name, Pairs *copies) {
 }
 
 /* Appends the volumes that the switch from one version to the other endangers, and that are copied or about to be. */
-static int list_endangered(App *app, const Version *from, const Version *to, json_t **all, json_t *volumes) {
+static int list_endangered(App *app, const Version *from, const Version *to, AppCopyScope scope, json_t **all,
+                           json_t *volumes) {
         version_foreach (from, service) {
                 /* Machines that this deploy is the first to name are not known to fleet yet, and no other may get the data. */
                 const bool begins = group_has(app, to, service->name, COPY_KEY_EVERY) &&
@@ -175,16 +176,17 @@ static int list_endangered(App *app, const Version *from, const Version *to, jso
                 if (code != 0)
                         return code;
                 json_array_foreach (own, i, volume)
-                        if ((begins || json_int(volume, "copyEverySec") > 0) && json_array_append(volumes, volume) < 0)
+                        if ((scope == APP_COPY_ALL || begins || json_int(volume, "copyEverySec") > 0) &&
+                            json_array_append(volumes, volume) < 0)
                                 return app_out_of_memory(app);
         }
         return 0;
 }
 
-int app_preview_copy(App *app, const Version *version) {
+int app_preview_copy(App *app, const Version *version, AppCopyScope scope) {
         json_auto_t *all = NULL, *volumes = json_array(), *names = json_array();
-        const int code = list_endangered(app, app->state.current, version, &all, volumes)
-                                 ?: list_endangered(app, app->state.pending, version, &all, volumes);
+        const int code = list_endangered(app, app->state.current, version, scope, &all, volumes)
+                                 ?: list_endangered(app, app->state.pending, version, scope, &all, volumes);
 
         for (size_t i = 0; i < json_array_size(volumes); i++)
                 if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
@@ -194,12 +196,12 @@ int app_preview_copy(App *app, const Version *version) {
         return code;
 }
 
-int app_copy_before(App *app, const Version *version, Pairs *copies) {
+int app_copy_before(App *app, const Version *version, AppCopyScope scope, Pairs *copies) {
         json_auto_t *all = NULL, *volumes = json_array(), *seen = json_array();
         const json_t *volume;
         size_t i;
-        int code = list_endangered(app, app->state.current, version, &all, volumes)
-                           ?: list_endangered(app, app->state.pending, version, &all, volumes);
+        int code = list_endangered(app, app->state.current, version, scope, &all, volumes)
+                           ?: list_endangered(app, app->state.pending, version, scope, &all, volumes);
 
         if (code != 0 || json_array_size(volumes) == 0)
                 return code;

@@ -7,6 +7,7 @@ cli_sources += files(
   'list.c',
   'logs.c',
   'naming.c',
+  'outdated.c',
   'own-volumes.c',
   'plan.c',
   'preview.c',
@@ -16,6 +17,7 @@ cli_sources += files(
   'run.c',
   'switch.c',
   'top.c',
+  'update.c',
   'verbs.c',
   'versions.c',
 )

@@ -164,6 +164,23 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
         return CLI_OK;
 }
 
+Version *app_choose_version(App *app, Version *drafted, const char *folder, const char *commit) {
+        _cleanup_free_ char *user = app_user();
+
+        if (version_has_same_services(drafted, app->state.current))
+                return app->state.current;
+        if (version_has_same_services(drafted, app->state.pending))
+                return app->state.pending;
+        drafted->number = app->state.head.last + 1;
+        drafted->previous = app->state.head.current;
+        drafted->time = clock_wall() / (WallUsec)USEC_PER_SEC;
+        if (!user || keep_text(&drafted->room, user, &drafted->by) < 0 ||
+            keep_text(&drafted->room, folder, &drafted->folder) < 0 ||
+            keep_text(&drafted->room, commit, &drafted->commit) < 0)
+                return NULL;
+        return drafted;
+}
+
 int app_switch(App *app, AppChange *change) {
         const Head *head = &app->state.head;
         const Version *version = change->request.version;

@@ -29,4 +29,5 @@ VerbRun app_verb_scale;
 VerbRun app_verb_start;
 VerbRun app_verb_stop;
 VerbRun app_verb_top;
+VerbRun app_verb_update;
 VerbRun app_verb_versions;

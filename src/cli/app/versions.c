@@ -154,7 +154,7 @@ static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
         if (plan->has_changes || plan->version->number != app->state.head.current || app->state.pending)
                 dry_run_say(&run, "%s would run version %u", app->name, plan->version->number);
         dry_run_end(&run);
-        return no_copy ? 0 : app_preview_copy(app, plan->version);
+        return no_copy ? 0 : app_preview_copy(app, plan->version, APP_COPY_SCHEDULED);
 }
 
 int app_verb_rollback(void *group, VerbCall *call) {
@@ -193,7 +193,7 @@ int app_verb_rollback(void *group, VerbCall *call) {
         question = str_printf("Go back to version %u?", version->number);
         if (!question || (plan.has_changes && cli_ask(question, change.yes, &error) < 0))
                 return fleet_fail(group, "%s", error.text);
-        if (!no_copy && app_copy_before(&app, version, &copies) != 0)
+        if (!no_copy && app_copy_before(&app, version, APP_COPY_SCHEDULED, &copies) != 0)
                 return CLI_FAILED;
         change.request.copies = &copies;
         change.request.unselected = &plan.left_out;

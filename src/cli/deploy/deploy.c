@@ -274,24 +274,6 @@ static int settle_orders(Deploy *deploy) {
         return 0;
 }
 
-/* NULL without memory. */
-static Version *choose_version(App *app, Version *drafted, const Checkout *checkout) {
-        _cleanup_free_ char *user = app_user();
-
-        if (version_has_same_services(drafted, app->state.current))
-                return app->state.current;
-        if (version_has_same_services(drafted, app->state.pending))
-                return app->state.pending;
-        drafted->number = app->state.head.last + 1;
-        drafted->previous = app->state.head.current;
-        drafted->time = clock_wall() / (WallUsec)USEC_PER_SEC;
-        if (!user || keep_text(&drafted->room, user, &drafted->by) < 0 ||
-            keep_text(&drafted->room, checkout->origin.folder, &drafted->folder) < 0 ||
-            keep_text(&drafted->room, checkout->commit ?: "", &drafted->commit) < 0)
-                return NULL;
-        return drafted;
-}
-
 static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
         return containers_run_verb(ui->program, engine, words);
 }
@@ -349,11 +331,12 @@ static int carry_out(Deploy *deploy) {
 
         if (takeover_confirm(&deploy->takeover, deploy->plan.has_changes, deploy->change.yes) != 0 ||
             app_ask_terms(app, drafted, deploy->change.yes) != 0 ||
-            (!deploy->no_copy && app_copy_before(app, drafted, &deploy->copied) != 0) ||
+            (!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
-        request->version = choose_version(app, drafted, &deploy->checkout);
+        request->version =
+                app_choose_version(app, drafted, deploy->checkout.origin.folder, deploy->checkout.commit ?: "");
         request->unselected = &deploy->plan.left_out;
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
@@ -368,7 +351,7 @@ static int end_dry_run(Deploy *deploy) {
                 printf("The first deploy makes the cluster's key, and uses only the machines that may have secrets.\n");
         if (deploy->takeover.site && app->planned.keys.length > 0 && takeover_print_offer(&deploy->takeover) != 0)
                 return CLI_FAILED;
-        if (!deploy->no_copy && app_preview_copy(app, deploy->plan.version) != 0)
+        if (!deploy->no_copy && app_preview_copy(app, deploy->plan.version, APP_COPY_SCHEDULED) != 0)
                 return CLI_FAILED;
         printf("This was a dry run, and nothing was changed.\n");
         return CLI_OK;
