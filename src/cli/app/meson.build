@@ -1,10 +1,14 @@
 cli_sources += files(
   'control.c',
   'copies.c',
+  'cp.c',
   'drive.c',
   'exec.c',
   'list.c',
   'logs.c',
+  'naming.c',
+  'outdated.c',
+  'own-volumes.c',
   'plan.c',
   'preview.c',
   'published.c',
@@ -13,6 +17,7 @@ cli_sources += files(
   'run.c',
   'switch.c',
   'top.c',
+  'update.c',
   'verbs.c',
   'versions.c',
 )

@@ -14,6 +14,7 @@ int app_print_rows(const json_t *rows, bool as_json, const Column *columns);
 void app_write_age(const Cell *cell);
 void app_write_number(const Cell *cell);
 
+VerbRun app_verb_cp;
 VerbRun app_verb_diff;
 VerbRun app_verb_exec;
 VerbRun app_verb_list;
@@ -28,4 +29,5 @@ VerbRun app_verb_scale;
 VerbRun app_verb_start;
 VerbRun app_verb_stop;
 VerbRun app_verb_top;
+VerbRun app_verb_update;
 VerbRun app_verb_versions;

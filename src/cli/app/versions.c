@@ -1,6 +1,7 @@
 /* "faering app versions", "diff" and "rollback". */
 #include "base/json.h"
 #include "cli/app/change.h"
+#include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
@@ -71,7 +72,7 @@ int app_verb_versions(void *group, VerbCall *call) {
         int code;
         const Head *head = &app.state.head;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){0}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         for (size_t i = 0; code == 0 && i < head->versions.length; i++)
@@ -101,7 +102,8 @@ int app_verb_diff(void *group, VerbCall *call) {
         json_t *phrases;
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = APP_THEN_VERSIONS}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
@@ -152,7 +154,7 @@ static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
         if (plan->has_changes || plan->version->number != app->state.head.current || app->state.pending)
                 dry_run_say(&run, "%s would run version %u", app->name, plan->version->number);
         dry_run_end(&run);
-        return no_copy ? 0 : app_preview_copy(app, plan->version);
+        return no_copy ? 0 : app_preview_copy(app, plan->version, APP_COPY_SCHEDULED);
 }
 
 int app_verb_rollback(void *group, VerbCall *call) {
@@ -172,7 +174,8 @@ int app_verb_rollback(void *group, VerbCall *call) {
         _cleanup_app_ App app = {0};
         int code;
 
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options) ||
+            !app_complete_arguments(group, call, (AppUse){.then = APP_THEN_VERSIONS, .changes = true}))
                 return call->exit_code;
         if (app_open_in(&app, group, call->arguments.items[0], !dry) != 0)
                 return CLI_FAILED;
@@ -190,7 +193,7 @@ int app_verb_rollback(void *group, VerbCall *call) {
         question = str_printf("Go back to version %u?", version->number);
         if (!question || (plan.has_changes && cli_ask(question, change.yes, &error) < 0))
                 return fleet_fail(group, "%s", error.text);
-        if (!no_copy && app_copy_before(&app, version, &copies) != 0)
+        if (!no_copy && app_copy_before(&app, version, APP_COPY_SCHEDULED, &copies) != 0)
                 return CLI_FAILED;
         change.request.copies = &copies;
         change.request.unselected = &plan.left_out;
