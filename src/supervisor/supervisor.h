@@ -113,6 +113,9 @@ typedef struct SupervisorOps {
         /* Asks a running unit to read its configuration anew (ExecReload=). -EOPNOTSUPP: it has no way to. */
         void (*reload)(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata);
 
+        /* May be NULL. Its starts so far no longer count for StartLimitBurst=. It has no answer. */
+        void (*forget_starts)(Supervisor *supervisor, const char *name);
+
         /* Tells each unit that is there, then `done`. To adopt what an earlier run of the program left. */
         void (*list)(Supervisor *supervisor, void (*unit)(void *userdata, const SupervisorUnit *unit),
                      SupervisorDone done, void *userdata);

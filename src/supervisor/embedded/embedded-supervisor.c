@@ -336,6 +336,13 @@ static void embedded_list(Supervisor *supervisor, void (*each)(void *userdata, c
         embedded_wake(e);
 }
 
+static void embedded_forget_starts(Supervisor *supervisor, const char *name) {
+        Unit *unit = embedded_find(embedded_of(supervisor), name);
+
+        if (unit && unit_kind(unit) == UNIT_SERVICE)
+                unit->machine.limit_count = unit->machine.main_alive ? 1 : 0;
+}
+
 static int embedded_state(Supervisor *supervisor, const char *name, SupervisorState *ret) {
         const Unit *unit = embedded_find(embedded_of(supervisor), name);
         KeptState now;
@@ -398,6 +405,7 @@ static const SupervisorOps embedded_ops = {
         .start = embedded_start,
         .stop = embedded_stop,
         .reload = embedded_reload,
+        .forget_starts = embedded_forget_starts,
         .list = embedded_list,
         .state = embedded_state,
         .log_open = embedded_log_open,

@@ -635,6 +635,15 @@ static void systemd_close(Supervisor *supervisor, void (*closed)(void *userdata)
         systemd_wake(s);
 }
 
+static void systemd_forget_starts(Supervisor *supervisor, const char *name) {
+        Systemd *s = systemd_of(supervisor);
+
+        if (s->bus)
+                (void)libsystemd.sd_bus_call_method_async(s->bus, NULL, SYSTEMD_DESTINATION, SYSTEMD_PATH, SYSTEMD_MANAGER,
+                                                          "ResetFailedUnit", NULL, NULL, "s", name);
+        systemd_wake(s);
+}
+
 static const SupervisorOps systemd_ops = {
         .name = "systemd",
         .hides_reasons = true,
@@ -644,6 +653,7 @@ static const SupervisorOps systemd_ops = {
         .start = systemd_start,
         .stop = systemd_stop,
         .reload = systemd_reload,
+        .forget_starts = systemd_forget_starts,
         .list = systemd_list,
         .state = systemd_state,
         .log_open = systemd_log_open,
