@@ -10,6 +10,18 @@
 #define UNIT_CLIENT_WAITS "the engine is not running; waiting for it"
 #define UNIT_CLIENT_NO_MEMORY "the kernel has killed a process of the container for lack of memory"
 
+/* A file beside container.json, with the client's process ID, a blank and one of the two words. After each change of it,
+ * and after "docker restart", the client touches the directory. */
+#define UNIT_CLIENT_STOP_FILE ".stopped"
+#define UNIT_CLIENT_STOPPED "stopped"
+#define UNIT_CLIENT_REMOVED "removed"
+
+/* In the State of an application's container: whether somebody has stopped it, and not its unit. */
+#define UNIT_CLIENT_STOP_MEMBER "StoppedByHand"
+
+/* With this in its query, a stop is the unit's own. dockerd ignores it. */
+#define UNIT_CLIENT_OWN_STOP "unit"
+
 /* A file beside container.json. It has the microsecond of CLOCK_MONOTONIC before which the container must not start. */
 #define UNIT_CLIENT_PAUSE_FILE ".paused-until"
 #define UNIT_CLIENT_PAUSE_MAX (60 * USEC_PER_SEC)

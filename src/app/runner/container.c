@@ -8,6 +8,7 @@
 #include "app/runner/seed.h"
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/unit-clients.h"
 
 typedef struct Making {
         DockerClient *engine;
@@ -297,7 +298,8 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
                 return ui_fail(making->engine->ui, "the container %s on this machine does not belong to %s. Rename it",
                                making->name, making->app);
         if (json_flag(json_object_get(found.json, "State"), "Running"))
-                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop", NULL, &answer);
+                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop?" UNIT_CLIENT_OWN_STOP "=1",
+                                        NULL, &answer);
         if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
                 return code

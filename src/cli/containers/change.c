@@ -1,4 +1,5 @@
 /* start, stop, restart, kill, rm, rename, wait: what is done to containers that are there. */
+#include "base/unit-clients.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/without-engine.h"
 
@@ -37,6 +38,8 @@ int containers_verb_stop_or_restart(void *userdata, VerbCall *call) {
         if (str_equals(call->verb->name, "stop") && stop_for_unit(group, &call->arguments, signal, time))
                 return print_names(&call->arguments);
         (void)buffer_printf(&target, "/%s?", call->verb->name);
+        if (getenv("SERVICE_RESULT"))
+                (void)buffer_append_string(&target, UNIT_CLIENT_OWN_STOP "=1&");
         if (time)
                 (void)buffer_printf(&target, "t=%s&", time);
         if (signal)

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "base/unit-clients.h"
 #include "containers/api/keep.h"
 #include "containers/image/foreign.h"
 #include "containers/image/manifest.h"
@@ -91,7 +92,8 @@ static void stop_or_restart(ContainersApi *api, HttpRequest *request, const char
 }
 
 void api_container_stop(ContainersApi *api, HttpRequest *request, const char *argument) {
-        stop_or_restart(api, request, argument, engine_stop);
+        stop_or_restart(api, request, argument,
+                        api_query_bool(request, UNIT_CLIENT_OWN_STOP, false) ? engine_stop_for_unit : engine_stop);
 }
 
 void api_container_restart(ContainersApi *api, HttpRequest *request, const char *argument) {

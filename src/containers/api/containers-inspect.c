@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/unit-clients.h"
 #include "containers/api/handlers.h"
 #include "containers/api/ports.h"
 #include "containers/api/sizes.h"
@@ -54,6 +55,9 @@ static void write_state(JsonWriter *json, const Container *container) {
         write_time(json, "StartedAt", container->started);
         write_time(json, "FinishedAt", running ? 0 : container->finished);
         write_health(json, container_health(container));
+        if (container_is_of_application(container)) /* a start that is under way is somebody's, too */
+                json_field_bool(json, UNIT_CLIENT_STOP_MEMBER,
+                                container->stopped_by_hand || container->removing || container->state == CONTAINER_STARTING);
         json_end_object(json);
 }
 

@@ -3,12 +3,18 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/app-labels.h"
+#include "base/json.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
 #include "containers/network/port-set.h"
 #include "containers/network/resolver.h"
 #include "containers/runtime/json-fields.h"
+
+bool container_is_of_application(const Container *container) {
+        return *json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
+}
 
 const char *container_status(const Container *container) {
         static const char *const names[] = {

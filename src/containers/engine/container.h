@@ -158,6 +158,8 @@ static inline bool container_is_alive(const Container *container) {
         return container->state == CONTAINER_RUNNING || container->state == CONTAINER_STARTING;
 }
 
+bool container_is_of_application(const Container *container);
+
 /* Docker's word: "created", "running", "paused", … */
 const char *container_status(const Container *container);
 

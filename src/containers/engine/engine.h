@@ -121,6 +121,9 @@ void engine_start(Container *container, EngineCall *call);
 /* `seconds` until the kill; below zero: no kill; STOP_TIMEOUT_UNSET: as the container says, or ENGINE_STOP_SEC.
  * `signal` 0: as the container says. -EALREADY: it does not run. */
 void engine_stop(Container *container, int64_t seconds, int signal, EngineCall *call);
+
+/* The same, but the container of an application does not count as stopped by hand. */
+void engine_stop_for_unit(Container *container, int64_t seconds, int signal, EngineCall *call);
 void engine_restart(Container *container, int64_t seconds, int signal, EngineCall *call);
 
 /* -ENOTCONN with Docker's text: it does not run. */

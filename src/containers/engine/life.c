@@ -61,7 +61,8 @@ static int prepare(Container *container, Error *error) {
         int r = container_refuse_second_writer(container, error);
 
         if (r < 0) {
-                container->stopped_by_hand = true; /* so that its restart policy does not retry, and take the volume later */
+                /* so that its restart policy does not retry, and take the volume later */
+                container->stopped_by_hand = container->spec.restart != RESTART_NO;
                 return r;
         }
         remove_exit_file(container);
@@ -375,11 +376,10 @@ void container_send_stop(Container *container, int64_t seconds, int signal) {
                 (void)uv_timer_start(&container->timer, on_kill_timer, (uint64_t)seconds * 1000, 0);
 }
 
-void engine_stop(Container *container, int64_t seconds, int signal, EngineCall *call) {
+static void stop(Container *container, int64_t seconds, int signal, EngineCall *call) {
         static const Error none = ERROR_NONE;
 
         list_init(&call->link);
-        container->stopped_by_hand = true;
         container->restart_wanted = false;
         if (container->state == CONTAINER_RESTARTING) {
                 container_stop_timer(container);
@@ -402,6 +402,16 @@ void engine_stop(Container *container, int64_t seconds, int signal, EngineCall *
         (void)container_save(container, NULL);
         list_append(&container->stop_calls, &call->link);
         container_send_stop(container, seconds, signal);
+}
+
+void engine_stop(Container *container, int64_t seconds, int signal, EngineCall *call) {
+        container->stopped_by_hand = true;
+        stop(container, seconds, signal, call);
+}
+
+void engine_stop_for_unit(Container *container, int64_t seconds, int signal, EngineCall *call) {
+        container->stopped_by_hand |= !container_is_of_application(container) || container->spec.restart != RESTART_NO;
+        stop(container, seconds, signal, call);
 }
 
 void engine_restart(Container *container, int64_t seconds, int signal, EngineCall *call) {

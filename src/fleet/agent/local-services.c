@@ -11,6 +11,7 @@
 #include "base/app-labels.h"
 #include "base/array.h"
 #include "base/json.h"
+#include "base/unit-clients.h"
 #include "base/volume-files.h"
 #include "containers/shim/engine-files.h"
 #include "fleet/agent/local-containers.h"
@@ -140,7 +141,8 @@ static void on_end(HttpCall *call, int r, const Error *error) {
 int local_services_end(AgentMachine *base, const char *id, bool removes, ServiceEnded ended, void *userdata) {
         static const HttpCallOps ops = {.done = on_end};
         LocalMachine *machine = container_of(base, LocalMachine, base);
-        _cleanup_free_ char *target = str_printf("/containers/%s%s", id, removes ? "?v=1" : "/stop");
+        _cleanup_free_ char *target =
+                str_printf("/containers/%s%s", id, removes ? "?v=1" : "/stop?" UNIT_CLIENT_OWN_STOP "=1");
 
         if (!target)
                 return -ENOMEM;
