@@ -503,7 +503,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         server->others = http_client_new(server->loop, &(HttpClientConfig){.tls = server->api_tls});
         if (!server->others || server_open_copying(server) < 0) /* it starts processes, so the supervisor's reaper comes first */
                 return error_set(error, -ENOMEM, "out of memory");
-        local_machine_init(&server->host, &server->volumes, server->others);
+        local_machine_init(&server->host, server->loop, &server->volumes, server->others);
         agent_enable_healing(server->agent, &server->host.base);
         if (str_equals(server->files_dir, FILES_DIRECTORY)) /* applications run only under that daemon */
                 agent_enable_stays(server->agent);

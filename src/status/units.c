@@ -3,6 +3,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "fleet/unit/state.h"
 #include "status/judge.h"
 
 typedef struct Words {
@@ -60,7 +61,8 @@ static char *describe(const Judge *judge, const json_t *trouble, bool is_current
 /* Returns false if the application's own commands have nothing better than fleet's. */
 static bool advise_on_service(const json_t *trouble, Buffer *next) {
         const char *app = json_text(trouble, "application"), *condition = json_text(trouble, "condition");
-        const AppName service = instance_service_of(app, json_text(trouble, "unit"), NULL);
+        unsigned number = 0;
+        const AppName service = instance_service_of(app, json_text(trouble, "unit"), &number);
         _cleanup_buffer_ Buffer words = BUFFER_INIT;
 
         if (!*app || !str_starts_with(json_text(trouble, "unit"), app))
@@ -68,7 +70,14 @@ static bool advise_on_service(const json_t *trouble, Buffer *next) {
         (void)shell_quote_if_needed(app, &words);
         (void)buffer_append_byte(&words, ' ');
         (void)shell_quote_if_needed(service.text, &words);
-        if (str_equals(condition, "ended"))
+        if (str_equals(json_text(trouble, "why"), STOPPED_BY_HAND)) {
+                (void)buffer_printf(next, "\"faering app start %s\" starts it again, and so does \"docker start ",
+                                    text_of(&words));
+                (void)shell_quote_if_needed(app_container_name(app, service.text, number).text, next);
+                (void)buffer_append_string(next, "\" on that machine.");
+        } else if (str_equals(json_text(trouble, "why"), REMOVED_BY_HAND))
+                (void)buffer_printf(next, "\"faering app start %s\" makes a new one.", text_of(&words));
+        else if (str_equals(condition, "ended"))
                 (void)buffer_printf(next,
                                     "\"faering app start %s\" starts it again. If it is meant to end, give it "
                                     "\"x-faering: {once: true}\".",

@@ -59,13 +59,26 @@ void agent_remove_files(AgentUnit *unit) {
                 remove_files(unit->agent, unit->name);
 }
 
-bool agent_put_file(AgentUnit *unit, const char *name, const char *text) {
+/* NULL also if the directory belongs to the unit's user, who could have put links in it. */
+static char *trusted_path(const AgentUnit *unit, const char *name) {
         _cleanup_free_ char *directory = unit->agent->sealing ? directory_of(unit->agent, unit->name) : NULL;
-        _cleanup_free_ char *path = directory ? str_printf("%s/%s", directory, name) : NULL;
         struct stat status;
 
-        /* A directory that belongs to the unit's user could have links in it. */
-        if (!path || lstat(directory, &status) < 0 || status.st_uid != geteuid())
+        if (!directory || lstat(directory, &status) < 0 || status.st_uid != geteuid())
+                return NULL;
+        return str_printf("%s/%s", directory, name);
+}
+
+bool agent_get_file(const AgentUnit *unit, const char *name, Buffer *to) {
+        _cleanup_free_ char *path = trusted_path(unit, name);
+
+        return path && file_read(path, FILE_PIECE, to, NULL) >= 0;
+}
+
+bool agent_put_file(AgentUnit *unit, const char *name, const char *text) {
+        _cleanup_free_ char *path = trusted_path(unit, name);
+
+        if (!path)
                 return false;
         return (text ? file_replace(path, S_IRUSR | S_IWUSR, slice_from(text), false, NULL) : unlink(path)) == 0;
 }

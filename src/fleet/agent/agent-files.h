@@ -17,6 +17,9 @@ void agent_files_describe(const AgentUnit *unit, StateRecord *record);
 /* Writes a file of the agent's own beside the unit's files, or removes it if `text` is NULL. Returns whether that is done. */
 bool agent_put_file(AgentUnit *unit, const char *name, const char *text);
 
+/* Appends such a file. Returns whether there is one. */
+bool agent_get_file(const AgentUnit *unit, const char *name, Buffer *to);
+
 /* The unit is unloaded. */
 void agent_remove_files(AgentUnit *unit);
 

@@ -41,7 +41,7 @@ static void agent_watch_health(AgentUnit *unit) {
 /* As long as the unit is active; one that was started anew is asked anew. */
 void agent_follow_health(AgentUnit *unit) {
         Agent *agent = unit->agent;
-        bool active = unit->loaded && str_equals(unit->state.active, "active");
+        bool active = unit->loaded && str_equals(unit->state.active, "active") && unit->hand_stop == HAND_STOP_NONE;
 
         agent_follow_ports(unit);
         if (!agent->health || active == unit->watched || !registry_is_loaded(agent->registry))

@@ -42,6 +42,13 @@ typedef struct UnitRuns {
         bool is_crashing, was_cut_off; /* as in StateRecord */
 } UnitRuns;
 
+/* See agent-stops.c. */
+typedef enum HandStop {
+        HAND_STOP_NONE,
+        HAND_STOP_STOPPED,
+        HAND_STOP_REMOVED,
+} HandStop;
+
 typedef struct AgentUnit {
         Agent *agent;
         char *name;
@@ -75,6 +82,7 @@ typedef struct AgentUnit {
         char *ended;          /* why it last failed or was restarted since then, or NULL */
         bool interrupted;     /* it was told to stop since then, by fleet or by somebody else */
         UnitRuns runs;
+        HandStop hand_stop;   /* what somebody has done to its container */
         Usec pending_since;   /* since when its state has had a progress; 0: it has none */
         AgentHold hold;
         AgentNetwork network;
@@ -132,6 +140,7 @@ struct Agent {
         bool listed;
         bool met; /* what the supervisor has and what the store says of it have come together */
         bool leaving;
+        bool hears_clients, has_missed_clients; /* see agent-stops.c */
         bool has_misplaced; /* a unit was not loaded for AgentEvents.is_misplaced, which any other unit can change */
         bool retrying;   /* a state was not taken: `retry` is to be set */
         Usec retry;      /* when to write such states again; 0: there is none */

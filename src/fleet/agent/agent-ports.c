@@ -8,7 +8,7 @@ enum { INTERVAL_MSEC = 2000, TIMEOUT_MSEC = 1000 };
 
 static bool has_closed_port(const AgentUnit *unit) {
         return unit->agent->ports && unit->loaded && str_equals(unit->state.active, "active") &&
-               unit->network.open_ports < unit->network.keys.n_published;
+               unit->hand_stop == HAND_STOP_NONE && unit->network.open_ports < unit->network.keys.n_published;
 }
 
 /* The same address as the entrance uses. */

@@ -70,8 +70,8 @@ void agent_run_ended(AgentUnit *unit, const SupervisorState *state) {
         crashes_add(&runs->crashes, &end);
         runs->is_crashing = crashes_go_on(&runs->crashes, 0);
         unit->agent->has_unsteady |= runs->is_crashing;
-        if (crashes_pause(&runs->crashes) > end.delay && *recorder_application_of(text).text)
-                put_off_restart(unit, crashes_pause(&runs->crashes));
+        if (*recorder_application_of(text).text) /* the file also tells the client that its start is a restart */
+                put_off_restart(unit, crashes_pause(&runs->crashes) > end.delay ? crashes_pause(&runs->crashes) : 0);
 }
 
 /* The file of a pause may also be an earlier agent's. */

@@ -3,6 +3,7 @@
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-runs.h"
 #include "fleet/agent/agent-stays.h"
+#include "fleet/agent/agent-stops.h"
 #include "fleet/registry/runs.h"
 
 enum { STATE_RETRY_SEC = 1 };
@@ -61,6 +62,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         unit_hash_to_hex(&unit->hash, hash);
         agent_attempt_describe(unit, &record);
         agent_runs_describe(unit, &record);
+        agent_stop_describe(unit, &record);
         agent_hold_describe(unit, &record);
         agent_files_describe(unit, &record);
         agent_stay_describe(unit, &record);

@@ -3,6 +3,7 @@
 
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-stops.h"
 
 enum { HOLD_SEC = 1 };
 
@@ -185,6 +186,7 @@ void agent_do(Agent *agent, const ReconcileTask *task) {
                 unit->start_asked = true;
                 unit->network.ticket = 0;
                 agent->tasks++;
+                agent_forget_starts(unit);
                 supervisor_start(agent->supervisor, unit->name, on_task_done, unit);
                 return;
         default:

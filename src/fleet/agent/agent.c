@@ -5,6 +5,7 @@
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-runs.h"
 #include "fleet/agent/agent-stays.h"
+#include "fleet/agent/agent-stops.h"
 #include "fleet/registry/text-guard.h"
 
 /* ---- units ---- */
@@ -98,6 +99,7 @@ static void on_changed(void *userdata, const char *name, const SupervisorState *
         (void)kept_state_set(&unit->state, &agent->words, state);
         note_interruption(unit, state);
         agent_attempt_changed(unit, &before, state);
+        agent_follow_stop(unit);
         agent_follow_health(unit);
         touched_add(&agent->touched, name);
         if (str_equals(state->load, "not-found"))
@@ -450,6 +452,7 @@ static void agent_meet(Agent *agent) {
                         agent_recall_run(entry->value);
                         agent_network_adopt(entry->value);
                         agent_ports_adopt(entry->value);
+                        agent_adopt_stop(entry->value);
                 }
         if (!agent->met)
                 agent_adopt_files(agent);

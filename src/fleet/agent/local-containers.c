@@ -157,8 +157,11 @@ static bool is_own_client(pid_t pid) {
         char link[64], path[DISK_PATH_MAX] = "";
 
         (void)snprintf(link, sizeof(link), "/proc/%d/exe", (int)pid);
-        return readlink(link, path, sizeof(path) - 1) > 0 &&
-               (str_ends_with(path, "/faering") || str_ends_with(path, "/faering (deleted)"));
+        if (readlink(link, path, sizeof(path) - 1) <= 0)
+                return false;
+        if (str_ends_with(path, " (deleted)"))
+                *strrchr(path, ' ') = '\0';
+        return str_ends_with(path, "/faering") || str_ends_with(path, "/faering-waiter");
 }
 
 /* NULL: the client talks to an engine that is not at a socket of this machine. */

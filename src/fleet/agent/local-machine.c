@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/files-paths.h"
 #include "fleet/agent/former-units.h"
 #include "fleet/agent/local-containers.h"
 #include "os/file.h"
@@ -109,7 +110,29 @@ static WallUsec read_wall(AgentMachine *base) {
         return clock_wall();
 }
 
-void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, HttpClient *http) {
+static void on_files_event(uv_fs_event_t *handle, const char *name, int events, int status) {
+        if (status == 0 && name && events & UV_CHANGE)
+                container_of(handle, LocalMachine, files)->touched(handle->data, name);
+}
+
+static int watch_files(AgentMachine *base, FilesTouched touched, void *userdata) {
+        LocalMachine *machine = container_of(base, LocalMachine, base);
+
+        if (!machine->files.loop)
+                (void)uv_fs_event_init(machine->loop, &machine->files); /* cannot fail */
+        machine->files.data = userdata;
+        machine->touched = touched;
+        return uv_fs_event_start(&machine->files, on_files_event, FILES_DIRECTORY, 0);
+}
+
+static void close_files(AgentMachine *base) {
+        LocalMachine *machine = container_of(base, LocalMachine, base);
+
+        if (machine->files.loop)
+                uv_close((uv_handle_t *)&machine->files, NULL);
+}
+
+void local_machine_init(LocalMachine *machine, uv_loop_t *loop, const LocalVolumes *volumes, HttpClient *http) {
         *machine = (LocalMachine){
                 .base.disks = list_disks,
                 .base.remember = remember,
@@ -121,6 +144,9 @@ void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, Http
                 .base.list_services = local_services_list,
                 .base.end_service = local_services_end,
                 .base.cancel_services = local_services_cancel,
+                .base.watch_files = watch_files,
+                .base.close_files = close_files,
+                .loop = loop,
                 .volumes = volumes,
                 .http = http,
         };

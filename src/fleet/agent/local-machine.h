@@ -10,7 +10,10 @@ typedef struct LocalMachine {
         const LocalVolumes *volumes; /* knows the directories of fleet and of the container engine */
         HttpClient *http;            /* asks the container engine */
         LocalServices services;
+        uv_loop_t *loop;
+        uv_fs_event_t files; /* its `loop` is NULL until it is first used */
+        FilesTouched touched;
 } LocalMachine;
 
-/* Borrows both. Looks must be over or cancelled before `http` is closed. */
-void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, HttpClient *http);
+/* Borrows all. Looks must be over or cancelled before `http` is closed. */
+void local_machine_init(LocalMachine *machine, uv_loop_t *loop, const LocalVolumes *volumes, HttpClient *http);

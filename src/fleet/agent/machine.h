@@ -46,6 +46,8 @@ typedef struct ServiceListing {
 typedef void (*ServicesListed)(void *userdata, const ServiceListing *listing);
 typedef void (*ServiceEnded)(void *userdata, const char *problem); /* NULL: it is done */
 
+typedef void (*FilesTouched)(void *userdata, const char *unit);
+
 struct AgentMachine {
         /* Lists each file system that the store, the container engine or fleet writes to. Leaves `nearly_full` unset. */
         void (*disks)(AgentMachine *machine, Disks *ret);
@@ -75,4 +77,8 @@ struct AgentMachine {
         int (*list_services)(AgentMachine *machine, ServicesListed listed, void *userdata);
         int (*end_service)(AgentMachine *machine, const char *id, bool removes, ServiceEnded ended, void *userdata);
         void (*cancel_services)(AgentMachine *machine);
+
+        /* May be NULL. Reports each directory of a unit's files that is touched, until close_files(). It succeeds once. */
+        int (*watch_files)(AgentMachine *machine, FilesTouched touched, void *userdata);
+        void (*close_files)(AgentMachine *machine);
 };

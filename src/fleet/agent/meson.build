@@ -13,6 +13,7 @@ fleet_agent_sources = files(
   'agent-runs.c',
   'agent-states.c',
   'agent-stays.c',
+  'agent-stops.c',
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',

@@ -19,6 +19,11 @@
 /* The sub-state of a unit that is "deactivating" only because its container is not known to have ended. */
 #define SUB_CONTAINER "stop-container"
 
+/* The sub-state of a unit that counts as "inactive" and interrupted, although its client runs. Its text is one of the two. */
+#define SUB_BY_HAND "stopped-by-hand"
+#define STOPPED_BY_HAND "somebody has stopped its container"
+#define REMOVED_BY_HAND "somebody has removed its container"
+
 /* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
 #define LOAD_WAITING "waiting"
 

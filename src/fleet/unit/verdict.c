@@ -58,7 +58,8 @@ static UnitVerdict judge(const StateRecord *state, bool is_oneshot) {
         if (*state->awaits && !str_equals(state->progress, PROGRESS_NETWORK))
                 return verdict_of_reason(REASON_HELD, state->progress);
         if (state->interrupted)
-                return verdict_of_reason(REASON_INTERRUPTED, "it was told to stop");
+                return verdict_of_reason(REASON_INTERRUPTED,
+                                         str_equals(state->sub, SUB_BY_HAND) ? state->text : "it was told to stop");
         if (str_equals(state->active, "failed") && str_equals(state->progress, PROGRESS_READING_LOG))
                 return verdict_of_reason(REASON_ENDING, "");
         if (str_equals(state->active, "failed"))
