@@ -5,6 +5,7 @@ dockerclient_sources = files(
   'credentials.c',
   'docker-config.c',
   'env-file.c',
+  'events.c',
   'lines.c',
   'transfer.c',
   'tunnel.c',
