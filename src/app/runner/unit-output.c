@@ -6,17 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "app/runner/excerpt.h"
-#include "dockerclient/client.h"
 #include "os/file.h"
 
 #define LEVEL_NOTICE "<5>"
 #define LEVEL_INFO "<6>" /* journald takes only one prefix off, so a container's own "<3>" stays */
-
-struct UnitOutput {
-        Excerpt excerpt;
-        uv_timer_t timer; /* runs while lines are held back */
-};
 
 /* See $JOURNAL_STREAM in systemd.exec(5). */
 static bool is_journal(int fd) {
@@ -55,43 +48,26 @@ void unit_output_mark_remarks(void) {
                 stderr = marked; /* glibc allows that */
 }
 
-UnitOutput *unit_output_new(uv_loop_t *loop) {
-        UnitOutput *output = docker_in_unit() ? calloc(1, sizeof(*output)) : NULL;
-
-        if (!output)
-                return NULL;
-        output->excerpt.prefix = is_journal(STDOUT_FILENO) ? LEVEL_INFO : NULL;
-        (void)uv_timer_init(loop, &output->timer);
-        output->timer.data = output;
-        return output;
+void unit_output_init(UnitOutput *output) {
+        *output = (UnitOutput){.excerpt.prefix = is_journal(STDOUT_FILENO) ? LEVEL_INFO : NULL, .due = USEC_INFINITY};
 }
 
 static void release(UnitOutput *output, bool is_end) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
+        output->due = USEC_INFINITY;
         excerpt_release(&output->excerpt, is_end, &text);
         (void)file_write_all(STDOUT_FILENO, buffer_text(&text));
 }
 
-static void on_timer(uv_timer_t *timer) {
-        release(timer->data, false);
+void unit_output_tend(UnitOutput *output) {
+        if (clock_monotonic() >= output->due)
+                release(output, false);
 }
 
-static void on_closed(uv_handle_t *handle) {
-        free(handle->data);
-}
-
-UnitOutput *unit_output_free(UnitOutput *output) {
-        uv_loop_t *loop;
-
-        if (!output)
-                return NULL;
-        loop = output->timer.loop;
+void unit_output_deinit(UnitOutput *output) {
         release(output, true);
         excerpt_deinit(&output->excerpt);
-        uv_close((uv_handle_t *)&output->timer, on_closed);
-        (void)uv_run(loop, UV_RUN_NOWAIT);
-        return NULL;
 }
 
 void unit_output_write(UnitOutput *output, bool is_error, Slice bytes) {
@@ -99,6 +75,6 @@ void unit_output_write(UnitOutput *output, bool is_error, Slice bytes) {
 
         excerpt_feed(&output->excerpt, is_error, bytes, clock_monotonic(), &text);
         (void)file_write_all(STDOUT_FILENO, buffer_text(&text));
-        if (output->excerpt.n_last > 0 && !uv_is_active((uv_handle_t *)&output->timer))
-                (void)uv_timer_start(&output->timer, on_timer, EXCERPT_HOLD_SEC * USEC_PER_SEC / USEC_PER_MSEC, 0);
+        if (output->excerpt.n_last > 0)
+                output->due = min_of(output->due, clock_monotonic() + EXCERPT_HOLD_SEC * USEC_PER_SEC);
 }

@@ -4,20 +4,23 @@
  * remarks from its copies of the container's lines. So all copies go to standard output. The journal does not keep that
  * apart from standard error, and there the remarks have the level "notice".
  */
-#include <uv.h>
+#include "app/runner/excerpt.h"
 
-#include "base/str.h"
-
-typedef struct UnitOutput UnitOutput;
+typedef struct UnitOutput {
+        Excerpt excerpt;
+        Usec due; /* when the lines that are held back are written; USEC_INFINITY: there are none */
+} UnitOutput;
 
 /* Gives that level to all that is printed to `stderr` from now on. */
 void unit_output_mark_remarks(void);
 
-/* NULL outside of a unit, and without memory: the caller then passes the output on as it is. */
-UnitOutput *unit_output_new(uv_loop_t *loop);
+void unit_output_init(UnitOutput *output);
 
-/* Writes what is held back. It runs the loop for a turn. */
-UnitOutput *unit_output_free(UnitOutput *output);
+/* Writes what is held back. */
+void unit_output_deinit(UnitOutput *output);
+
+/* The same, if it is due. */
+void unit_output_tend(UnitOutput *output);
 
 /* A log that takes nothing does not end the container. */
 void unit_output_write(UnitOutput *output, bool is_error, Slice bytes);

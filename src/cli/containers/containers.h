@@ -22,7 +22,6 @@ typedef struct ContainersGroup {
         bool stops_container, was_stopped; /* by SIGTERM, in "run --from" */
         bool absent_is_fine; /* for containers_each() */
         bool passes_status;  /* the exit code is that of a command in a container */
-        struct UnitOutput *unit_output; /* takes the container's output, in "run --from"; NULL: it is passed on as it is */
 } ContainersGroup;
 
 extern const Verb containers_verbs[];

@@ -25,6 +25,5 @@ cli_sources += files(
   'template.c',
   'things.c',
   'transfer.c',
-  'unit-run.c',
   'without-engine.c',
 )

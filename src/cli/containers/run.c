@@ -4,14 +4,15 @@
 #include <unistd.h>
 
 #include "app/runner/container.h"
+#include "app/runner/instance.h"
 #include "app/runner/unit-output.h"
 #include "base/json.h"
 #include "base/unit-clients.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
-#include "cli/containers/unit-run.h"
 #include "cli/containers/without-engine.h"
 #include "dockerclient/docker-config.h"
+#include "dockerclient/events.h"
 
 /* POST …/wait, which tells the exit status when there is one. */
 typedef struct ExitWait {
@@ -274,25 +275,31 @@ static int create_from_file(ContainersGroup *group, int argc, char **argv, Conta
         }
         unit_output_mark_remarks();
         if (docker_in_unit())
-                containers_await_restart(group, spec->from);
+                runner_await_restart(group->docker, spec->from);
         return runner_prepare_container(group->docker, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
 }
 
-/* SIGTERM stops the container with its own signal and grace period. This program then ends by SIGTERM, which is a clean
- * end for a service, and which keeps an interrupted job from counting as finished. So it does after "docker stop". */
-static int run_instance(ContainersGroup *group, const char *id) {
-        const WallUsec begun = clock_wall();
+/* Without a unit there is no restart to prevent. SIGTERM stops the container all the same, and then ends this program. */
+static int run_instance(ContainersGroup *group, const char *path, const char *id) {
         int code;
 
+        if (docker_in_unit() && group->docker->endpoint.scheme == URL_UNIX)
+                return runner_start_instance(group->docker, path, id);
         group->stops_container = true;
-        group->unit_output = unit_output_new(&group->docker->loop);
         code = containers_follow(group, id, true, false, NULL);
-        group->unit_output = unit_output_free(group->unit_output);
-        if (group->was_stopped || (code == 0 && containers_was_stopped(group, id, begun))) {
-                (void)signal(SIGTERM, SIG_DFL);
-                (void)raise(SIGTERM);
-        }
+        if (group->was_stopped)
+                waiter_end();
         return code;
+}
+
+/* faering-waiter has executed this program again, with the same command line. */
+static int resume_instance(ContainersGroup *group, VerbCall *call, const Waiter *waiter) {
+        _cleanup_containers_spec_ ContainersSpec spec = {0};
+
+        if (!verb_read_options(call, containers_spec_options(&spec)) || !spec.from)
+                return CONTAINERS_EXIT_ENGINE;
+        unit_output_mark_remarks();
+        return runner_resume_instance(group->docker, spec.from, waiter);
 }
 
 static int parse_and_create(ContainersGroup *group, VerbCall *call, ContainersSpec *spec, char **ret_id) {
@@ -380,7 +387,7 @@ static int follow(ContainersGroup *group, ContainersStream *stream, ExitWait *wa
         while (!wait->done && !stream->ended)
                 (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         /* The stream ends alike when the container does and when the detach keys were typed; only the event tells. */
-        if (!wait->done && stream->tty && containers_has_event(group, wait->id, wait->since, "detach") && !wait->done)
+        if (!wait->done && stream->tty && docker_has_event(group->docker, wait->id, wait->since, "detach") && !wait->done)
                 return CLI_OK;
         while (!wait->done)
                 (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
@@ -499,8 +506,9 @@ static int run_attached(ContainersGroup *group, const ContainersSpec *spec, cons
         while (code == -ENOTCONN)
                 code = follow_again(group, spec, &proxy);
         proxy_end(&proxy);
-        if (code != 0 && docker_in_unit() && !group->was_stopped)
-                containers_explain_failure(group, id, begun);
+        if (code != 0 && docker_in_unit() && !group->was_stopped &&
+            docker_has_event(group->docker, id, docker_lately(begun), "oom"))
+                cli_complain(group->program, UNIT_CLIENT_NO_MEMORY);
         return code;
 }
 
@@ -508,12 +516,16 @@ int containers_verb_run(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         _cleanup_free_ char *id = NULL;
-        int code = parse_and_create(group, call, &spec, &id);
+        Waiter waiter;
+        int code;
 
+        if (waiter_receive(&waiter))
+                return resume_instance(group, call, &waiter);
+        code = parse_and_create(group, call, &spec, &id);
         if (code != 0 || call->printed_help)
                 return code;
         if (spec.from)
-                return run_instance(group, id);
+                return run_instance(group, spec.from, id);
         if (!spec.detach)
                 return run_attached(group, &spec, id, true);
         printf("%s\n", id);

@@ -5,7 +5,6 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "app/runner/unit-output.h"
 #include "os/file.h"
 
 enum { READ_SIZE = 32768, QUEUE_MAX = 1 << 20, STREAM_STDERR = 2 };
@@ -16,18 +15,11 @@ static uint32_t frame_length(const unsigned char *header) {
         return (uint32_t)header[4] << 24 | (uint32_t)header[5] << 16 | (uint32_t)header[6] << 8 | header[7];
 }
 
-static int pass_on(const OutputSorter *sorter, bool is_error, Slice bytes) {
-        if (!sorter->unit_output)
-                return file_write_all(is_error ? STDERR_FILENO : STDOUT_FILENO, bytes);
-        unit_output_write(sorter->unit_output, is_error, bytes);
-        return 0;
-}
-
 int output_sorter_feed(OutputSorter *sorter, Slice bytes) {
         int r = 0;
 
         if (sorter->raw)
-                return pass_on(sorter, false, bytes);
+                return file_write_all(STDOUT_FILENO, bytes);
         while (r >= 0 && bytes.length > 0) {
                 size_t part;
 
@@ -39,7 +31,7 @@ int output_sorter_feed(OutputSorter *sorter, Slice bytes) {
                         continue;
                 }
                 part = min_of(bytes.length, (size_t)sorter->left);
-                r = pass_on(sorter, sorter->header[0] == STREAM_STDERR, (Slice){bytes.data, part});
+                r = file_write_all(sorter->header[0] == STREAM_STDERR ? STDERR_FILENO : STDOUT_FILENO, (Slice){bytes.data, part});
                 bytes = (Slice){bytes.data + part, bytes.length - part};
                 sorter->left -= (uint32_t)part;
                 if (sorter->left == 0)
@@ -213,7 +205,7 @@ int containers_stream_open(ContainersStream *stream, ContainersGroup *group, con
         };
         int r;
 
-        *stream = (ContainersStream){.group = group, .input = input, .tty = tty, .output = {.raw = tty, .unit_output = group->unit_output}};
+        *stream = (ContainersStream){.group = group, .input = input, .tty = tty, .output = {.raw = tty}};
         r = http_client_call(group->docker->http, &spec, &call_ops, stream, &stream->call);
         if (r < 0) {
                 (void)error_set_errno(&stream->error, r, "cannot send the request");

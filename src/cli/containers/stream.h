@@ -10,7 +10,6 @@
 /* Sorts frames to standard output and standard error. Zeroed is ready. */
 typedef struct OutputSorter {
         bool raw;
-        struct UnitOutput *unit_output; /* as that of ContainersGroup */
         unsigned char header[8];
         size_t header_length;
         uint32_t left; /* of the frame */
