@@ -22,6 +22,7 @@ base_sources = files(
   'str.c',
   'suggest.c',
   'table.c',
+  'text-file.c',
   'time-text.c',
   'ui.c',
   'utf16.c',
@@ -42,7 +43,8 @@ base_dep = declare_dependency(link_with: libbase, include_directories: source_ro
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
   'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
-  'random', 'str', 'suggest', 'time-text', 'ui', 'wire', 'words',
+  'random', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
 fuzzers += [{'name': 'moment', 'dependencies': [base_dep]}]
+fuzzers += [{'name': 'text-file', 'dependencies': [base_dep]}]
