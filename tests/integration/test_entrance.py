@@ -127,7 +127,9 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     assert "is not an address or a range" in entrance.refused("faering entrance limit shop.test '10.0.0.0/8 if'")
     assert "is not a host name" in entrance.refused("faering entrance limit shop.test/api 10.0.0.0/8")
     entrance.sh(f"faering entrance limit SHOP.test. {address_of('m1')} 2001:db8::/32")
-    entrance.sh("echo \"pa ss:'#ä\" | faering entrance password shop.test ann --password-stdin")
+    assert "U+00A0" in entrance.refused(r"printf 'pass\302\240' | faering entrance password shop.test ann --password-stdin")
+    assert "without a blank" in entrance.refused(r"printf 'pass \r\n' | faering entrance password shop.test ann --password-stdin")
+    entrance.sh(r"""printf "\377\376p\0a\0 \0s\0s\0:\0'\0#\0\344\0\r\0\n\0" | faering entrance password shop.test ann --password-stdin""")
     entrance.wait(SHOP, status=401)
     assert "authorization" not in entrance.get(SHOP, "-u", "ann:pa ss:'#ä")["headers"]
     assert entrance.curl(SHOP, "-u", "ann:wrong")[0] == 401

@@ -225,7 +225,7 @@ def test_0_2_backup_is_restored(site: Site, host: Host) -> None:
     ("root/cluster.backup", "\ufeffpassphrase\r\n".encode(), ""),
     pytest.param("windows.backup", "\ufeffpassphrase\r\n".encode(), "", marks=pytest.mark.variant),
     pytest.param("windows.backup", b"other\r\n", "wrong passphrase", marks=pytest.mark.variant),
-    pytest.param("root/cluster.backup", "passphrase\r\n".encode("utf-16"), "UTF-16", marks=pytest.mark.variant)])
+    pytest.param("root/cluster.backup", "passphrase\r\n".encode("utf-16"), "", marks=pytest.mark.variant)])
 def test_0_2_backup_with_a_passphrase_file_from_windows(tmp_path: Path, name: str, line: bytes, told: str) -> None:
     unpack_second("machine", tmp_path)
     (tmp_path / "passphrase").write_bytes(line)

@@ -262,12 +262,12 @@ static int save(Backup *backup, const char *path, const char *passphrase_file, E
         if (r >= 0)
                 r = backup_reader_new(NULL, &backup->trial);
         if (r >= 0)
-                r = passphrase_get(passphrase_file, true, &passphrase, error);
+                r = passphrase_get(passphrase_file, &passphrase, NULL, error);
         if (r >= 0)
                 r = backup_target_open(&backup->target, path, error);
         if (r >= 0)
-                r = sealed_writer_new(passphrase_clean(buffer_slice(&passphrase)), SEALED_COST, on_sealed, backup,
-                                      &backup->sealed, error);
+                r = sealed_writer_new(buffer_slice(&passphrase), SEALED_COST, on_sealed, backup, &backup->sealed,
+                                      error);
         if (r < 0)
                 return r;
         r = fetch_all(backup, &store);

@@ -24,10 +24,10 @@ bool restored_lacks_files_key(const Restored *restored);
  * "restore --check" call it, too, so that neither accepts what "restore" would refuse. */
 int restored_prepare(BackupReader *reader, Restored *ret, Error *error);
 
-/* The first line of `file`; NULL: what somebody types at the terminal, twice if it is `new`. To be ended with passphrase_deinit(). */
-int passphrase_get(const char *file, bool new, Buffer *ret, Error *error);
-
-/* The passphrase in such a line: without a byte order mark and the CR of a CRLF. Version 0.2.0 used the line as it is. */
-Slice passphrase_clean(Slice line);
+/*
+ * The first line of `file`, decoded; NULL: what somebody types at the terminal. To open a backup, give `ret_bytes`. It gets
+ * the line's bytes, which earlier releases used. Without it the passphrase is new, and is typed twice.
+ */
+int passphrase_get(const char *file, Buffer *ret, Buffer *ret_bytes, Error *error);
 void passphrase_deinit(Buffer *passphrase);
 #define _cleanup_passphrase_ _cleanup_(passphrase_deinit)

@@ -6,6 +6,7 @@
 #include <termios.h>
 
 #include "base/encode.h"
+#include "base/text-file.h"
 #include "cli/backup/backup.h"
 #include "os/file.h"
 
@@ -19,34 +20,51 @@ void passphrase_deinit(Buffer *passphrase) {
         buffer_deinit(passphrase);
 }
 
-Slice passphrase_clean(Slice line) {
-        Slice text = text_skip_mark(line);
+static Slice first_line(Slice text) {
+        Slice line = text;
 
-        if (text_refuse_utf16(line, NULL) < 0)
-                return line;
-        while (text.length > 0 && text.data[text.length - 1] == '\r')
-                text.length--;
-        return text;
+        (void)slice_split(&text, '\n', &line);
+        return line;
 }
 
-static int read_file(const char *path, bool new, Buffer *ret, Error *error) {
-        const char *end;
-        int r = file_read(path, PASSPHRASE_MAX, ret, error);
+/* A line of random bytes is no text. It counts as it is, but for a mark and CRs at its end. */
+static Slice find_passphrase(Slice file, Buffer *decoded) {
+        const bool is_wide = text_refuse_utf16(file, NULL) < 0;
+        Slice line = first_line(file);
+
+        if ((is_wide || !memchr(line.data, '\0', line.length)) &&
+            text_file_decode(is_wide ? file : line, decoded, NULL) >= 0 && utf8_is_valid(buffer_text(decoded)))
+                return first_line(buffer_text(decoded));
+        if (is_wide)
+                return line;
+        line = text_skip_mark(line);
+        while (line.length > 0 && line.data[line.length - 1] == '\r')
+                line.length--;
+        return line;
+}
+
+/* Doubts are no errors: regular backups with such a file have to go on, and to open again. */
+static int read_file(const char *path, Buffer *ret, Buffer *ret_bytes, Error *error) {
+        _cleanup_passphrase_ Buffer file = BUFFER_INIT, decoded = BUFFER_INIT;
+        Error doubt = ERROR_NONE;
+        Slice line, bytes;
+        int r = file_read(path, PASSPHRASE_MAX, &file, error);
 
         if (r < 0)
                 return r;
-        end = buffer_length(ret) > 0 ? memchr(buffer_data(ret), '\n', buffer_length(ret)) : NULL;
-        if (end)
-                buffer_truncate(ret, (size_t)(end - buffer_data(ret)));
-        if ((new ? passphrase_clean(buffer_slice(ret)) : buffer_slice(ret)).length == 0)
+        bytes = first_line(buffer_text(&file));
+        line = find_passphrase(buffer_text(&file), &decoded);
+        if ((ret_bytes ? bytes : line).length == 0)
                 return error_set(error, -EINVAL, "the first line of %s is empty", path);
-        /* Not an error: regular backups with such a file have to go on, and to open again. */
-        if (text_refuse_utf16(buffer_slice(ret), NULL) < 0)
+        if (!utf8_is_valid(line))
+                (void)error_set(&doubt, 0, "line 1 is not UTF-8");
+        if (*doubt.text || text_file_find_invisible(line, TEXT_PASSWORD, &doubt) != INVISIBLE_NONE)
                 (void)fprintf(stderr,
-                              "warning: %s is in UTF-16, so its passphrase differs from the same text typed or in "
-                              "UTF-8; save it as UTF-8, and keep this file for the backups made with it\n",
-                              path);
-        return 0;
+                              "warning: %s: %s, so the passphrase differs from what you would type. Keep this file for "
+                              "the backups made with it\n",
+                              path, doubt.text);
+        r = buffer_append(ret, line.data, line.length);
+        return r < 0 || !ret_bytes ? r : buffer_append(ret_bytes, bytes.data, bytes.length);
 }
 
 /* ---- the terminal ---- */
@@ -118,6 +136,6 @@ static int ask_terminal(bool new, Buffer *ret, Error *error) {
         return r >= 0 && buffer_length(ret) == 0 ? error_set(error, -EINVAL, "the passphrase is empty") : r;
 }
 
-int passphrase_get(const char *file, bool new, Buffer *ret, Error *error) {
-        return file ? read_file(file, new, ret, error) : ask_terminal(new, ret, error);
+int passphrase_get(const char *file, Buffer *ret, Buffer *ret_bytes, Error *error) {
+        return file ? read_file(file, ret, ret_bytes, error) : ask_terminal(!ret_bytes, ret, error);
 }

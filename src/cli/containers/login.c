@@ -6,23 +6,29 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/secret.h"
+#include "base/text-file.h"
 #include "cli/containers/containers.h"
 #include "dockerclient/credentials.h"
 #include "dockerclient/docker-config.h"
 
 enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */
 
-/* All of the input without the last line end: some registries take a whole file of keys. NULL: too long, or no memory. */
-static char *read_password(void) {
-        _cleanup_free_ char *text = malloc(PASSWORD_MAX + 1);
-        size_t length = text ? fread(text, 1, PASSWORD_MAX + 1, stdin) : 0;
+/* All of the input: some registries take a whole file of keys. */
+static int read_password(const char *program, char **ret) {
+        _cleanup_secret_ Buffer input = BUFFER_INIT;
+        Error doubt = ERROR_NONE, error = {.text = "out of memory"};
+        char *room = buffer_reserve(&input, PASSWORD_MAX + 1);
 
-        if (!text || length > PASSWORD_MAX)
-                return NULL;
-        length -= length > 0 && text[length - 1] == '\n';
-        length -= length > 0 && text[length - 1] == '\r';
-        text[length] = '\0';
-        return take_ptr(text);
+        if (room)
+                buffer_commit(&input, fread(room, 1, PASSWORD_MAX + 1, stdin));
+        if (buffer_length(&input) > PASSWORD_MAX)
+                return cli_fail(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
+        if (!room || text_file_read_password(buffer_text(&input), ret, &doubt, &error) < 0)
+                return cli_fail(program, "cannot take the password on standard input: %s", error.text);
+        if (*doubt.text)
+                cli_complain(program, "warning: the password on standard input: %s", doubt.text);
+        return CLI_OK;
 }
 
 /* Without its end; NULL at the end of the input. The caller frees. */
@@ -57,9 +63,8 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
                 return usage;
         }
         if (from_stdin && !*password) {
-                *password = read_password();
-                if (!*password)
-                        return cli_fail(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
+                if (read_password(program, password) != CLI_OK)
+                        return CLI_FAILED;
         } else if (!isatty(STDIN_FILENO) && (!*user || !*password)) {
                 return cli_fail(program, "cannot ask for a name and a password without a terminal: give --username and "
                                          "--password-stdin");

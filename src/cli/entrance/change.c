@@ -266,6 +266,9 @@ int entrance_verb_password(void *userdata, VerbCall *call) {
         code = login_complete(group->program, from_stdin, CLI_USAGE, &call->arguments.items[1], &password);
         if (code != 0)
                 return code;
+        if (from_stdin && (strchr(password, '\n') || slice_trim(slice_from(password)).length < strlen(password)))
+                return fail(group, &(Error){"the password must be one line without a blank at its ends, since visitors "
+                                            "type it. If the blank is meant, enter the password at a terminal"});
         hash = crypt(password, crypt_gensalt("$6$", 0, NULL, 0) ?: "*");
         if (!hash || *hash == '*')
                 return fail(group, &(Error){"cannot hash the password; it may have at most 511 bytes"});

@@ -4,6 +4,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/text-file.h"
 #include "cli/containers/login.h"
 #include "cli/notify/verbs.h"
 #include "notify/mail.h"
@@ -69,8 +70,11 @@ static void adding_deinit(Adding *adding) {
 
 static int read_url(char **ret, Error *error) {
         _cleanup_secret_ Buffer input = BUFFER_INIT;
+        _cleanup_secret_text_ char *text = NULL;
         const bool is_typed = isatty(STDIN_FILENO);
+        Error doubt = ERROR_NONE; /* blanks around a URL are no part of it */
         Slice url;
+        int r;
 
         if (is_typed)
                 (void)fputs("URL: ", stderr);
@@ -80,8 +84,11 @@ static int read_url(char **ret, Error *error) {
                 if (buffer_append_byte(&input, (char)c) < 0)
                         return -ENOMEM;
         }
-        url = slice_trim(text_skip_mark(buffer_text(&input)));
-        if (url.length == 0 || memchr(url.data, '\n', url.length) || memchr(url.data, '\0', url.length))
+        r = text_file_read_password(buffer_text(&input), &text, &doubt, error);
+        if (r < 0)
+                return error_prefix(error, r, "add needs one URL on standard input");
+        url = slice_trim(slice_from(text));
+        if (url.length == 0 || memchr(url.data, '\n', url.length))
                 return error_set(error, -EINVAL, "add needs one URL, as an argument or as one line of standard input");
         *ret = slice_dup(url);
         return *ret ? 0 : -ENOMEM;

@@ -180,7 +180,7 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return r;
         r = check_passphrase(setting, json_text(before, "passphrase"), error);
         if (r == -ENOENT)
-                r = passphrase_get(setting->passphrase_file, true, &setting->passphrase, error);
+                r = passphrase_get(setting->passphrase_file, &setting->passphrase, NULL, error);
         if (r < 0)
                 return r;
         r = restic_provide_repository(&offsite->restic, error);

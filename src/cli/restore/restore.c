@@ -94,7 +94,7 @@ static int read_pieces(int fd, SealedReader *sealed, Error *error) {
         return r < 0 ? r : sealed_reader_finish(sealed, error);
 }
 
-static int read_backup(const char *path, Slice passphrase, Restored *restored, Error *error) {
+static int read_backup(const char *path, Slice passphrase, Slice bytes, Restored *restored, Error *error) {
         _cleanup_(backup_reader_freep) BackupReader *contents = NULL;
         _cleanup_(sealed_reader_freep) SealedReader *sealed = NULL;
         bool is_input = str_equals(path, "-");
@@ -105,9 +105,9 @@ static int read_backup(const char *path, Slice passphrase, Restored *restored, E
                 return error_set_errno(error, -errno, "cannot read %s", path);
         r = backup_reader_new(NULL, &contents);
         if (r >= 0)
-                r = sealed_reader_new(passphrase_clean(passphrase), on_opened, contents, &sealed);
+                r = sealed_reader_new(passphrase, on_opened, contents, &sealed);
         if (r >= 0) {
-                sealed_reader_also_try(sealed, passphrase);
+                sealed_reader_also_try(sealed, bytes.length > 0 ? bytes : passphrase);
                 r = read_pieces(fd, sealed, error);
         }
         if (r >= 0)
@@ -169,16 +169,16 @@ static int check_machine(const ClusterGroup *group, const Newcomer *newcomer, Er
 /* `newcomer` NULL: it is only checked. */
 static int restore(const ClusterGroup *group, const char *path, const char *passphrase_file, const Newcomer *newcomer,
                    Error *error) {
-        _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
+        _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT, bytes = BUFFER_INIT;
         _cleanup_(restored_deinit) Restored restored = {0};
         int r = newcomer ? check_machine(group, newcomer, error) : 0;
 
         if (r < 0)
                 return r;
-        r = passphrase_get(passphrase_file, false, &passphrase, error);
+        r = passphrase_get(passphrase_file, &passphrase, &bytes, error);
         if (r < 0)
                 return r;
-        r = read_backup(path, buffer_slice(&passphrase), &restored, error);
+        r = read_backup(path, buffer_slice(&passphrase), buffer_slice(&bytes), &restored, error);
         if (r < 0)
                 return r;
         print_contents(&restored);

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <termios.h>
 
+#include "base/text-file.h"
 #include "cli/store/store.h"
 #include "os/file.h"
 
@@ -15,8 +16,22 @@ static void on_interrupt(int number) {
         interrupted = 1;
 }
 
+/* In big-endian UTF-16, the line has the first half of its end. NULL: it is refused, and standard error says why. */
+static char *decode(Slice line) {
+        Error doubt = ERROR_NONE, error = {.text = "out of memory"};
+        char *password = NULL;
+
+        if (line.length % 2 == 1 && line.data[line.length - 1] == '\0')
+                line.length--;
+        if (text_file_read_password(line, &password, &doubt, &error) < 0)
+                (void)fprintf(stderr, "cannot take the password on standard input: %s\n", error.text);
+        else if (*doubt.text)
+                (void)fprintf(stderr, "warning: the password on standard input: %s\n", doubt.text);
+        return password;
+}
+
 /* A line without its end; NULL at the end of the input, or after Ctrl-C. Byte by byte: what is behind the line is not ours. */
-static char *read_line(void) {
+static char *read_line(bool is_typed) {
         char line[PASSWORD_MAX], byte, *copy;
         size_t length = 0;
         ssize_t got;
@@ -30,10 +45,10 @@ static char *read_line(void) {
         }
         if (interrupted || (got <= 0 && length == 0))
                 return NULL;
-        if (length > 0 && line[length - 1] == '\r')
+        if (is_typed && length > 0 && line[length - 1] == '\r')
                 length--;
         line[length] = '\0';
-        copy = strdup(line);
+        copy = is_typed ? strdup(line) : decode((Slice){line, length});
         explicit_bzero(line, sizeof(line));
         return copy;
 }
@@ -53,7 +68,7 @@ char *store_ask_password(const char *prompt) {
                 quiet.c_lflag &= ~(tcflag_t)ECHO;
                 (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
         }
-        password = read_line();
+        password = read_line(terminal);
         if (terminal)
                 (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
         (void)sigaction(SIGINT, &old, NULL);

@@ -43,7 +43,7 @@ static int put_password(StoreGroup *group, const char *name, const char *passwor
 
 static int complain_password(const StoreGroup *group) {
         return store_complain(group, STORE_EXIT_USAGE, "Error reading password: EOF",
-                              "no password: standard input is empty and there is no terminal");
+                              "no password: standard input has none, and there is no terminal");
 }
 
 /* NAME or NAME:PASSWORD. */
