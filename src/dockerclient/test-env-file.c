@@ -14,11 +14,11 @@
 
 /* `expected`: the variables, each with a '|' behind it; or the beginning of the error. */
 static void check_slice(Slice bytes, const char *expected) {
-        _cleanup_string_list_ StringList variables = {0};
+        _cleanup_string_list_ StringList variables = {0}, warnings = {0};
         _cleanup_buffer_ Buffer got = BUFFER_INIT;
         Error error = ERROR_NONE;
 
-        if (env_file_parse(bytes, &variables, &error) < 0) {
+        if (env_file_parse(bytes, ENV_FILE_STRICT, &variables, &warnings, &error) < 0) {
                 if (!expected[0] || !str_starts_with(error.text, expected))
                         fail_msg("\"%s\" is not \"%s\"", error.text, expected);
                 return;
@@ -60,7 +60,27 @@ static void test_lines_for_a_shell_are_read_or_refused_by_number(void **state) {
         check("\n\nB = 2 # two", "line 3: it is written for a shell");
         check("MY NAME=1", "line 1: the name has a blank");
         check("=1", "line 1: it has no name");
-        check("AB=\0", "line 1 has a NUL");
+        check("AB=\0", "it has a NUL");
+}
+
+static void test_what_0_2_took_is_taken_with_a_warning(void **state) {
+        static const char file[] = "export A=\"x y\"\nMY NAME=1\n=1\nsome words\ncaf\xe9\nB=2 \n",
+                          cut[] = "AB=1\0x\nC=2";
+        static const char *const expected[] = {"export A=\"x y\"", "MY NAME=1", "B=2 ", "AB=1", "C=2"};
+        _cleanup_string_list_ StringList variables = {0}, warnings = {0};
+        Error error = ERROR_NONE;
+
+        (void)state;
+        assert_int_equal(env_file_parse(slice_from(file), ENV_FILE_TOLERANT, &variables, &warnings, &error), 0);
+        assert_int_equal(warnings.length, 6);
+        assert_int_equal(
+                env_file_parse((Slice){cut, sizeof(cut) - 1}, ENV_FILE_TOLERANT, &variables, &warnings, &error), 0);
+        assert_int_equal(warnings.length, 7);
+        assert_int_equal(variables.length, ARRAY_SIZE(expected));
+        for (size_t i = 0; i < ARRAY_SIZE(expected); i++)
+                assert_string_equal(variables.items[i], expected[i]);
+        assert_int_equal(env_file_parse(slice_from("A=\xe9"), ENV_FILE_TOLERANT, &variables, &warnings, &error),
+                         -EINVAL);
 }
 
 int main(void) {
@@ -68,6 +88,7 @@ int main(void) {
                 cmocka_unit_test(test_values_are_taken_as_they_stand),
                 cmocka_unit_test(test_files_from_windows_are_read),
                 cmocka_unit_test(test_lines_for_a_shell_are_read_or_refused_by_number),
+                cmocka_unit_test(test_what_0_2_took_is_taken_with_a_warning),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

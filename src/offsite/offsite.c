@@ -86,12 +86,15 @@ void offsite_prepare_restic(Offsite *offsite) {
 
 static int read_env_file(const char *path, json_t **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_string_list_ StringList warnings = {0};
         json_t *variables = NULL;
         int r = file_read(path, FILE_SMALL_MAX, &text, error);
 
         if (r < 0)
                 return r;
-        r = offsite_variables_parse(buffer_text(&text), &variables, error);
+        r = offsite_variables_parse(buffer_text(&text), &warnings, &variables, error);
+        for (size_t i = 0; i < warnings.length; i++)
+                (void)fprintf(stderr, "warning: %s: %s\n", path, warnings.items[i]);
         if (r < 0)
                 return error_prefix(error, r, "%s", path);
         *ret = json_pack("{s:o}", "variables", variables);

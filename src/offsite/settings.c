@@ -31,11 +31,11 @@ static int add_variable(json_t *variables, const char *line, Error *error) {
         return json_object_setn_new(variables, line, (size_t)length, json_string(value)) < 0 ? -ENOMEM : 0;
 }
 
-int offsite_variables_parse(Slice file, json_t **ret, Error *error) {
+int offsite_variables_parse(Slice file, StringList *warnings, json_t **ret, Error *error) {
         _cleanup_string_list_ StringList lines = {0};
         json_auto_t *variables = json_object();
         const char *path;
-        int r = env_file_parse(file, &lines, error);
+        int r = env_file_parse(file, ENV_FILE_STRICT, &lines, warnings, error);
 
         if (r < 0)
                 return r;

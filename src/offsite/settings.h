@@ -10,7 +10,7 @@
 enum { OFFSITE_FORMAT = 1 };
 
 /* Reads a file of restic's variables into an object, which the caller releases. -EINVAL with `error`, which has no value. */
-int offsite_variables_parse(Slice file, json_t **ret, Error *error);
+int offsite_variables_parse(Slice file, StringList *warnings, json_t **ret, Error *error);
 
 /* Reads settings.json. -EBADMSG, or -ENOTSUP for a later format, with `error`. */
 int offsite_settings_parse(Slice text, json_t **ret, Error *error);

@@ -18,6 +18,7 @@
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
 
 static void test_bad_variables_are_refused_without_their_values(void **state) {
+        _cleanup_string_list_ StringList warnings = {0};
         static const char *const cases[][2] = {
                 {"", "lacks a line such as RESTIC_REPOSITORY="},
                 {"RESTIC_REPOSITORY=/srv\nRESTIC_PASSWORD=", "lacks a line such as RESTIC_PASSWORD="},
@@ -34,20 +35,21 @@ static void test_bad_variables_are_refused_without_their_values(void **state) {
                 json_t *variables = NULL;
                 Error error = ERROR_NONE;
 
-                if (offsite_variables_parse(slice_from(cases[i][0]), &variables, &error) != -EINVAL ||
+                if (offsite_variables_parse(slice_from(cases[i][0]), &warnings, &variables, &error) != -EINVAL ||
                     !strstr(error.text, cases[i][1]) || strstr(error.text, "hush"))
                         fail_msg("%s: %s", cases[i][0], error.text);
         }
 }
 
 static void test_secrets_are_taken_out_of_messages(void **state) {
+        _cleanup_string_list_ StringList warnings = {0};
         static const char file[] = "RESTIC_REPOSITORY=rest:https://me:p@ss@host:80/a\r\nRESTIC_PASSWORD=a \"b\" $c\r\n"
                                    "AWS_SECRET_ACCESS_KEY=hush-hush\r\nB2_ACCOUNT_KEY=e\r\nAWS_DEFAULT_REGION=eu\r\n";
         json_auto_t *variables = NULL;
         _cleanup_free_ char *text = NULL;
 
         (void)state;
-        assert_int_equal(offsite_variables_parse(slice_from(file), &variables, NULL), 0);
+        assert_int_equal(offsite_variables_parse(slice_from(file), &warnings, &variables, NULL), 0);
         assert_null(offsite_local_path(variables));
         text = offsite_redact(variables, "https://me:p@ss@host:80/a in eu: hush-hush, a \"b\" $c");
         assert_string_equal(text, "https://me:***@host:80/a in eu: ***, ***");

@@ -7,11 +7,14 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
-        _cleanup_string_list_ StringList variables = {0};
+        _cleanup_string_list_ StringList variables = {0}, tolerated = {0}, warnings = {0};
+        const Slice file = {(const char *)bytes, length};
         Error error = ERROR_NONE;
 
-        if (env_file_parse((Slice){(const char *)bytes, length}, &variables, &error) < 0)
+        if (env_file_parse(file, ENV_FILE_STRICT, &variables, &warnings, &error) < 0)
                 assert(*error.text);
+        if (env_file_parse(file, ENV_FILE_TOLERANT, &tolerated, &warnings, &error) == 0)
+                assert(tolerated.length == variables.length || warnings.length > 0);
         for (size_t i = 0; i < variables.length; i++) {
                 const char *variable = variables.items[i];
                 json_auto_t *valid = json_string(variable);

@@ -43,11 +43,12 @@ static void check_notes(const char *value) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
+        _cleanup_string_list_ StringList warnings = {0};
         const Slice input = {length ? (const char *)bytes : "", length};
         json_auto_t *variables = NULL, *settings = NULL, *snapshots = NULL;
         _cleanup_free_ char *text = slice_dup(input);
 
-        if (offsite_variables_parse(input, &variables, NULL) == 0)
+        if (offsite_variables_parse(input, &warnings, &variables, NULL) == 0)
                 free(offsite_redact(variables, json_text(variables, "RESTIC_REPOSITORY")));
         (void)offsite_settings_parse(input, &settings, NULL);
         if (snapshots_parse(input, &snapshots, NULL) == 0)

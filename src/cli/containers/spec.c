@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/json.h"
+#include "base/text-file.h"
 #include "dockerclient/env-file.h"
 #include "os/file.h"
 
@@ -186,7 +187,7 @@ static int append_variable(json_t *array, const char *text) {
 /* It may be a pipe, which file_read() does not wait for. */
 static int read_environment_file(json_t *array, const char *path, Error *error) {
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT_LIMIT(ENVIRONMENT_FILE_MAX);
-        _cleanup_string_list_ StringList variables = {0};
+        _cleanup_string_list_ StringList variables = {0}, warnings = {0};
         _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
         char piece[4096];
         ssize_t n;
@@ -199,9 +200,11 @@ static int read_environment_file(json_t *array, const char *path, Error *error) 
                         return error_set(error, -EINVAL, "--env-file: %s is longer than %d bytes", path, ENVIRONMENT_FILE_MAX);
         if (n < 0)
                 return error_set_errno(error, -errno, "--env-file: cannot read %s", path);
-        r = env_file_parse(buffer_slice(&bytes), &variables, error);
+        r = env_file_parse(buffer_text(&bytes), ENV_FILE_TOLERANT, &variables, &warnings, error);
         if (r < 0)
                 return error_prefix(error, r, "--env-file %s", path);
+        for (size_t i = 0; i < warnings.length; i++)
+                (void)fprintf(stderr, "WARNING: --env-file %s: %s\n", path, warnings.items[i]);
         for (size_t i = 0; i < variables.length; i++)
                 if (append_variable(array, variables.items[i]) < 0)
                         return error_set(error, -EINVAL, "--env-file %s: the value of $%s is not UTF-8", path, variables.items[i]);
@@ -233,12 +236,16 @@ static int add_label_files(const StringList *files, json_t *labels, Error *error
         json_auto_t *found = json_object();
 
         for (size_t i = 0; i < files->length; i++) {
-                _cleanup_buffer_ Buffer text = BUFFER_INIT;
-                int r = file_read(files->items[i], FILE_SMALL_MAX, &text, error);
-                Slice rest = buffer_slice(&text), line;
+                _cleanup_buffer_ Buffer bytes = BUFFER_INIT, text = BUFFER_INIT;
+                int r = file_read(files->items[i], FILE_SMALL_MAX, &bytes, error);
+                Slice rest, line;
 
                 if (r < 0)
                         return error_prefix(error, r, "--label-file");
+                r = text_file_decode(buffer_text(&bytes), &text, error);
+                if (r < 0)
+                        return error_prefix(error, r, "--label-file %s", files->items[i]);
+                rest = buffer_slice(&text);
                 while (rest.length > 0 && slice_split(&rest, '\n', &line)) {
                         _cleanup_free_ char *pair = slice_dup(slice_trim(line));
 
