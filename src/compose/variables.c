@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "base/json.h"
+#include "base/text-file.h"
 #include "compose/loader.h"
 
 #define BLANKS " \t\v\f\r"
@@ -194,6 +195,8 @@ static json_t *read_value(Loader *l, const json_t *where, const char **cursor, c
                 else
                         (void)buffer_append(&value, at - 1, 2);
         }
+        if (memmem(*cursor, (size_t)(at - *cursor), "\r\n", 2))
+                loader_warn(l, where, "this value keeps the CR of each CRLF in it: save the file with LF");
         *cursor = at + 1;
         loader_check(l, buffer_failed(&value));
         text = model_text(l, where, buffer_text(&value));
@@ -247,6 +250,7 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
         const Lookup lookup = {.layers = {first, second, into}};
         const char *text = buffer_string(&file), *at = text, *counted = text;
         Place place = *model_place(l, start);
+        Error doubt = ERROR_NONE;
 
         if (!start || !text) {
                 loader_check(l, text ? 0 : -ENOMEM);
@@ -256,6 +260,9 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
                 loader_warn(
                         l, start,
                         "the lines of this file end in CR alone, so it is read as one line: save it with LF or CRLF");
+        else if (text_file_find_invisible(buffer_text(&file), raw ? TEXT_RAW_VARIABLES : TEXT_VARIABLES, &doubt) !=
+                 INVISIBLE_NONE)
+                loader_warn(l, start, "%s: remove that unless it is meant", doubt.text);
         place.substituted = true;
         while (l->r == 0) {
                 at += strspn(at, BLANKS "\n");

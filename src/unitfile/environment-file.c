@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/encode.h"
+#include "base/text-file.h"
 #include "unitfile/exec-line.h"
 
 typedef struct Reader {
@@ -180,9 +181,11 @@ static int parse_file(Slice text, StringList *list, Error *doubt, Error *error) 
 
         if (text.length > ENVIRONMENT_FILE_MAX)
                 return error_set(error, -EMSGSIZE, "longer than %zu bytes", ENVIRONMENT_FILE_MAX);
-        r = text_normalize(text, &plain, error);
+        r = text_refuse_utf16(text, error) ?: text_file_decode(text, &plain, error); /* systemd cannot read UTF-16 */
         if (r < 0)
                 return r;
+        if (doubt)
+                (void)text_file_find_invisible(buffer_text(&plain), TEXT_VARIABLES, doubt);
         r = parse(buffer_slice(&plain), &entries, doubt, error);
         for (size_t i = 0; r >= 0 && i < entries.length; i++) {
                 r = string_list_take(list, entries.items[i]);

@@ -16,5 +16,5 @@
  */
 int environment_file_parse(Slice text, StringList *list, Error *error);
 
-/* Also -EINVAL for the first line that is passed over, leaves a quote open or has a comment in its value. */
+/* Also -EINVAL for the first line that is passed over, leaves a quote open or has a comment in its value or an invisible character. */
 int environment_file_check(Slice text, Error *error);
