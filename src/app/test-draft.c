@@ -405,6 +405,19 @@ static char *finish_after(const char *first, const char *second, const char *bun
         "job: {image: x, depends_on: {pool: {condition: service_started" how "}}, x-faering: {once: true}}}\n"         \
         "volumes: {one: , two: }"
 
+static void test_container_name_waits_for_a_change_of_a_unit_of_0_3(void **state) {
+        static const char plain[] = "services: {job: {image: x, network_mode: none}}",
+                          named[] = "services: {job: {image: x, network_mode: none, container_name: box}}";
+        _cleanup_free_ char *kept = finish_after(plain, named, "b@v", "", true);
+        _cleanup_free_ char *changed = finish_after(plain, named, "b@w", "", true);
+        _cleanup_free_ char *later = finish_after(plain, named, "b@v", "", false);
+
+        (void)state;
+        assert_null(strstr(kept, "box"));
+        assert_non_null(strstr(changed, "\nEnvironment=FAERING_CONTAINER_NAME=box\n"));
+        assert_non_null(strstr(later, "\nEnvironment=FAERING_CONTAINER_NAME=box\n"));
+}
+
 static void test_a_job_keeps_its_text_until_it_changes_or_meets_new_data(void **state) {
         static const char *const cases[][4] = {
                 {WITH_DATA("one", ""), "b@v", "", "\nSince=1\n"},
@@ -496,6 +509,7 @@ int main(void) {
                 cmocka_unit_test(test_labels_for_traefik_give_suggestions),
                 cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
+                cmocka_unit_test(test_container_name_waits_for_a_change_of_a_unit_of_0_3),
                 cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes_or_meets_new_data),
                 cmocka_unit_test(test_a_unit_of_the_last_release_learns_of_optional_needs_with_its_next_change),
                 cmocka_unit_test(test_a_slip_in_our_extension_is_reported),

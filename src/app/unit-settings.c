@@ -216,6 +216,20 @@ static int read_restart(Drafting *service, Error *error) {
         return add_line(service->unit, "Service", "RestartSec=%" PRIu64 "ms", (uint64_t)(delay / USEC_PER_MSEC));
 }
 
+/* ---- container_name ---- */
+
+/* Docker's rule for names leaves nothing that a unit file would take for its own syntax. */
+static int read_container_name(Drafting *service) {
+        const char *name = json_text(service->model, "container_name");
+
+        if (!*name)
+                return 0;
+        if (name[strspn(name, APP_PLAIN_CHARACTERS)] || strchr("_.-", name[0]))
+                return compose_warn(service->project, service->model, "container_name",
+                                    "no container can have this name: use letters, digits and \"_.-\"");
+        return json_object_set_new(service->unit, "containerName", json_string(name)) < 0 ? -ENOMEM : 0;
+}
+
 /* ---- ports ---- */
 
 static int flush_port(Drafting *service, const UnitPort *port) {
@@ -317,6 +331,9 @@ int app_draft_unit(Drafting *service, const json_t *body, Error *error) {
         if (r < 0)
                 return r;
         r = read_restart(service, error);
+        if (r < 0)
+                return r;
+        r = read_container_name(service);
         if (r < 0)
                 return r;
         r = read_ports(service, error);

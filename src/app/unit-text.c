@@ -4,6 +4,7 @@
 #include "app/internal.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "base/unit-clients.h"
 
 #define SINCE "Since="
 
@@ -16,6 +17,7 @@ typedef struct Writing {
         Pairs needs;            /* service → need_kind_name(), for all that its start waits for */
         StringList required;    /* those of them that are not optional */
         const json_t *paths;    /* the values of its NeedsPath= */
+        bool is_old;            /* it leaves out what 0.3.0 did not write */
 } Writing;
 
 static void writing_deinit(Writing *writing) {
@@ -173,6 +175,9 @@ static int write_service(Buffer *to, const Writing *writing) {
                 "ExecStopPost=-/bin/sh -c \"faering containers stop %s.%%i >/dev/null 2>&1\"\n",
                 container.text, container.text);
         write_lines(to, "", json_object_get(settings, "Service"));
+        if (!writing->is_old && *json_text(settings, "containerName"))
+                (void)buffer_printf(to, "Environment=" UNIT_CLIENT_NAME_VARIABLE "=%s\n",
+                                    json_text(settings, "containerName"));
         write_placement(to, writing);
         write_networks(to, service);
         (void)buffer_printf(to, "Files=%s\n", service->bundle);
@@ -246,6 +251,7 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         _cleanup_pairs_ Pairs jobs = {0};
         const int runs_again = service->kind == SERVICE_JOB ? meets_new_volume(&writing, earlier) : 0;
 
+        writing.is_old = old && old->has_old_unit;
         if (runs_again < 0 || keep_text(&service->room, bundle, &service->bundle) < 0 ||
             collect_needs(&writing, service, true, &jobs) < 0 || write_service(&text, &writing) < 0)
                 return -ENOMEM;
@@ -258,6 +264,12 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         }
         /* 0.3.0 wrote no Optional=, and an upgrade must restart nothing. */
         service->has_old_unit = rest_of(old, &text) && old->has_old_unit && !runs_again;
+        if (writing.is_old && !service->has_old_unit) {
+                writing.is_old = false;
+                buffer_clear(&text);
+                if (write_service(&text, &writing) < 0)
+                        return -ENOMEM;
+        }
         write_optional(&text, &writing);
         /* fleet remembers which texts of a job have finished. A rollback brings such a text back, and a deploy never. */
         if (service->kind == SERVICE_JOB && rest_of(old, &text) && !runs_again)

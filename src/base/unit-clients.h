@@ -19,6 +19,10 @@
 /* In the State of an application's container: whether somebody has stopped it, and not its unit. */
 #define UNIT_CLIENT_STOP_MEMBER "StoppedByHand"
 
+/* The label of a container with its service's container_name, and the variable by which its unit gives that. */
+#define UNIT_CLIENT_NAME_LABEL "faering.name"
+#define UNIT_CLIENT_NAME_VARIABLE "FAERING_CONTAINER_NAME"
+
 /* With this in its query, a stop is the unit's own. dockerd ignores it. */
 #define UNIT_CLIENT_OWN_STOP "unit"
 

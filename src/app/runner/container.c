@@ -314,6 +314,25 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         return *ret_id ? 0 : out_of_memory(making);
 }
 
+/* The engine then finds the container by its service's container_name, too, unless another one has that as its own. */
+static int give_second_name(Making *making) {
+        const char *name = getenv(UNIT_CLIENT_NAME_VARIABLE);
+        _cleanup_json_answer_ JsonAnswer found = {0};
+        int code;
+
+        if (!name)
+                return 0;
+        if (json_object_set_new(json_object_get(making->body, "Labels"), UNIT_CLIENT_NAME_LABEL, json_string(name)) < 0)
+                return out_of_memory(making);
+        code = docker_ask_about(making->engine, "GET", "containers", name, "/json", NULL, &found);
+        if (found.status == 200 && !str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))
+                ui_remark(making->engine->ui,
+                          "WARNING: the container %.12s on this machine has the name %s, too. Remove or rename it, or "
+                          "call this one %s\n",
+                          json_text(found.json, "Id"), name, making->name);
+        return code;
+}
+
 static int provide_container(Making *making, char **ret_id) {
         json_t *labels = json_object_get(making->body, "Labels");
         json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
@@ -374,5 +393,5 @@ int runner_prepare_container(DockerClient *engine, const char *name, const char 
 
         for (size_t i = 0; code == 0 && i < json_array_size(networks); i++)
                 code = provide_network(&making, json_array_get(networks, i));
-        return code ?: provide_container(&making, ret_id);
+        return code ?: give_second_name(&making) ?: provide_container(&making, ret_id);
 }

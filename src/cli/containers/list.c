@@ -44,7 +44,8 @@ int containers_add_filters(const StringList *filters, Buffer *target, Error *err
 
 /* ---- cells ---- */
 
-static void append_names(json_t *row, Buffer *to) {
+/* As docker, it shows further names only with --no-trunc. */
+static void append_names(json_t *row, bool whole, Buffer *to) {
         json_t *names = json_object_get(row, "Names"), *name;
         size_t i;
 
@@ -52,6 +53,8 @@ static void append_names(json_t *row, Buffer *to) {
                 const char *text = json_string_value(name) ?: "";
 
                 (void)buffer_printf(to, "%s%s", i > 0 ? "," : "", text[0] == '/' ? text + 1 : text);
+                if (!whole)
+                        return;
         }
 }
 
@@ -144,7 +147,7 @@ static json_t *row_fields(json_t *row, bool whole) {
         const TimeText at = time_text_local(json_int(row, "Created"), "%F %T %z %Z");
         char image[ID_SHOWN + 1];
 
-        append_names(row, &names);
+        append_names(row, whole, &names);
         containers_format_ports(json_object_get(row, "Ports"), &ports);
         append_created(row, &created);
         append_command(row, whole, &command);

@@ -13,12 +13,17 @@ typedef struct Subject {
 } Subject;
 
 /* A regular expression, found anywhere in the name, which has a '/' in front or not. */
-static bool name_matches(void *userdata, const char *value) {
-        Container *container = ((Subject *)userdata)->container;
-        _cleanup_free_ char *with_slash = str_printf("/%s", container->name);
+static bool one_name_matches(const char *name, const char *value) {
+        _cleanup_free_ char *with_slash = str_printf("/%s", name);
 
-        return filters_expression_matches(container->name, value) ||
-               (with_slash && filters_expression_matches(with_slash, value));
+        return *name && (filters_expression_matches(name, value) ||
+                         (with_slash && filters_expression_matches(with_slash, value)));
+}
+
+static bool name_matches(void *userdata, const char *value) {
+        const Container *container = ((Subject *)userdata)->container;
+
+        return one_name_matches(container->name, value) || one_name_matches(container_second_name(container), value);
 }
 
 static bool id_matches(void *userdata, const char *value) {

@@ -122,7 +122,7 @@ static void write_ports(JsonWriter *json, const Container *container) {
 }
 
 void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes) {
-        _cleanup_free_ char *name = str_printf("/%s", container->name);
+        _cleanup_free_ char *name = str_printf("/%s", container->name), *second = str_printf("/%s", container_second_name(container));
         char status[96];
 
         format_status(container, clock_wall(), status);
@@ -130,6 +130,8 @@ void api_write_container_row(JsonWriter *json, const Container *container, const
         json_field_string(json, "Id", container->id);
         json_field_array(json, "Names");
         json_write_string(json, slice_from(name ?: ""));
+        if (second && second[1])
+                json_write_string(json, slice_from(second));
         json_end_array(json);
         json_field_string(json, "Image", image_label(container));
         json_field_string(json, "ImageID", container->image_id);

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/unit-clients.h"
 #include "containers/api/keep.h"
 #include "containers/log/log-read.h"
 
@@ -47,7 +48,8 @@ static bool action_matches(void *event, const char *value) {
 
 static bool actor_matches(void *event, const char *value) {
         return value[0] && (str_starts_with(json_text(json_object_get(event, "Actor"), "ID"), value) ||
-                            str_equals(json_text(attributes_of(event), "name"), value));
+                            str_equals(json_text(attributes_of(event), "name"), value) ||
+                            str_equals(json_text(attributes_of(event), UNIT_CLIENT_NAME_LABEL), value));
 }
 
 static bool type_matches(void *event, const char *value) {

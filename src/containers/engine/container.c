@@ -5,6 +5,7 @@
 
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/unit-clients.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
@@ -14,6 +15,12 @@
 
 bool container_is_of_application(const Container *container) {
         return *json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
+}
+
+const char *container_second_name(const Container *container) {
+        const json_t *labels = json_object_get(container->config, "Labels");
+
+        return container_is_of_application(container) ? json_text(labels, UNIT_CLIENT_NAME_LABEL) : "";
 }
 
 const char *container_status(const Container *container) {

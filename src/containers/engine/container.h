@@ -160,6 +160,9 @@ static inline bool container_is_alive(const Container *container) {
 
 bool container_is_of_application(const Container *container);
 
+/* The container_name of an application's service, or "". */
+const char *container_second_name(const Container *container);
+
 /* Docker's word: "created", "running", "paused", … */
 const char *container_status(const Container *container);
 

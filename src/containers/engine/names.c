@@ -6,9 +6,40 @@
 
 enum { NAME_LENGTH_MAX = 4096 };
 
+/* "shop.db.1" and "shop.db.2" */
+static bool are_of_one_service(const Container *a, const Container *b) {
+        const char *dot = strrchr(a->name, '.');
+
+        return dot && strncmp(a->name, b->name, (size_t)(dot + 1 - a->name)) == 0;
+}
+
+/* While a deploy runs an additional instance, the name stays with the first one that runs. */
+static int find_by_second_name(const Engine *engine, const char *name, Container **ret, Error *error) {
+        Container *found = NULL;
+
+        map_foreach (&engine->by_id, entry) {
+                Container *container = entry->value;
+
+                if (!*name || !str_equals(container_second_name(container), name))
+                        continue;
+                if (found && !are_of_one_service(found, container))
+                        return error_set(
+                                error, -ENOTUNIQ,
+                                "both %.128s and %.128s have the container_name %.128s: use one of these names",
+                                found->name, container->name, name);
+                if (!found || (container_is_running(found) == container_is_running(container)
+                                       ? strcmp(container->name, found->name) < 0
+                                       : container_is_running(container)))
+                        found = container;
+        }
+        *ret = found;
+        return 0;
+}
+
 int engine_find(Engine *engine, const char *name, Container **ret, Error *error) {
         Container *found = NULL;
         size_t length;
+        int r;
 
         if (name[0] == '/')
                 name++;
@@ -18,6 +49,9 @@ int engine_find(Engine *engine, const char *name, Container **ret, Error *error)
                 *ret = map_get(&engine->by_name, slice_from(name));
         if (*ret)
                 return 0;
+        r = find_by_second_name(engine, name, ret, error);
+        if (r < 0 || *ret)
+                return r;
         map_foreach (&engine->by_id, entry) {
                 Container *container = entry->value;
 
