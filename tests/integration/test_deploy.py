@@ -113,7 +113,7 @@ def test_ps_and_exec_know_of_a_container_as_soon_as_it_runs(three: Machines) -> 
         started = "docker inspect -f '{{.State.Running}} {{.State.StartedAt}}' prompt.web.1"
         for command, expected in (("ps prompt", " running "), ("exec prompt web -- echo entered", "entered")):
             assert expected in three.sh(app.home(), f"""
-                before=$({started}); docker kill prompt.web.1 >/dev/null
+                before=$({started}); kill -9 $(docker inspect -f '{{{{.State.Pid}}}}' prompt.web.1)
                 for _ in $(seq 5000); do
                     case $({started} 2>&1) in "$before") ;; true*) exec faering app {command};; esac
                 done""")

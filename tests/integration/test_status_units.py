@@ -102,7 +102,8 @@ def test_a_missing_image_is_tried_ever_more_slowly(one: Machines) -> None:
     one.sh("m1", "echo mark >/root/bb/mark; tar -C /root/bb -c . | docker import - gone")
     with Application(one, "lost", {"web": {**service(restart="always"), "image": "gone"}}) as app:
         app.deploy()
-        one.sh("m1", "id=$(docker inspect -f '{{.Image}}' lost.web.1); until docker rm -f lost.web.1; docker rmi -f $id; do :; done")
+        one.sh("m1", "id=$(docker inspect -f '{{.Image}}' lost.web.1); docker rm -f lost.web.1; docker rmi -f $id")
+        one.sh("m1", "faering fleet stop lost-web@1; faering fleet start --no-block lost-web@1")
         await_problem(one, "after a pause of 8 s")
 
 
