@@ -82,6 +82,11 @@ static bool has_given_up(const AgentUnit *unit) {
         return unit->start_asked && unit->in_flight == TASK_NONE && has_no_process(unit);
 }
 
+/* Its container may run on. A drain would take "failed" for the end of that. */
+static bool has_lost_client(const AgentUnit *unit) {
+        return has_given_up(unit) && str_equals(unit->state.result, "signal");
+}
+
 static bool rests(const AgentUnit *unit) {
         return !unit || !unit->loaded || (!unit->start_asked && has_no_process(unit)) || has_given_up(unit);
 }
@@ -278,7 +283,7 @@ bool agent_stay_delays_unload(AgentUnit *unit, const RegistryUnit *wanted, const
         note_volumes(stay, &unit->volumes);
         if (!desired && !stay->must_end) /* somebody may have started the container by hand */
                 stay->is_asked = stay->is_known = false;
-        if (!desired || (wanted->desired == UNIT_LOADED && unit->start_asked))
+        if (!desired || (wanted->desired == UNIT_LOADED && unit->start_asked) || has_lost_client(unit))
                 stay->must_end = true;
         else if (is_settled(stay) || (wanted->desired == UNIT_LAUNCHED && unit->in_flight != TASK_STOP))
                 stay->must_end = false;
@@ -312,7 +317,8 @@ void agent_stay_describe(const AgentUnit *unit, StateRecord *record) {
         const AgentStays *stays = &unit->agent->stays;
         const Stay *stay = find_stay(unit->agent, unit->name);
 
-        if (!stay || !stay->must_end || has_ended(stay) || stays->is_dormant || !has_no_process(unit))
+        if (!stay || !(stay->must_end || has_lost_client(unit)) || has_ended(stay) || stays->is_dormant ||
+            !has_no_process(unit))
                 return;
         record->active = "deactivating";
         record->sub = SUB_CONTAINER;
