@@ -156,6 +156,19 @@ static bool is_stopped_by_hand(const Following *following, const json_t *contain
                docker_has_event(following->engine, waiter->id, since, "stop");
 }
 
+/* An engine that goes down with its machine stops its containers, and a job that then exits with 0 has not finished. */
+static int conclude(const Following *following, const json_t *state) {
+        const int code = (int)(json_int(state, "ExitCode") & 0xff);
+        const Waiter *waiter = &following->waiter;
+
+        if (code == 0 && str_equals(waiter->run, json_text(state, "StartedAt")) &&
+            docker_has_event(following->engine, waiter->id, docker_lately(waiter->begun), "stop"))
+                waiter_end();
+        if (code != 0 && json_flag(state, "OOMKilled"))
+                ui_complain(following->engine->ui, UNIT_CLIENT_NO_MEMORY);
+        return code;
+}
+
 /* ---- waiting ---- */
 
 /* Without faering-waiter, this program waits itself, and only needs more memory. */
@@ -230,9 +243,7 @@ static int follow(Following *following) {
                 } else if (following->is_fresh) {
                         job = waiter->job; /* the first run has been short, and its output is still in the stream */
                 } else if (!is_stopped_by_hand(following, found.json)) {
-                        if (json_int(state, "ExitCode") != 0 && json_flag(state, "OOMKilled"))
-                                ui_complain(ui, UNIT_CLIENT_NO_MEMORY);
-                        return (int)(json_int(state, "ExitCode") & 0xff);
+                        return conclude(following, state);
                 }
                 /* The container is looked at again once the stream is open, so that no change falls between the two. */
                 if (waiter->stream < 0 || waiter->job != job) {
