@@ -137,3 +137,24 @@ def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
         assert app.sh("db", "echo $VERSION") == "1" and len(json.loads(app.app("versions", "--json"))) == 1
         app.deploy("--no-copy")
         assert app.sh("db", "echo $VERSION") == "2"
+
+
+@needs_root
+@pytest.mark.variant
+def test_a_container_that_was_stopped_by_hand_is_copied_and_moves(three: Machines) -> None:
+    serves = "hostname >/tmp/index.html; httpd -h /tmp"
+    services = {"db": service(volumes=["rows:/rows"], restart="always", **{"x-faering": {"before_copy": "true"}}),
+                "web": service(serves, restart="always", scale=2)}
+    with Application(three, "halted", services, volumes={"rows": {}}) as app:
+        app.deploy("--copy-every", "1h", "--publish", "web:80=halted.test")
+        home, other = app.home("db"), app.sh("web", "hostname", instance=2)
+        three.sh(home, "docker stop halted.db.1")
+        three.sh(app.ps()["web.1"]["machine"], "docker stop halted.web.1")
+        wait_for("fleet knows", lambda: app.states() == {"db.1": "stopped", "web.1": "stopped", "web.2": "running"})
+        fetch = "for i in 1 2 3 4 5 6; do timeout 3 wget -qO- http://web/ || echo none; done"
+        wait_for("the name leads only to the other", lambda: app.sh("web", fetch, instance=2).split() == [other] * 6)
+        three.sh("m1", "faering volume copy halted_rows")
+        assert app.states()["db.1"] == "stopped" and "before" not in three.run("m1", "faering", "status").stdout
+        target = next(machine for machine in ("m1", "m2", "m3") if machine != home)
+        three.sh("m1", f"faering volume move halted_rows {target} --yes")
+        wait_for("it runs there", lambda: app.states()["db.1"] == "running" and app.home("db") == target)

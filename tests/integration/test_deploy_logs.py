@@ -93,11 +93,11 @@ def test_what_is_missing_is_counted_and_failures_to_start_are_shown(three):
     small = {"driver": "json-file", "options": {"max-size": "10k", "max-file": "2"}}
     with Application(three, "gaps", {"small": service("seq 5000", logging=small), "none": service("seq 20000", logging={"driver": "none"})}) as app:
         app.deploy()
-        for name, count in (("small", 5000), ("none", 20000)):
-            wait_for("the last line is there", lambda name=name, count=count: str(count) in written(app, name))
-            text = app.app("logs", name, "-o", "cat", "--since", "1h", "--grep", "^[0-9]+$")
-            (missing,) = re.findall(r"^(\d+) lines are (?:missing|left out) here", text, re.MULTILINE)
-            assert int(missing) + text.count("\n") - 1 == count
+        wait_for("the last line is there", lambda: "5000" in written(app, "small"))
+        text = app.app("logs", "small", "-o", "cat", "--since", "1h", "--grep", "^[0-9]+$")
+        (missing,) = re.findall(r"^(\d+) lines are missing here", text, re.MULTILINE)
+        assert int(missing) + text.count("\n") - 1 == 5000
+        assert not any(line.isdigit() for line in written(app, "none"))
         app.services["small"] = {"image": "bb", "command": ["/absent"]}
         done = app.try_deploy()
         assert done.returncode == 1 and "/absent" in done.stderr and "/absent" in app.app("logs", "small")
