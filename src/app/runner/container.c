@@ -302,7 +302,8 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
                                making->name, making->app);
         making->host = instance_host_of_container(docker_label(found.json, APPLICATION_HOST_LABEL), id);
         if (json_flag(json_object_get(found.json, "State"), "Running"))
-                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop", NULL, &answer);
+                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop?" UNIT_CLIENT_OWN_STOP "=1",
+                                        NULL, &answer);
         if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
                 return code
@@ -339,6 +340,25 @@ static int give_host_name(Making *making) {
             str_equals(network, "host") || str_starts_with(network, "container:"))
                 return 0;
         return json_object_set_new(making->body, "Hostname", json_string(host.text)) < 0 ? out_of_memory(making) : 0;
+}
+
+/* The engine then finds the container by its service's container_name, too, unless another one has that as its own. */
+static int give_second_name(Making *making) {
+        const char *name = getenv(UNIT_CLIENT_NAME_VARIABLE);
+        _cleanup_json_answer_ JsonAnswer found = {0};
+        int code;
+
+        if (!name)
+                return 0;
+        if (json_object_set_new(json_object_get(making->body, "Labels"), UNIT_CLIENT_NAME_LABEL, json_string(name)) < 0)
+                return out_of_memory(making);
+        code = docker_ask_about(making->engine, "GET", "containers", name, "/json", NULL, &found);
+        if (found.status == 200 && !str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))
+                ui_remark(making->engine->ui,
+                          "WARNING: the container %.12s on this machine has the name %s, too. Remove or rename it, or "
+                          "call this one %s\n",
+                          json_text(found.json, "Id"), name, making->name);
+        return code;
 }
 
 static int provide_container(Making *making, char **ret_id) {
@@ -404,5 +424,5 @@ int runner_prepare_container(DockerClient *engine, const char *name, const char 
 
         for (size_t i = 0; code == 0 && i < json_array_size(networks); i++)
                 code = provide_network(&making, json_array_get(networks, i));
-        return code ?: provide_container(&making, ret_id);
+        return code ?: give_second_name(&making) ?: provide_container(&making, ret_id);
 }
