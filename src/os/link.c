@@ -534,6 +534,53 @@ int link_add_default_route(const char *gateway, Error *error) {
         return r < 0 ? error_set_errno(error, r, "cannot set the default route to gateway %s", gateway) : 0;
 }
 
+int link_set_route_mtu(const char *destination, const char *gateway, unsigned mtu, Error *error) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_NEWROUTE, NLM_F_REPLACE);
+        struct rtmsg *body = mnl_nlmsg_put_extra_header(header, sizeof(*body));
+        LinkAddress parsed;
+        int r = parse_address(destination, &parsed, error) ?: put_address(header, RTA_GATEWAY, gateway, error);
+
+        if (r < 0)
+                return r;
+        *body = (struct rtmsg){.rtm_family = parsed.family,
+                               .rtm_dst_len = parsed.prefix,
+                               .rtm_table = RT_TABLE_MAIN,
+                               .rtm_protocol = RTPROT_STATIC,
+                               .rtm_scope = RT_SCOPE_UNIVERSE,
+                               .rtm_type = RTN_UNICAST};
+        mnl_attr_put(header, RTA_DST, parsed.length, parsed.bytes);
+        if (mtu > 0) {
+                struct nlattr *metrics = mnl_attr_nest_start(header, RTA_METRICS);
+
+                mnl_attr_put_u32(header, RTAX_MTU, mtu);
+                mnl_attr_nest_end(header, metrics);
+        }
+        r = message_send(&message);
+        return r < 0 ? error_set_errno(error, r, "cannot give the route to %s an MTU of %u", destination, mtu) : 0;
+}
+
+/* A connected socket has its route after all policy rules. */
+unsigned link_find_mtu(const char *address) {
+        enum { DISCARD_PORT = 9 };
+        struct sockaddr_in6 to6 = {.sin6_family = AF_INET6, .sin6_port = htons(DISCARD_PORT)};
+        struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(DISCARD_PORT)};
+        const bool is_ipv6 = inet_pton(AF_INET6, address, &to6.sin6_addr) == 1;
+        _cleanup_close_ int fd = -1;
+        int mtu = 0;
+        socklen_t length = sizeof(mtu);
+
+        if (!is_ipv6 && inet_pton(AF_INET, address, &to.sin_addr) != 1)
+                return 0;
+        fd = socket(is_ipv6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd < 0 || (is_ipv6 ? connect(fd, (const struct sockaddr *)&to6, sizeof(to6))
+                               : connect(fd, (const struct sockaddr *)&to, sizeof(to))) < 0)
+                return 0;
+        if (getsockopt(fd, is_ipv6 ? IPPROTO_IPV6 : IPPROTO_IP, is_ipv6 ? IPV6_MTU : IP_MTU, &mtu, &length) < 0)
+                return 0;
+        return (unsigned)mtu;
+}
+
 /* ---- network namespaces ---- */
 
 int net_namespace_open(pid_t pid) {

@@ -91,6 +91,13 @@ int link_remove_route(const char *name, const char *destination, Error *error);
 /* Default route by way of a gateway that is directly reachable, "10.0.0.1". One that is there already is replaced. */
 int link_add_default_route(const char *gateway, Error *error);
 
+/* Gives the route to `destination` that gateway and that MTU; with 0, the link's holds. -ENOENT: there is no such route. */
+int link_set_route_mtu(const char *destination, const char *gateway, unsigned mtu, Error *error);
+
+/* The MTU of this machine's way to an address of either family, with what the kernel has learnt of the path. 0: there is no way.
+ * Nothing is sent. */
+unsigned link_find_mtu(const char *address);
+
 /* ---- network namespaces ---- */
 
 /* The namespace of a process, "/proc/PID/ns/net" open; pid 0: the calling thread's own. The caller closes it. -errno. */

@@ -74,6 +74,15 @@ static void test_bridge_with_ports_and_addresses(void **state) {
         assert_int_equal(link_add_default_route("10.9.0.253", &error), 0);
         assert_int_equal(file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &text, NULL), 0);
         assert_non_null(strstr(buffer_string(&text), "tb0\t00000000\tFD00090A"));
+        assert_int_equal(link_set_route_mtu("10.8.0.0/16", "10.9.0.253", 1300, &error), -ENOENT);
+        assert_int_equal(link_set_route_mtu("0.0.0.0/0", "10.9.0.253", 1300, &error), 0);
+        assert_int_equal(link_find_mtu("10.8.0.1"), 1300);
+        assert_int_equal(link_find_mtu("10.9.0.7"), 1500);
+        assert_int_equal(link_set_route_mtu("0.0.0.0/0", "10.9.0.253", 0, &error), 0);
+        assert_int_equal(link_find_mtu("10.8.0.1"), 1500);
+        assert_int_equal(link_find_mtu("2001:db8::2"), 0);
+        assert_int_equal(link_set_up("lo", &error), 0);
+        assert_true(link_find_mtu("::1") > 1500);
         assert_int_equal(link_remove("tv0", &error), 0);
         assert_false(link_exists("tv1"));
         assert_int_equal(link_remove("tb0", &error), 0);
