@@ -112,9 +112,11 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
         /* from outside only what is published comes in */
         (void)buffer_printf(buffer,
                             "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
+                            "    tcp flags & syn == syn iifname \"%s\" " RULES_FIT_SEGMENTS "\n"
+                            "    tcp flags & syn == syn oifname \"%s\" " RULES_FIT_SEGMENTS "\n"
                             "    oifname \"%s\" ct state established,related accept\n"
                             "    oifname \"%s\" ct status dnat accept\n",
-                            input->bridge, input->bridge);
+                            input->bridge, input->bridge, input->bridge, input->bridge);
         format_among_containers(input, buffer);
         (void)buffer_printf(buffer, "    oifname \"%s\" drop\n  }\n", input->bridge);
 }

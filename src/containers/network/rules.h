@@ -14,6 +14,9 @@
 #define RULES_CLUSTER_VETHS RULES_CLUSTER_LINKS "c"
 #define RULES_CLUSTER_TUNNEL RULES_CLUSTER_LINKS "wg"
 
+/* Lowers the segment size that a TCP connection offers to what the routes to both its ends take. It never raises it. */
+#define RULES_FIT_SEGMENTS "tcp option maxseg size set rt mtu"
+
 enum { RULES_STORE_PORT = 2379, RULES_STORE_OLD_PORT = 4001 };
 
 typedef struct PublishedPort {

@@ -41,6 +41,8 @@ static void test_rules_of_two_ports(void **state) {
                 "    ip saddr 127.0.0.0/8 oifname \"br\" masquerade\n"
                 "    ip saddr 172.17.0.0/16 oifname \"br\" ct status dnat masquerade\n  }\n"
                 "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
+                "    tcp flags & syn == syn iifname \"br\" tcp option maxseg size set rt mtu\n"
+                "    tcp flags & syn == syn oifname \"br\" tcp option maxseg size set rt mtu\n"
                 "    oifname \"br\" ct state established,related accept\n    oifname \"br\" ct status dnat accept\n"
                 "    iifname \"br\" oifname \"br\" accept\n    oifname \"br\" drop\n  }\n}\n");
 }
