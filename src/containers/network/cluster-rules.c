@@ -25,7 +25,7 @@
 #define TUNNEL "\"" RULES_CLUSTER_TUNNEL "*\""
 
 /* There are always maps for this many networks of a member, and chains for this many instances of a service. */
-enum { USUAL_NETWORKS = 4, USUAL_INSTANCES = 8, TCP_IP_HEADERS = 40, DSTNAT_PRIORITY = -100 };
+enum { USUAL_NETWORKS = 4, USUAL_INSTANCES = 8, DSTNAT_PRIORITY = -100 };
 
 /* If a change comes between two look-ups that belong together, the second can find nothing. The next try sees only the new
  * elements. See docs/decisions/network-rules.md. */
@@ -171,19 +171,19 @@ static void format_forward(const ClusterDocument *document, const char *services
         (void)buffer_append_string(to, "    goto refuse\n  }\n  chain from_tunnel {\n    oifname != " VETHS " drop\n"
                                        "    ct status dnat drop\n    ip saddr @machines accept\n");
         format_common_network(n_networks, "daddr", "saddr", to);
-        (void)buffer_printf(to,
-                            "    drop\n  }\n"
-                            "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
-                            "    oifname " TUNNEL " tcp flags & syn == syn tcp option maxseg size set %u\n"
-                            "    ct state established,related accept\n"
-                            "    iifname != " LINKS " oifname != " LINKS " accept\n"
-                            "    ct state invalid drop\n"
-                            "    oifname " TUNNEL " ip daddr & 255.255.255.0 @blocks goto refuse\n"
-                            "    iifname " VETHS " goto from_container\n"
-                            "    iifname " TUNNEL " goto from_tunnel\n"
-                            "    oifname " VETHS " ct status dnat accept\n"
-                            "    drop\n  }\n",
-                            document->mtu - TCP_IP_HEADERS);
+        (void)buffer_printf(to, "    drop\n  }\n"
+                                "  chain segments {\n    iifname " LINKS " " RULES_FIT_SEGMENTS "\n    oifname " LINKS
+                                " " RULES_FIT_SEGMENTS "\n  }\n"
+                                "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
+                                "    tcp flags & syn == syn jump segments\n"
+                                "    ct state established,related accept\n"
+                                "    iifname != " LINKS " oifname != " LINKS " accept\n"
+                                "    ct state invalid drop\n"
+                                "    oifname " TUNNEL " ip daddr & 255.255.255.0 @blocks goto refuse\n"
+                                "    iifname " VETHS " goto from_container\n"
+                                "    iifname " TUNNEL " goto from_tunnel\n"
+                                "    oifname " VETHS " ct status dnat accept\n"
+                                "    drop\n  }\n");
 }
 
 static char *format_chains(const ClusterDocument *document) {

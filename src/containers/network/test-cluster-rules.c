@@ -82,11 +82,12 @@ static void test_a_shared_name_leads_to_the_senders_application(void **state) {
 }
 
 static void test_new_chains_are_written_in_place(void **state) {
-        _cleanup_free_ char *text = change_to("{'mtu':1400}");
+        _cleanup_free_ char *text = change_to(
+                "{'members':[{'address':'10.210.1.2','networks':['a','b','c','d','e'],'unit':'a'}],'services':[]}");
 
         (void)state;
         assert_null(strstr(text, "delete"));
-        assert_non_null(strstr(text, "maxseg size set 1360"));
+        assert_non_null(strstr(text, "map @network_4"));
         assert_non_null(strstr(text, "add" TABLE "machines {\n 10.210.2.1,\n}\n"));
 }
 
