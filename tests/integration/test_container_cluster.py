@@ -345,6 +345,13 @@ def test_machines_with_ipv6_addresses(tmp_path: Path):
     lab.addresses = {n: f"2001:db8::{n}" for n in lab.addresses}
     with lab:
         assert "[2001:db8::2]:2372" in lab.engines[1].run("wg", "show", lab.tunnel(1), "endpoints").stdout
+        lab.settings["mtu"] = 1200  # as fleet makes it of such a link
+        lab.sh(lab.machine(1), "ip link set eth0 mtu 1280")
+        lab.put()
+        wait_until("the route follows", lambda: "mtu 1200" in lab.sh(lab.pids["front"], "ip route"))
+        with connect(lab.pids["front"], WEB, kind=socket.SOCK_DGRAM) as client:
+            assert say(client, 1471 * "x") == "web2"
+        assert len(ask(lab.pids["front"], WEB, line="300000")) == len(ask(lab.pids["web2"], FRONT, line="300000")) == 300000
 
 
 def test_the_port_and_the_mtu_change(lab: Lab):

@@ -34,7 +34,8 @@ static bool minds_its_links(Container *container) {
 static void mend_container(Container *container, Mending *mending) {
         const MendedContainer mended = {.id = container->id,
                                         .name = container->name,
-                                        .minds_its_links = mending->is_thorough && minds_its_links(container)};
+                                        .minds_its_links = (mending->is_thorough || mending->has_new_sizes) &&
+                                                           minds_its_links(container)};
         const Endpoint *lead = endpoints_find_lead(container);
         Error error = ERROR_NONE;
         int r;

@@ -9,6 +9,7 @@
 #include "containers/network/conntrack.h"
 #include "containers/network/network-mend.h"
 #include "containers/network/nft.h"
+#include "containers/network/route-sizes.h"
 #include "os/file.h"
 
 enum { RESTART_MSEC = 100, RETRY_MSEC = 5000 };
@@ -214,6 +215,7 @@ static void adopt(ClusterNetwork *cluster, ClusterDocument *document, ContainerN
                 cluster->routed = routed;
         }
         container_network_set_gateway(cluster->routed, cluster_address_format(document->own, room));
+        route_sizes_set_tunnel(cluster->routed, document->mtu);
         if (cluster->document) {
                 forget_flows(cluster->document, document);
                 forget_withdrawn(cluster->document, document);

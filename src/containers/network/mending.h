@@ -14,6 +14,7 @@ enum {
 typedef struct Mending {
         bool is_thorough;        /* it also covers what changes without an event */
         bool rules_were_touched; /* another program has changed one of our tables */
+        bool has_new_sizes;      /* the MTU of the tunnel or of the way out has changed */
         StringList restored;     /* such as "the bridge faering0 was down" */
         StringList faults;       /* what is still wrong */
 } Mending;

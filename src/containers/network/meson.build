@@ -23,6 +23,7 @@ container_network_sources = files(
   'nft.c',
   'ports.c',
   'resolver.c',
+  'route-sizes.c',
   'rules.c',
   'subnet.c',
   'subnet6.c',

@@ -1,5 +1,7 @@
 #pragma once
 /* What network.c, which makes networks, shares with network-mend.c, which restores them. */
+#include <linux/if_ether.h>
+
 #include "base/list.h"
 #include "base/map.h"
 #include "containers/network/firewall.h"
@@ -9,6 +11,7 @@
 #include "os/link.h"
 
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
+#define ANY_ADDRESS "198.51.100.1" /* reserved for documentation, so only a default route leads there */
 
 /* A published port's IPv6 side. At most one is set. */
 typedef struct PortRelay {
@@ -49,9 +52,16 @@ struct ContainerNetwork {
         void (*note)(const char *text);
         StringList earlier_tables; /* of the first: what the kernel had at our start; empty after the sweep */
         bool routed;               /* `bridge` is then a pattern for the names of its links */
+        unsigned tunnel_mtu;       /* of the routed one */
+        unsigned way_out_mtu;      /* of the first; 0: it is not known */
+        bool has_new_sizes;        /* likewise: the routes of running containers do not have them yet */
         void (*rules_lost)(void *userdata);
         void *userdata;
 };
+
+static inline unsigned network_link_mtu(const ContainerNetwork *network) {
+        return network->options.mtu > 0 ? network->options.mtu : ETH_DATA_LEN;
+}
 
 int network_apply_rules(const ContainerNetwork *network, Error *error);
 

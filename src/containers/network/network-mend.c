@@ -6,13 +6,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/if_ether.h>
 #include <stdio.h>
 
 #include "containers/network/network-internal.h"
+#include "containers/network/route-sizes.h"
 #include "os/file.h"
-
-#define ANY_ADDRESS "198.51.100.1" /* reserved for documentation, so only a default route leads there */
 
 bool network_is_diverted(const char *address, const char *link) {
         char way[LINK_NAME_MAX + 1];
@@ -99,6 +97,7 @@ static int write_all_rules(ContainerNetwork *first, Error *error) {
 }
 
 void network_mend_all(ContainerNetwork *first, Mending *mending) {
+        mending->has_new_sizes = route_sizes_refresh(first);
         if (mending->rules_were_touched) {
                 Error error = ERROR_NONE;
                 const int r = write_all_rules(first, &error);
@@ -138,8 +137,25 @@ static bool is_broken_inside(const ContainerNetwork *network, const Member *memb
         return fd >= 0 && net_namespace_run(fd, inspect_inside, &inspection, NULL) > 0;
 }
 
-static unsigned usual_mtu(const ContainerNetwork *network) {
-        return network->options.mtu > 0 ? network->options.mtu : ETH_DATA_LEN;
+typedef struct Fitting {
+        const ContainerNetwork *network;
+        bool leads;
+} Fitting;
+
+static int fit_inside(void *userdata, Error *error) {
+        const Fitting *fitting = userdata;
+
+        return route_sizes_apply(fitting->network, fitting->leads, error);
+}
+
+/* A route that has its size already stays untouched. One that is missing comes back with its link, at a thorough look. */
+static void fit_routes(const ContainerNetwork *network, const Member *member, const NetworkPlace *place) {
+        _cleanup_free_ char *path = container_network_namespace(network, member->id);
+        _cleanup_close_ int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (fd >= 0)
+                (void)net_namespace_run(fd, fit_inside, &(Fitting){network, !place->no_route && !network->internal},
+                                        NULL);
 }
 
 /* The machine's side of a link that exists. */
@@ -148,7 +164,7 @@ static const char *find_link_fault(const ContainerNetwork *network, const char *
 
         if (!state->is_up)
                 return "was down";
-        if (state->mtu < usual_mtu(network))
+        if (state->mtu < network_link_mtu(network))
                 return "had too small an MTU";
         if (network->routed)
                 return link_find_address(link, address) ? NULL : "had lost its address";
@@ -164,7 +180,7 @@ static int restore_link(const ContainerNetwork *network, const Member *member, c
                             : network_attach_to_bridge(network, link, error);
         if (r < 0)
                 return r;
-        return link_set_mtu(link, usual_mtu(network), error) ?: link_set_up(link, error);
+        return link_set_mtu(link, network_link_mtu(network), error) ?: link_set_up(link, error);
 }
 
 /* Where Docker has the same range, both routes stay as they are. */
@@ -214,6 +230,8 @@ void network_mend_member(ContainerNetwork *network, const MendedContainer *conta
                 mending_add(mending, network_connect_namespace(network, member, place, &error), &error,
                             "the link of the container %s in %s %s", container->name, network->subnet,
                             r == -ENODEV ? "was gone" : "was down inside, or lacked its address or a route");
+        if ((mending->is_thorough || mending->has_new_sizes) && !container->minds_its_links)
+                fit_routes(network, member, place);
         if (!error.text[0])
                 mend_route(network, member, link, mending);
         if (network->routed)

@@ -14,6 +14,7 @@
 #include "containers/network/network-internal.h"
 #include "containers/network/nft.h"
 #include "containers/network/ports.h"
+#include "containers/network/route-sizes.h"
 #include "containers/network/rules.h"
 #include "net/address.h"
 #include "os/file.h"
@@ -351,6 +352,8 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         /* A table that is missed here is only written sooner. */
         if (!network->first && link_exists(network->bridge))
                 (void)nft_list_filtering_tables(&network->earlier_tables);
+        if (!network->first)
+                (void)route_sizes_refresh(network);
         r = network_make_bridge(network, error);
         if (r >= 0 && network->first)
                 list_append(&network->first->others, &network->link);
@@ -536,6 +539,7 @@ typedef struct Inside {
         const char *address6; /* "": none */
         unsigned prefix6, mtu;
         const StringList *more;
+        const ContainerNetwork *network;
         const ContainerNetwork *routed; /* NULL: the link leads to a bridge */
 } Inside;
 
@@ -573,7 +577,9 @@ static int configure_inside(void *userdata, Error *error) {
                 r = link_set_up(inside->link, error);
         if (r >= 0 && inside->routed)
                 r = route_inside(inside, error);
-        return r < 0 || !inside->gateway ? r : link_add_default_route(inside->gateway, error);
+        if (r >= 0 && inside->gateway)
+                r = link_add_default_route(inside->gateway, error);
+        return r < 0 ? r : route_sizes_apply(inside->network, inside->gateway, error);
 }
 
 static int parse_mac(const char *text, uint8_t mac[static LINK_MAC_LENGTH], Error *error) {
@@ -612,6 +618,7 @@ int network_connect_namespace(ContainerNetwork *network, const Member *member, c
                          .prefix = network->options.prefix[0] ? network->options.prefix : "eth",
                          .mtu = network->options.mtu,
                          .more = place->more,
+                         .network = network,
                          .routed = network->routed ? network : NULL};
         char name[LINK_NAME_MAX + 1];
         uint8_t mac[LINK_MAC_LENGTH], own_mac[LINK_MAC_LENGTH];
@@ -886,7 +893,9 @@ size_t container_network_members(const ContainerNetwork *network) {
 }
 
 static int add_route(void *userdata, Error *error) {
-        return link_add_default_route(userdata, error);
+        const ContainerNetwork *network = userdata;
+
+        return link_add_default_route(network->gateway, error) ?: route_sizes_apply(network, true, error);
 }
 
 int container_network_lead(ContainerNetwork *network, const char *id, const NetworkPlace *place, Error *error) {
@@ -902,7 +911,7 @@ int container_network_lead(ContainerNetwork *network, const char *id, const Netw
         if (r >= 0)
                 r = hold_ports(network, member, error);
         if (r >= 0)
-                r = net_namespace_run(fd, add_route, network->gateway, error);
+                r = net_namespace_run(fd, add_route, network, error);
         if (r < 0)
                 return r;
         member->index = old->index;
