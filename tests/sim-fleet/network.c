@@ -299,7 +299,7 @@ void network_make_sites(World *world) {
                 abort();
         random_seed(&tenants->chance, world->seed);
         for (size_t i = 0; i < world->plan.machines; i++)
-                tenants->sites[i] = (Site){.base = {read_ipam, write_ipam, apply},
+                tenants->sites[i] = (Site){.base = {.read_ipam = read_ipam, .write_ipam = write_ipam, .apply = apply},
                                            .machine = &world->machines[i],
                                            .arrival = TIMER_INIT(on_arrival)};
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/cluster/cluster.h"
 #include "cli/confirm.h"
 #include "cli/fleet-group.h"
@@ -76,6 +77,21 @@ static void print_machines(const json_t *machines) {
         (void)listing_print(&(Listing){.columns = columns}, rows);
 }
 
+static void print_lower_mtu(const json_t *network) {
+        const json_int_t mtu = json_int(network, "mtuInForce");
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        const json_t *machine;
+        size_t i;
+
+        if (mtu >= json_int(network, "mtu"))
+                return;
+        json_array_foreach (json_object_get(network, "machines"), i, machine)
+                if (mtu > 0 && json_int(machine, "mtu") == mtu)
+                        text_list(&names, json_text(machine, *json_text(machine, "hostname") ? "hostname" : "id"));
+        if (buffer_length(&names) > 0)
+                printf("The tunnel has the MTU %lld, because the routes of %s take no more.\n", mtu, text_of(&names));
+}
+
 static void print_network(const json_t *network) {
         if (*json_text(network, "problem")) {
                 printf("The settings are not known: %s.\n", json_text(network, "problem"));
@@ -83,6 +99,7 @@ static void print_network(const json_t *network) {
         }
         printf("Range %s, UDP port %lld, MTU %lld\n", json_text(network, "range"), json_int(network, "port"),
                json_int(network, "mtu"));
+        print_lower_mtu(network);
         if (json_int(network, "blocks") == 0) {
                 printf("No unit uses the cluster network yet.\n");
                 return;

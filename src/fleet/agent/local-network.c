@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "fleet/agent/local-containers.h"
 #include "os/file.h"
+#include "os/link.h"
 
 #define IPAM_MAX ((size_t)8 << 20)
 #define ANSWER_TIME (30 * USEC_PER_SEC)
@@ -80,6 +81,11 @@ static int apply(NetworkHost *host, Slice document, NetworkApplied applied, void
         return local_network_call(network->http, document, &ops, network, &call);
 }
 
+static unsigned find_mtu(_unused_ NetworkHost *host, const char *address) {
+        return link_find_mtu(address);
+}
+
 void local_network_init(LocalNetwork *network, const char *state_dir, HttpClient *http) {
-        *network = (LocalNetwork){.base = {read_ipam, write_ipam, apply}, .state_dir = state_dir, .http = http};
+        *network =
+                (LocalNetwork){.base = {read_ipam, write_ipam, apply, find_mtu}, .state_dir = state_dir, .http = http};
 }

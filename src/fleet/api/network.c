@@ -5,6 +5,7 @@
 #include "fleet/agent/local-network.h"
 #include "fleet/api/write.h"
 #include "fleet/network/document.h"
+#include "fleet/network/tunnel-mtu.h"
 
 static void respond(HttpRequest *request, const json_t *json) {
         _cleanup_free_ char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -54,10 +55,10 @@ static json_t *describe_machine(const Registry *registry, const RegistryMachine 
         for (size_t i = 0; i < count; i++)
                 if (json_array_append_new(texts, json_string(address_text(blocks[i], 24).text)) < 0)
                         return NULL;
-        return json_pack("{s:s, s:s, s:b, s:b, s:O, s:s, s:s}", "id", machine->id, "hostname",
-                         machine->record.hostname ?: "", "present", machine->present, "able",
-                         machine->record.applications >= APPLICATIONS_NETWORK, "blocks", texts, "address",
-                         json_text(told, "address"), "problem",
+        return json_pack("{s:s, s:i, s:s, s:b, s:b, s:O, s:s, s:s}", "id", machine->id, "mtu",
+                         (int)tunnel_mtu_told(told), "hostname", machine->record.hostname ?: "", "present",
+                         machine->present, "able", machine->record.applications >= APPLICATIONS_NETWORK, "blocks",
+                         texts, "address", json_text(told, "address"), "problem",
                          tunnel && !told ? "its record is of a later release" : json_text(told, "problem"));
 }
 
@@ -89,7 +90,8 @@ static json_t *describe_network(const FleetApi *api) {
         for (size_t i = 0; i < count; i++)
                 if (json_array_append_new(machines, describe_machine(api->registry, sorted[i])) < 0)
                         return NULL;
-        if (json_object_update_new(
+        if (json_object_set_new(answer, "mtuInForce", json_integer(tunnel_mtu_in_force(network))) < 0 ||
+            json_object_update_new(
                     answer, json_pack("{s:O, s:s*, s:i, s:i, s:i, s:i, s:i, s:i}", "machines", machines, "problem",
                                       network->unreadable, "units",
                                       api->networking ? (int)count_members(networking_directory(api->networking)) : 0,

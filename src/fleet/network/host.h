@@ -15,4 +15,7 @@ struct NetworkHost {
 
         /* Gives the document to the container engine, one at a time. Unless it fails, `applied` is called once, and never from within. */
         int (*apply)(NetworkHost *host, Slice document, NetworkApplied applied, void *userdata);
+
+        /* The MTU of the route to an address of either family; 0: none is known. It sends nothing. The slot may be NULL. */
+        unsigned (*find_mtu)(NetworkHost *host, const char *address);
 };
