@@ -12,6 +12,7 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "base/json.h"
+#include "fleet/network/tunnel-mtu.h"
 #include "fleet/registry/host-names.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
@@ -454,7 +455,7 @@ int document_write(const Directory *directory, const char *machine, const Map *o
         json_field_u64(json, "format", NETWORK_FORMAT);
         json_field_string(json, "range", address_text(plan->start, plan->prefix).text);
         json_field_u64(json, "port", plan->port);
-        json_field_u64(json, "mtu", plan->mtu);
+        json_field_u64(json, "mtu", tunnel_mtu_in_force(registry_network(directory->registry)));
         lacks = write_machines(&draft) ?: find_members(&draft, own) ?: find_offers(&draft);
         if (lacks < 0 || find_replicated(&draft) < 0)
                 return -ENOMEM;

@@ -8,9 +8,11 @@
 #include "fleet/network/document.h"
 #include "fleet/network/ipam.h"
 #include "fleet/network/routes.h"
+#include "fleet/network/tunnel-mtu.h"
 
 #define GATHER (50 * USEC_PER_MSEC) /* a burst of events makes one document in this time */
 #define RETRY (2 * USEC_PER_SEC)
+#define MEASURE (5 * USEC_PER_SEC) /* no event says that the kernel has learnt of a narrow path */
 
 struct Networking {
         const MachineRecord *self;
@@ -35,6 +37,8 @@ struct Networking {
         Usec retry;                      /* of the document or the key; 0: none is due */
         bool failed;                     /* `retry` is to be set */
         char *key, *problem;
+        unsigned mtu; /* that this machine's routes allow the tunnel; 0: it is not known */
+        Usec measure; /* when to look at them again; 0: at the next run */
         bool telling;
         uint64_t told; /* the index of the last write of machines/ID/tunnel */
         bool advanced;
@@ -228,10 +232,22 @@ static void on_told(void *userdata, const StoreReply *reply) {
         networking->events->wake(networking->userdata);
 }
 
+/* The last known value holds while there is no route. */
+static void measure_mtu(Networking *networking) {
+        unsigned mtu;
+
+        if (!networking->key || !networking->host->find_mtu || networking->now < networking->measure)
+                return;
+        mtu = tunnel_mtu_measure(registry_network(networking->registry), networking->self->id, networking->host);
+        networking->mtu = mtu > 0 ? mtu : networking->mtu;
+        networking->measure = networking->now + MEASURE;
+}
+
 /* A machine that is not registered may have been removed, and must not bring its directory back. */
 static void tell_key(Networking *networking) {
         const RegistryMachine *self = registry_machine(networking->registry, networking->self->id);
         const char *problem = networking_problem(networking);
+        const unsigned mtu = networking->key ? networking->mtu : tunnel_mtu_told(own_tunnel(networking));
         json_auto_t *tunnel = NULL;
 
         if ((!networking->key && !problem) || networking->telling || networking->retry || !self || !self->present ||
@@ -240,6 +256,8 @@ static void tell_key(Networking *networking) {
         tunnel = json_pack("{s:i, s:s, s:s, s:o*}", "format", NETWORK_FORMAT, "key",
                            networking->key ?: json_text(own_tunnel(networking), "key"), "address",
                            networking->self->address, "problem", problem ? json_string(problem) : NULL);
+        if (mtu > 0 && mtu < registry_network(networking->registry)->plan.mtu)
+                (void)json_object_set_new(tunnel, "mtu", json_integer(mtu));
         if (json_equal(tunnel, own_tunnel(networking)))
                 return;
         networking->telling = registry_put_tunnel(networking->registry, self->id, tunnel, on_told, networking) == 0;
@@ -336,6 +354,8 @@ void networking_registry_changed(Networking *networking, RegistryChange change, 
 
         if (change == REGISTRY_LOADED) /* a rewound store counts from an earlier index */
                 networking->told = 0;
+        if (change == REGISTRY_LOADED || change == REGISTRY_NETWORK) /* a machine may have come */
+                networking->measure = 0;
         if (!directory_update(&networking->directory, change, subject))
                 return;
         networking->changed |= change != REGISTRY_MACHINE || is_in_use_before;
@@ -375,6 +395,7 @@ void networking_run(Networking *networking, Usec now) {
                 networking->unsent = false;
                 networking->failed |= send_document(networking) < 0;
         }
+        measure_mtu(networking);
         tell_key(networking);
         if (networking->failed && !networking->retry)
                 networking->retry = now + RETRY;
@@ -383,8 +404,10 @@ void networking_run(Networking *networking, Usec now) {
 }
 
 Usec networking_next(const Networking *networking) {
-        const Usec next = min_of(networking->retry ?: USEC_INFINITY, networking->directory.next ?: USEC_INFINITY);
+        Usec next = min_of(networking->retry ?: USEC_INFINITY, networking->directory.next ?: USEC_INFINITY);
 
+        if (networking->measure > 0)
+                next = min_of(next, networking->measure);
         return networking->changed ? min_of(next, networking->not_before) : next;
 }
 
