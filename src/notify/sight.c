@@ -11,7 +11,7 @@ const NotifyTopic notify_topics[] = {
         {"machine", "machine-down daemon", "", " is down", " was down"},
         {"disk", "disk-full", "A disk of ", " is nearly full", " was nearly full"},
         {"memory", "memory", "", " is short of memory", " was short of memory"},
-        {"network", "network tunnel links", "The network of containers on ", " is disturbed", " was disturbed"},
+        {"network", "network tunnel mtu links", "The network of containers on ", " is disturbed", " was disturbed"},
         {"entrance", "entrance", "The entrance", " needs attention", " needed attention"},
         {"backup", "backup", "The backup", " needs attention", " needed attention"},
         {"offsite", "offsite", "Off-site saving", " needs attention", " needed attention"},

@@ -1,5 +1,5 @@
 /* What the report says of networks: what a machine's engine cannot restore, machines where the cluster network does not
- * work, and pairs whose tunnel is blocked. */
+ * work, and pairs whose tunnel is blocked or too narrow. */
 #include "base/buffer.h"
 #include "base/json.h"
 #include "status/judge.h"
@@ -104,6 +104,38 @@ static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
         return json_array_remove(machines, worst) == 0;
 }
 
+/* The largest packet that passes, if both machines have found that larger ones are lost. Otherwise 0. */
+static json_int_t find_passing(const Judge *judge, const char *one, const char *other) {
+        return min_of(json_int(json_object_get(tunnel_of(judge, one), "narrow"), other),
+                      json_int(json_object_get(tunnel_of(judge, other), "narrow"), one));
+}
+
+/* One setting serves all machines, so the narrowest pair speaks for all. */
+static void judge_sizes(Judge *judge, const json_t *machines) {
+        const char *one = NULL, *other = NULL;
+        json_int_t least = 0;
+
+        for (size_t i = 0; i < json_array_size(machines); i++)
+                for (size_t k = i + 1; k < json_array_size(machines); k++) {
+                        const char *a = json_text(json_array_get(machines, i), "id");
+                        const char *b = json_text(json_array_get(machines, k), "id");
+                        const json_int_t passing = find_passing(judge, a, b);
+
+                        if (passing <= 0 || (one && passing >= least))
+                                continue;
+                        least = passing;
+                        one = a;
+                        other = b;
+                }
+        if (one)
+                judge_add_problem(
+                        judge, "mtu", one,
+                        str_printf("The tunnel between %s and %s does not fit their path, which loses large "
+                                   "packets, so connections between containers hang.",
+                                   one, other),
+                        str_printf("Run \"faering cluster network --mtu %lld\". Packets of that size pass.", least));
+}
+
 /* ---- the links of one machine ---- */
 
 json_t *report_list_silent_engines(const json_t *facts) {
@@ -164,6 +196,7 @@ void judge_network(Judge *judge) {
                         judge, "network", "",
                         str_printf("The range %s has no addresses left for names.", json_text(network, "range")),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
+        judge_sizes(judge, machines);
         while (judge_worst(judge, network, machines))
                 ;
 }

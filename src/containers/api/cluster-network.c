@@ -2,6 +2,7 @@
  * /faering/links: it asks what is wrong with this machine's networks. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/network/echo.h"
 
@@ -61,13 +62,18 @@ void api_cluster_network_remove(ContainersApi *api, HttpRequest *request, const 
                 api_respond_empty(request, 204);
 }
 
-static void on_answers(void *userdata, const bool *answered) {
+static void on_answers(void *userdata, const EchoResult *results) {
         _cleanup_(inquiry_freep) Inquiry *inquiry = userdata;
 
-        for (size_t i = 0; i < json_array_size(inquiry->peers); i++)
-                if (!answered[i])
-                        (void)json_array_append(json_object_get(inquiry->answer, "silent"),
-                                                json_object_get(json_array_get(inquiry->peers, i), "name"));
+        for (size_t i = 0; i < json_array_size(inquiry->peers); i++) {
+                json_t *name = json_object_get(json_array_get(inquiry->peers, i), "name");
+
+                if (!results[i].has_answered)
+                        (void)json_array_append(json_object_get(inquiry->answer, "silent"), name);
+                if (results[i].largest > 0)
+                        (void)json_object_set_new(json_object_get(inquiry->answer, "narrow"), json_as_text(name),
+                                                  json_integer(results[i].largest));
+        }
         http_request_set_gone(inquiry->request, NULL, false);
         respond(inquiry->request, inquiry->answer);
 }
@@ -91,11 +97,13 @@ static int inquire(Engine *engine, HttpRequest *request, Error *error) {
         (void)cluster_network_check(engine->cluster, &problem);
         inquiry->request = request;
         inquiry->peers = json_incref(json_object_get(document->json, "peers"));
-        inquiry->answer = json_pack("{s:s, s:s, s:[], s:s*}", "key", wireguard_key(tunnel), "tunnel",
-                                    wireguard_kind(tunnel), "silent", "problem", problem.text[0] ? problem.text : NULL);
+        inquiry->answer =
+                json_pack("{s:s, s:s, s:[], s:{}, s:s*}", "key", wireguard_key(tunnel), "tunnel",
+                          wireguard_kind(tunnel), "silent", "narrow", "problem", problem.text[0] ? problem.text : NULL);
         for (size_t i = 0; i < document->n_peers; i++)
                 addresses[i] = document->peers[i].own;
-        r = echo_start(engine->loop, addresses, document->n_peers, on_answers, inquiry, &inquiry->echo, error);
+        r = echo_start(engine->loop, addresses, document->n_peers, document->mtu, on_answers, inquiry, &inquiry->echo,
+                       error);
         if (r < 0)
                 return r;
         http_request_set_data(request, take_ptr(inquiry));
