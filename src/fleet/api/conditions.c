@@ -7,6 +7,7 @@
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/registry/runs.h"
+#include "fleet/schedule/global.h"
 
 enum { PORT_SEC = 180 }; /* a published port that is still closed then is a trouble */
 
@@ -142,6 +143,21 @@ static int judge_homeless(const Picture *picture, const PictureUnit *unit, UnitC
         return ret->why ? 0 : -ENOMEM;
 }
 
+/* An application's global service is missed on a machine where another unit has its port. Others may give way on purpose. */
+static int find_blocked(const Picture *picture, const PictureUnit *unit, UnitCondition *found) {
+        for (size_t slot = 0; slot < picture->n_slots && found->condition < CONDITION_UNPLACED; slot++) {
+                const PictureMachine *machine = picture->slots[slot];
+                _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+                if (!machine || schedule_global_place(unit, machine, &why) != GLOBAL_BLOCKED)
+                        continue;
+                unit_condition_deinit(found);
+                *found = (UnitCondition){.condition = CONDITION_UNPLACED, .why = buffer_steal_string(&why, NULL)};
+                return found->why ? 0 : -ENOMEM;
+        }
+        return 0;
+}
+
 int unit_condition_find(const Registry *registry, const Picture *picture, const RegistryUnit *unit,
                         UnitCondition *ret) {
         const PictureUnit *pictured = picture_unit(picture, unit->name);
@@ -179,6 +195,9 @@ int unit_condition_find(const Registry *registry, const Picture *picture, const 
         if (found.machines == 0)
                 found = (UnitCondition){.condition = CONDITION_UNPLACED,
                                         .why = strdup("it is global, and no machine may run it")};
+        if (pictured->requirements->global && *recorder_application_of(unit->text).text &&
+            find_blocked(picture, pictured, &found) < 0)
+                return -ENOMEM;
         *ret = found;
         return take_ptr(found.why) ? 0 : -ENOMEM;
 }

@@ -8,6 +8,7 @@
 #include "fleet/registry/runs.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
+#include "fleet/schedule/global.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/paths.h"
 #include "net/url.h"
@@ -274,7 +275,37 @@ static int assume_paths(Picture *picture, json_t *body) {
         return 0;
 }
 
-static int forecast_body(const Registry *registry, const Picture *picture, json_t *body, Forecast *ret, Error *error) {
+/* What each global unit of the request would be to the machines that it wants. */
+static void write_places(JsonWriter *json, const Picture *after, json_t *body) {
+        static const char *const words[] = {
+                [GLOBAL_RUNS] = "runs", [GLOBAL_UNTRUSTED] = "untrusted", [GLOBAL_BLOCKED] = "blocked"};
+        json_t *one;
+        size_t i;
+
+        json_field_array(json, "places");
+        json_array_foreach(json_object_get(body, "units"), i, one) {
+                const PictureUnit *unit = picture_unit(after, json_string_value(json_object_get(one, "name")));
+
+                for (size_t slot = 0; unit->requirements->global && slot < after->n_slots; slot++) {
+                        const PictureMachine *machine = after->slots[slot];
+                        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+                        const GlobalPlace place = machine ? schedule_global_place(unit, machine, &why) : GLOBAL_UNWANTED;
+
+                        if (place == GLOBAL_UNWANTED)
+                                continue;
+                        json_begin_object(json);
+                        json_field_string(json, "unit", picture_unit_name(unit));
+                        json_field_string(json, "machine", machine->id);
+                        json_field_string(json, "state", words[place]);
+                        json_field_string(json, "why", buffer_string(&why) ?: "");
+                        json_end_object(json);
+                }
+        }
+        json_end_array(json);
+}
+
+static int write_plan(JsonWriter *json, const Registry *registry, const Picture *picture, json_t *body, Error *error) {
+        _cleanup_forecast_ Forecast forecast = {0};
         Picture before = {0}, after = {0};
         int r = schedule_settle(picture, &before);
 
@@ -287,7 +318,13 @@ static int forecast_body(const Registry *registry, const Picture *picture, json_
         if (r >= 0)
                 r = assume_paths(&after, body) ?: assume_homes(registry, &after, body);
         if (r >= 0)
-                r = schedule_forecast(&before, &after, ret);
+                r = schedule_forecast(&before, &after, &forecast);
+        if (r >= 0) {
+                json_begin_object(json);
+                write_rows(json, &forecast, false);
+                write_places(json, &after, body);
+                json_end_object(json);
+        }
         picture_deinit(&before);
         picture_deinit(&after);
         return r;
@@ -312,7 +349,6 @@ static int admit_units(const FleetApi *api, json_t *body, Error *error) {
 /* {"units": [{"name", "desiredState", "options"}], "destroy": ["NAME"], "admit": true} */
 void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
         Slice text = http_request_body(request);
-        _cleanup_forecast_ Forecast forecast = {0};
         _cleanup_buffer_ Buffer answer = BUFFER_INIT;
         JsonWriter json = json_writer(&answer);
         Picture *picture = api->picture(api->userdata);
@@ -327,7 +363,7 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 json_decref(body);
                 return;
         }
-        r = picture ? forecast_body(api->registry, picture, body, &forecast, &error) : -ENOMEM;
+        r = picture ? write_plan(&json, api->registry, picture, body, &error) : -ENOMEM;
         if (r >= 0 && json_is_true(json_object_get(body, "admit")))
                 r = admit_units(api, body, &error);
         json_decref(body);
@@ -335,8 +371,5 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 fleet_fail(request, r == -ENOMEM ? 500 : 400, error.text[0] ? error.text : "out of memory");
                 return;
         }
-        json_begin_object(&json);
-        write_rows(&json, &forecast, false);
-        json_end_object(&json);
         fleet_respond_json(request, &answer);
 }

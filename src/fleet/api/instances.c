@@ -4,7 +4,9 @@
 
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/cluster.h"
+#include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
+#include "fleet/schedule/global.h"
 #include "net/url.h"
 
 static void write_state(JsonWriter *json, const RegistryState *state) {
@@ -52,19 +54,15 @@ static int write_wait(JsonWriter *json, const Registry *registry, const Picture 
         return buffer_failed(&why);
 }
 
-static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit,
-                          bool with_text) {
-        const RegistryMachine *machine = unit->machine ? registry_machine(registry, unit->machine) : NULL;
-        const RegistryState *state = registry_live_state(registry, unit->machine, unit);
-        const TrialRecord *trial = registry_trial(registry, unit->name);
+/* The unit as it is on the machine `id`, which may be NULL. */
+static void write_on_machine(JsonWriter *json, const Registry *registry, const RegistryUnit *unit, const char *id) {
+        const RegistryMachine *machine = id ? registry_machine(registry, id) : NULL;
+        const RegistryState *state = registry_live_state(registry, id, unit);
 
-        json_begin_object(json);
         json_field_string(json, "name", unit->name);
-        json_field_string(json, "hash", unit->hash);
-        if (with_text)
-                json_field_string(json, "text", unit->text);
+        json_field_string(json, "hash", id ? registry_unit_hash_on(registry, unit, id) : unit->hash);
         json_field_string(json, "desired", unit_state_to_string(unit->desired));
-        json_field_string(json, "machine", unit->machine ?: "");
+        json_field_string(json, "machine", id ?: "");
         json_field_string(json, "hostname", machine ? registry_hostname(registry, machine) : "");
         json_field_string(json, "address", machine ? machine->record.address ?: "" : "");
         json_field_bool(json, "present", machine && machine->present);
@@ -74,7 +72,50 @@ static int write_instance(JsonWriter *json, const Registry *registry, const Pict
                         state && state->record.round > 0 &&
                                 state->record.round != registry_done(registry, unit->name)->round + 1);
         json_field_bool(json, "done", registry_is_done(registry, unit));
-        if (write_wait(json, registry, picture, picture_unit(picture, unit->name)) < 0)
+}
+
+/* A global unit has a row for each machine that is to run it. An inactive one has those that have not let go of it yet. */
+static int write_places(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit) {
+        const PictureUnit *pictured = picture_unit(picture, unit->name);
+        const RegistryRoll *roll = registry_roll(registry, unit->name);
+        size_t count;
+        _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(registry, &count);
+
+        if (!machines)
+                return -ENOMEM;
+        json_field_array(json, "places");
+        for (size_t i = 0; i < count; i++) {
+                const PictureMachine *machine = picture_machine(picture, machines[i]->id);
+                _cleanup_buffer_ Buffer why = BUFFER_INIT;
+                const GlobalPlace place = machine ? schedule_global_place(pictured, machine, &why) : GLOBAL_UNWANTED;
+                const bool lingers =
+                        unit->desired == UNIT_INACTIVE && registry_live_state(registry, machines[i]->id, unit);
+
+                if (place != GLOBAL_RUNS && place != GLOBAL_BLOCKED && !lingers)
+                        continue;
+                json_begin_object(json);
+                write_on_machine(json, registry, unit, machines[i]->id);
+                json_field_string(json, "waiting", buffer_string(&why) ?: "");
+                json_field_bool(json, "unplaceable", place == GLOBAL_BLOCKED);
+                json_end_object(json);
+        }
+        json_end_array(json);
+        json_field_string(json, "rollingTo",
+                          roll && !roll->record.done && registry_roll_holds(roll, unit) ? roll->record.to : "");
+        return 0;
+}
+
+static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit,
+                          bool with_text) {
+        const PictureUnit *pictured = picture_unit(picture, unit->name);
+        const TrialRecord *trial = registry_trial(registry, unit->name);
+
+        json_begin_object(json);
+        write_on_machine(json, registry, unit, unit->machine);
+        if (with_text)
+                json_field_string(json, "text", unit->text);
+        if (write_wait(json, registry, picture, pictured) < 0 ||
+            (pictured && pictured->requirements->global && write_places(json, registry, picture, unit) < 0))
                 return -ENOMEM;
         if (trial) {
                 json_key(json, "trial");

@@ -2,6 +2,7 @@ fleet_schedule_sources = files(
   'copy-group.c',
   'explain.c',
   'forecast.c',
+  'global.c',
   'homes.c',
   'move.c',
   'outage.c',

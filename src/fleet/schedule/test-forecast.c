@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "base/test-seeds.h"
 #include "fleet/schedule/forecast.h"
+#include "fleet/schedule/global.h"
 #include "fleet/schedule/homes.h"
 
 enum { CLUSTERS = 200, MACHINES = 5, UNITS = 30 };
@@ -139,10 +140,39 @@ static void test_a_drain_accounts_for_each_unit_once(void **state) {
         }
 }
 
+static void put_text(Picture *picture, const char *name, const char *text) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        UnitRequirements requirements;
+
+        assert_int_equal(unitfile_parse(&file, slice_from(text), NULL, NULL), 0);
+        assert_int_equal(unit_requirements_read(&file, name, &requirements), 0);
+        assert_int_equal(picture_put_unit(picture, name, &requirements, UNIT_LAUNCHED, picture->units.length), 0);
+}
+
+static void test_a_global_unit_says_where_it_is_missed(void **state) {
+        static const GlobalPlace wanted[] = {GLOBAL_RUNS, GLOBAL_UNTRUSTED, GLOBAL_BLOCKED, GLOBAL_UNWANTED};
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+        _cleanup_picture_ Picture picture = {0};
+
+        (void)state;
+        for (unsigned i = 0; i < ARRAY_SIZE(wanted); i++)
+                add_machine(&picture, i);
+        assert_int_equal(picture_set_identity(&picture, "m1", "m1", true, false), 0);
+        put_text(&picture, "web.service", "[X-Fleet]\nPort=80\n");
+        assert_int_equal(picture_set_target(&picture, "web.service", "m2"), 0);
+        put_text(&picture, "all.service", "[X-Fleet]\nGlobal=true\nPort=80\nFiles=a@b\nMachineName=m0 m1 m2\n");
+        for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
+                assert_int_equal(schedule_global_place(picture_unit(&picture, "all.service"), picture.slots[i], &why),
+                                 wanted[i]);
+        assert_non_null(strstr(buffer_string(&why), "machine m1 may not have secrets"));
+        assert_non_null(strstr(buffer_string(&why), "on machine m2, web.service has its port 80"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_loss_leaves_no_trace_for_the_next),
                 cmocka_unit_test(test_a_drain_accounts_for_each_unit_once),
+                cmocka_unit_test(test_a_global_unit_says_where_it_is_missed),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
