@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "base/text.h"
+
 #include "base/array.h"
 
 void application_deinit(Application *app) {
@@ -54,6 +56,27 @@ static bool is_port_wanted(const Application *app, const Version *version, const
         return false;
 }
 
+/* Appends the lines of a unit that fleet takes from its stored text, and not from the one that a machine runs. */
+static void list_claims(const Service *service, Buffer *to) {
+        static const char keys[] = "InternalNetwork MachineMetadata MachineName Network Port Publish";
+        Slice rest = slice_from(service->unit), line;
+
+        while (slice_split(&rest, '\n', &line))
+                if (slice_find_word(slice_from(keys), ' ', (Slice){line.data, strcspn(line.data, "=\n")}) >= 0)
+                        (void)buffer_append(to, line.data, line.length);
+}
+
+/* Whether a global unit cannot go from the one text to the other machine by machine. */
+static bool cannot_roll(const Service *old, const Service *new) {
+        _cleanup_buffer_ Buffer before = BUFFER_INIT, after = BUFFER_INIT;
+
+        if (!old->is_global || !new->is_global)
+                return old->is_global != new->is_global;
+        list_claims(old, &before);
+        list_claims(new, &after);
+        return !str_equals(text_of(&before), text_of(&after));
+}
+
 /*
  * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
  * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
@@ -73,7 +96,7 @@ static bool blocks(const Application *app, const Version *version, const Version
                         return true;
         if (!new)
                 return false;
-        return old->is_spread != new->is_spread ||
+        return old->is_spread != new->is_spread || cannot_roll(old, new) ||
                (new->is_spread && version->uploads.length > 0 && string_list_contains(&new->volumes, folder.text) &&
                 !string_list_contains(&old->volumes, folder.text));
 }
@@ -146,6 +169,8 @@ Order application_order(const Application *app, const Version *version, const Se
         const char *asked = pairs_get(&app->head.options.orders, service->name);
         const unsigned replicas = application_replicas(app, service);
 
+        if (service->is_global)
+                return application_is_in_the_way(app, version, service->name) ? ORDER_IN_THE_WAY : ORDER_GLOBAL;
         for (size_t i = 0; i < app->n_superseded; i++)
                 if (writes_data(app->superseded[i], service->name))
                         return ORDER_WRITES_DATA;
@@ -160,6 +185,8 @@ Order application_order(const Application *app, const Version *version, const Se
                 return ORDER_SHARES_NAMESPACE;
         if (service->ports.length > 0 && service_shares_machine(service))
                 return ORDER_FIXED_PORT;
+        if (service->is_apart && service_shares_machine(service))
+                return ORDER_APART;
         if (str_equals(asked, "stop-first"))
                 return ORDER_FILE_SAYS_SO;
         if (service->kind != SERVICE_LASTING || replicas == 0 || replicas == APP_REPLICAS_MAX)

@@ -53,6 +53,8 @@ int application_find_blocked(const Application *app, const Version *version, Pai
 typedef enum Order {
         ORDER_STARTS_FIRST,
         ORDER_WRITES_DATA,
+        ORDER_GLOBAL,
+        ORDER_APART, /* and the additional instance would have to be on the machine of its group */
         ORDER_IN_THE_WAY,
         ORDER_ON_BRIDGES,
         ORDER_SHARES_NAMESPACE,

@@ -28,6 +28,8 @@ static Instance read_instance(const char *app, const json_t *row) {
                 .hash = json_text(row, "hash"),
                 .is_timer = str_ends_with(json_text(row, "name"), ".timer"),
                 .desired = UNIT_INACTIVE,
+                .is_global = json_object_get(row, "places"),
+                .rolling_to = json_text(row, "rollingTo"),
                 .machine = json_text(row, "machine"),
                 .address = json_text(row, "address"),
                 .is_present = json_flag(row, "present"),
@@ -59,17 +61,55 @@ void instances_deinit(Instances *instances) {
         *instances = (Instances){0};
 }
 
+static int liveliness(const Instance *instance) {
+        const UnitVerdict verdict = instance_verdict(instance, SERVICE_LASTING);
+
+        return verdict_is_running(&verdict) ? 2 : !instance_has_stopped(instance);
+}
+
+/* A restart is asked of all machines at once, so each must take it. Returns the instance that stands for the unit. */
+static Instance *add_places(Instances *instances, const char *app, const Instance *unit) {
+        const json_t *places = json_object_get(unit->row, "places");
+        Instance *first = &instances->items[instances->length], *best = first;
+        bool is_restartable = true;
+
+        for (size_t i = 0; i < json_array_size(places); i++)
+                is_restartable &= json_flag(json_array_get(places, i), "restartable");
+        for (size_t i = 0; i < json_array_size(places); i++) {
+                Instance *place = &instances->items[instances->length++];
+
+                *place = read_instance(app, json_array_get(places, i));
+                place->is_global = true;
+                place->rolling_to = unit->rolling_to;
+                place->is_restartable = is_restartable;
+                if (liveliness(place) > liveliness(best))
+                        best = place;
+        }
+        if (json_array_size(places) > 0)
+                return best;
+        *first = *unit;
+        if (unit->is_global && unit->desired != UNIT_INACTIVE) {
+                first->waiting = "it is global, and no machine can run it";
+                first->is_unplaceable = true;
+        }
+        instances->length++;
+        return first;
+}
+
 int instances_read(Instances *instances, const char *app, json_t *rows) {
+        size_t most = 1;
+
         instances_deinit(instances);
+        for (size_t i = 0; i < json_array_size(rows); i++)
+                most += 1 + json_array_size(json_object_get(json_array_get(rows, i), "places"));
         instances->rows = json_incref(rows);
-        instances->items = calloc(json_array_size(rows) + 1, sizeof(*instances->items));
+        instances->items = calloc(most, sizeof(*instances->items));
         if (!instances->items)
                 return -ENOMEM;
-        for (; instances->length < json_array_size(rows); instances->length++) {
-                Instance *instance = &instances->items[instances->length];
+        for (size_t i = 0; i < json_array_size(rows); i++) {
+                const Instance unit = read_instance(app, json_array_get(rows, i));
 
-                *instance = read_instance(app, json_array_get(rows, instances->length));
-                if (map_put(&instances->by_unit, slice_from(instance->unit), instance, NULL) < 0)
+                if (map_put(&instances->by_unit, slice_from(unit.unit), add_places(instances, app, &unit), NULL) < 0)
                         return -ENOMEM;
         }
         return 0;

@@ -20,6 +20,8 @@ typedef struct Instance {
         bool is_timer;
         bool is_one_off; /* it is of "app run" */
         UnitState desired;
+        bool is_global;         /* the unit has an Instance for each machine, or else one without a machine */
+        const char *rolling_to; /* the hash that only some of those machines have been given so far */
 
         const char *machine, *address;
         bool is_present;     /* it has a machine, and that is there */
@@ -42,7 +44,7 @@ typedef struct Instance {
 
 /* Zeroed is empty. */
 typedef struct Instances {
-        Instance *items; /* sorted by the names of their units */
+        Instance *items; /* sorted by the names of their units, and then by their machines */
         size_t length;
         Map by_unit;
         json_t *rows;
@@ -53,7 +55,10 @@ void instances_deinit(Instances *instances);
 /* Replaces them by the array `rows`, which must have only units of the application, and is kept. -ENOMEM. */
 int instances_read(Instances *instances, const char *app, json_t *rows);
 
-/* Never NULL: one that the cluster lacks has `exists` false, and is inactive. */
+/*
+ * Never NULL: one that the cluster lacks has `exists` false, and is inactive. Of a global unit it is the first instance that
+ * runs, or else the first that has not stopped. So the unit has stopped if this one has.
+ */
 const Instance *instances_find(const Instances *instances, const char *unit);
 
 #define instances_foreach(instances, instance)                                                                         \

@@ -127,6 +127,9 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->replicas = min_of(json_count(record, "replicas"), (unsigned)APP_REPLICAS_MAX);
         service->health_msec = json_count(record, "healthMsec");
         service->is_spread = json_flag(record, "spread");
+        service->is_global = service_unit_has(service, "Global", "true");
+        service->is_apart = service_conflicts_with(service, version->name, name);
+        service->has_old_placement = !json_flag(notes, "placement");
         service->writes_data = notes ? json_flag(notes, "writes") : service->volumes.length > 0;
         service->has_buildkit_rules = json_flag(notes, "buildkit");
         service->recreated = json_count(notes, "recreated");
@@ -226,9 +229,9 @@ json_t *service_write(const Service *service) {
 }
 
 static json_t *write_notes(const Service *service) {
-        return json_pack("{s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
-                         service->has_buildkit_rules, "oldUnit", service->has_old_unit, "cleaned",
-                         unless_empty(service->cleaned), "recreated",
+        return json_pack("{s:b, s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
+                         service->has_buildkit_rules, "oldUnit", service->has_old_unit, "placement",
+                         !service->has_old_placement, "cleaned", unless_empty(service->cleaned), "recreated",
                          service->recreated > 0 ? json_integer(service->recreated) : NULL);
 }
 

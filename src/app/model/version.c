@@ -27,8 +27,9 @@ Version *version_ref(Version *version) {
 }
 
 static void service_free(Service *service) {
-        StringList *lists[] = {&service->image.volumes, &service->ports,   &service->bridges,     &service->replaced,
-                               &service->together,      &service->volumes, &service->own_volumes, &service->room};
+        StringList *lists[] = {&service->image.volumes, &service->ports,    &service->bridges,
+                               &service->replaced,      &service->together, &service->volumes,
+                               &service->own_volumes,   &service->apart,    &service->room};
 
         for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
                 string_list_deinit(lists[i]);
@@ -173,9 +174,38 @@ bool service_unit_has(const Service *service, const char *key, const char *value
         return false;
 }
 
+void service_write_conflict(const char *app, const char *other, Buffer *to) {
+        const AppName prefix = app_unit_name(app, other, 0, "");
+        const int length = (int)strlen(prefix.text) - 1;
+
+        /* The instance 1000 matches no pattern, but a conflict holds in both directions. */
+        (void)buffer_append_string(to, "Conflicts=");
+        for (int digits = 1; digits <= 3; digits++)
+                (void)buffer_printf(to, "\"%.*s%.*s.service\"%c", length, prefix.text, digits, "???",
+                                    digits < 3 ? ' ' : '\n');
+}
+
+bool service_conflicts_with(const Service *service, const char *app, const char *other) {
+        _cleanup_buffer_ Buffer line = BUFFER_INIT;
+
+        service_write_conflict(app, other, &line);
+        return buffer_string(&line) && strstr(service->unit, buffer_string(&line));
+}
+
 int service_check_replicas(const Service *service, uint64_t replicas, Error *error) {
         if (replicas > APP_REPLICAS_MAX)
                 return error_set(error, -EINVAL, "a service can have 0 to %d instances", APP_REPLICAS_MAX);
+        if (replicas > 1 && service->is_global)
+                return error_set(
+                        error, -EINVAL,
+                        "%s is global, so the machines decide how often it runs. Its number can only be 1, or 0 "
+                        "to turn it off",
+                        service->name);
+        if (replicas > 1 && service->is_apart && service_shares_machine(service))
+                return error_set(error, -EINVAL, "the instances of %s must be apart, but they share %s", service->name,
+                                 service->is_spread ? "a volume, a path or a namespace, which is on one machine. An "
+                                                      "unnamed volume gives each instance data of its own"
+                                                    : "the bridges of one machine");
         if (replicas > 1 && service->ports.length > 0 && service_shares_machine(service))
                 return error_set(error, -EINVAL,
                                  "%s can have only one instance, because it publishes the port %s and its instances "

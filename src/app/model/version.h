@@ -65,8 +65,12 @@ typedef struct Service {
         uint16_t link_port;  /* for a browser; 0: none */
         bool link_is_https;
 
-        bool is_spread;      /* fleet places it by itself. Otherwise it is on bridges, with its whole application */
-        StringList together; /* the words of its Together= */
+        bool is_spread;         /* fleet places it by itself. Otherwise it is on bridges, with its whole application */
+        StringList together;    /* the words of its Together= */
+        bool is_global;         /* its one unit runs on each machine */
+        bool is_apart;          /* its instances never share a machine with each other, nor with those of `apart` */
+        StringList apart;       /* only in a draft: these services, and itself */
+        bool has_old_placement; /* it is placed as by 0.3.0, which ignored "mode" and "max_replicas_per_node" */
         StringList volumes, own_volumes;
         Pairs data;                    /* path in the container → its source */
         bool writes_data;              /* it has data, or a device, that two containers must not write to at once */
@@ -145,6 +149,12 @@ static inline bool service_shares_machine(const Service *service) {
 
 /* Whether its unit has "KEY=VALUE" as a line, or as the first word of one. */
 bool service_unit_has(const Service *service, const char *key, const char *value);
+
+/* Appends the line of a unit that keeps it from the instances of that service. Those of "app run" do not count. */
+void service_write_conflict(const char *app, const char *other, Buffer *to);
+
+/* Whether its unit has that line. */
+bool service_conflicts_with(const Service *service, const char *app, const char *other);
 
 /* Whether it can run so many times. -EINVAL with `error`. */
 int service_check_replicas(const Service *service, uint64_t replicas, Error *error);
