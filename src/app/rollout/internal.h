@@ -15,12 +15,14 @@ typedef enum Phase {
 
 typedef struct Part Part;
 
-/* One unit that the version wants. */
+/* One unit that the version wants. A global one has a Unit for each of its machines, or else one without. */
 typedef struct Unit {
         Part *part;
         AppName name;
         unsigned number;
         bool is_timer;
+        char *machine;         /* of a global one; otherwise NULL */
+        const Instance *place; /* the same, in this step's look */
         Phase phase;
         bool is_new;       /* the current version lacks it in this form, so the change stands or falls with it */
         bool is_touched;   /* this rollout has changed it */
@@ -57,6 +59,7 @@ struct Part {
         char hashes[FORMS][UNIT_HASH_HEX_SIZE];
         Unit *units; /* its timers come last */
         size_t n_units;
+        bool has_begun; /* it is global, and one of its units began in an earlier step */
         bool starts_first;
         StandIn stand_in;
         Unit extra;
@@ -119,7 +122,7 @@ struct Rollout {
 };
 
 static inline const Instance *unit_instance(const Rollout *run, const Unit *unit) {
-        return instances_find(&run->app->instances, unit->name.text);
+        return unit->place ? unit->place : instances_find(&run->app->instances, unit->name.text);
 }
 
 static inline UnitVerdict unit_verdict_now(const Rollout *run, const Unit *unit) {
@@ -170,13 +173,31 @@ bool rollout_can_go_back(const Rollout *run);
 /* Takes `text`. The result lasts until the next action. `unit` may be NULL. */
 RolloutAction *rollout_act(Rollout *run, RolloutActionKind kind, const char *unit, char *text);
 void rollout_put(Rollout *run, const char *unit, const char *text, UnitState desired);
+void rollout_restart(Rollout *run, const char *unit);
 void rollout_tell(Rollout *run, RolloutActionKind kind, const char *format, ...) _printf_(3, 4);
 /* A line of progress. */
 void unit_say(Rollout *run, const Unit *unit, const char *what, const char *more);
-/* "web", or "web 2" if there are several. */
+/* "web", or "web 2" if there are several, or "web (m2)" if it is global. */
 AppName unit_label(const Unit *unit);
 void rollout_look_again(Rollout *run, Usec time);
 void rollout_forget_actions(Rollout *run);
+
+/* ---- global.c ---- */
+
+/* After each look, gives a global part one Unit for each machine that is to run it now. */
+void global_follow_machines(Rollout *run, Part *part);
+
+/* Whether the unit is restarted, which fleet does on all machines at once. */
+bool global_restarts(const Rollout *run, const Unit *unit);
+
+/* Takes back what an earlier change has given to some machines. Returns whether the part's units may begin. */
+bool global_clear_way(Rollout *run, const Part *part);
+
+/* Gives the unit's machine the new text. */
+void global_roll(Rollout *run, const Unit *unit);
+
+/* Once the part has settled, makes that text the one for all machines, also for those that are away or join later. */
+void global_end_roll(Rollout *run, const Part *part);
 
 /* ---- report.c ---- */
 

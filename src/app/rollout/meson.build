@@ -1,5 +1,6 @@
 app_rollout_sources = files(
   'actions.c',
+  'global.c',
   'prepare.c',
   'report.c',
   'rollout.c',

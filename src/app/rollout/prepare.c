@@ -38,11 +38,17 @@ static bool must_leave(Rollout *run, const Instance *instance, bool is_end) {
         return false;
 }
 
+/* The instances of a global unit follow each other. */
+static bool is_last(const StringList *units, const char *unit) {
+        return units->length > 0 && str_equals(units->items[units->length - 1], unit);
+}
+
 void rollout_find_leaving(Rollout *run, bool is_end) {
         string_list_deinit(&run->leaving);
         instances_foreach (&run->app->instances, instance)
                 if (must_leave(run, instance, is_end))
-                        run->lacks_memory |= string_list_add(&run->leaving, instance->unit) < 0;
+                        run->lacks_memory |= !is_last(&run->leaving, instance->unit) &&
+                                             string_list_add(&run->leaving, instance->unit) < 0;
 }
 
 static void announce_leaving(Rollout *run) {
@@ -124,17 +130,23 @@ static const char *planned_home(const Rollout *run, const Unit *unit) {
         return run->goes_back ? "" : pairs_get(&run->app->head.change.homes, unit->name.text);
 }
 
-/* A volume stays where it is made. So while fleet chooses that, the unit's text allows only the machine of the plan. */
+/*
+ * A volume stays where it is made. So while fleet chooses that, the unit's text allows only the machine of the plan. fleet
+ * refuses Conflicts= beside MachineID=. The plan has kept to it, and it is back before the unit starts.
+ */
 static void submit_pinned(Rollout *run, Unit *unit) {
-        static const char section[] = "\n[X-Fleet]\n";
-        const char *text = unit_text(unit), *at = strstr(text, section);
-        const int length = at ? (int)(at - text) + (int)strlen(section) : 0;
-        _cleanup_free_ char *pinned =
-                str_printf("%.*sMachineID=%s\n%s", length, text, planned_home(run, unit), text + length);
+        _cleanup_buffer_ Buffer pinned = BUFFER_INIT;
+        Slice rest = slice_from(unit_text(unit)), line;
 
-        run->lacks_memory |= !pinned;
+        while (slice_split(&rest, '\n', &line) && rest.data) {
+                if (!str_starts_with(line.data, "Conflicts="))
+                        (void)buffer_append(&pinned, line.data, line.length + 1);
+                if (slice_equals(line, slice_from("[X-Fleet]")))
+                        (void)buffer_printf(&pinned, "MachineID=%s\n", planned_home(run, unit));
+        }
+        run->lacks_memory |= !buffer_string(&pinned);
         unit->is_pinned = true;
-        rollout_put(run, unit->name.text, pinned, UNIT_INACTIVE);
+        rollout_put(run, unit->name.text, buffer_string(&pinned), UNIT_INACTIVE);
 }
 
 /* fleet must know all units before it chooses the machine for the first, and all names must exist before a program looks one up. */

@@ -19,8 +19,10 @@ static bool is_switch(ChangeVerb verb) {
 
 static void forget_parts(Rollout *run) {
         for (Part *part = run->parts; part && part < run->parts + run->n_parts; part++) {
-                for (size_t i = 0; i < part->n_units; i++)
+                for (size_t i = 0; i < part->n_units; i++) {
+                        free(part->units[i].machine);
                         free(part->units[i].told);
+                }
                 free(part->extra.told);
                 free(part->units);
                 for (Form form = 0; form < FORMS; form++)
@@ -89,6 +91,7 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
                 run->width = max_of(run->width, (int)strlen(unit_label(unit).text));
         }
         part->extra = make_unit(run, part, part->replicas + 1, false);
+        global_follow_machines(run, part);
         return 0;
 }
 
@@ -444,7 +447,9 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
         rollout->now = now;
         rollout->wall = wall;
         rollout->unconfirmed = rollout->without_data = NULL;
-        r = advance(rollout, error);
+        for (size_t i = 0; i < rollout->n_parts; i++)
+                global_follow_machines(rollout, &rollout->parts[i]);
+        r = rollout->lacks_memory ? -ENOMEM : advance(rollout, error);
         if (r < 0)
                 return r;
         r = wait_for_engine(rollout, error);

@@ -35,6 +35,9 @@ typedef enum RolloutActionKind {
         ROLLOUT_DESTROY_UNIT,
         ROLLOUT_BEGIN_TRIAL, /* of `text`, on `terms` */
         ROLLOUT_RENEW_TRIAL, /* on `terms`. A refusal is no failure: the trial may just have ended */
+        ROLLOUT_ROLL_UNIT,   /* gives `text` to a global unit on just these `machines` */
+        ROLLOUT_END_ROLL,    /* all machines have that text from now on */
+        ROLLOUT_UNDO_ROLL,   /* all have the earlier one again */
         ROLLOUT_RESTART_UNIT,
         ROLLOUT_FORGET_RUN,     /* of a job, on a machine that knows no restarts */
         ROLLOUT_UPLOAD,         /* the large files of `service` to `machine` */
@@ -56,6 +59,7 @@ typedef struct RolloutAction {
         WatchTerms terms;
         const Service *service;
         const char *machine;
+        StringList machines;
 } RolloutAction;
 
 typedef enum RolloutOutcome {

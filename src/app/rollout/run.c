@@ -105,6 +105,9 @@ static void dismiss_stand_in(Rollout *run, Part *part) {
 
 /* Whether the unit runs now, and would be stopped. */
 static bool is_disturbed(const Rollout *run, const Unit *unit) {
+        if (unit->place &&
+            unit_has_its_text(run, unit)) /* the machines of a global unit cannot take turns in a restart */
+                return false;
         return unit_needs_change(run, unit) && unit_verdict_now(run, unit).kind != VERDICT_STOPPED;
 }
 
@@ -127,9 +130,24 @@ static bool begin_undisturbed(Rollout *run, Part *part, bool is_ready) {
         return is_busy || run->has_failed;
 }
 
+/* Services that are kept apart stand in for each other, so they take turns like the instances of one. */
+static bool awaits_partner(const Rollout *run, const Part *part) {
+        const Service *service = part->service;
+
+        for (const Part *other = run->parts; service->is_apart && other < part; other++) {
+                if (!service_conflicts_with(service, run->app->name, other->service->name) &&
+                    !service_conflicts_with(other->service, run->app->name, service->name))
+                        continue;
+                for (size_t i = 0; i < other->n_units; i++)
+                        if (other->units[i].phase < PHASE_GOOD)
+                                return true;
+        }
+        return false;
+}
+
 static void begin_units(Rollout *run, Part *part, bool is_ready) {
         bool is_busy = begin_undisturbed(run, part, is_ready) || part->stand_in == STAND_IN_STARTS ||
-                       part->stand_in == STAND_IN_LEAVES;
+                       part->stand_in == STAND_IN_LEAVES || awaits_partner(run, part);
 
         if (is_ready && !part->obstacle && !is_busy && part->stand_in == STAND_IN_NONE && needs_stand_in(run, part)) {
                 part->stand_in = STAND_IN_STARTS;
@@ -152,8 +170,10 @@ static void advance_part(Rollout *run, Part *part) {
                 if (part->units[i].phase != PHASE_PENDING)
                         unit_follow(run, &part->units[i]);
         follow_stand_in(run, part);
-        if (!run->has_failed)
+        if (!run->has_failed && global_clear_way(run, part))
                 begin_units(run, part, is_ready);
+        if (!run->has_failed && part->service->is_global && is_part_settled(run, part))
+                global_end_roll(run, part);
         sum_up(run, part);
         dismiss_stand_in(run, part);
 }

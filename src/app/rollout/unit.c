@@ -44,8 +44,12 @@ static bool is_left_alone(const Rollout *run, const Unit *unit) {
 bool unit_needs_change(const Rollout *run, const Unit *unit) {
         const Instance *instance = unit_instance(run, unit);
 
-        return !is_left_alone(run, unit) && (!unit_has_its_text(run, unit) || instance->desired != unit_desired(unit) ||
-                                             rollout_restarts(&run->request, unit->part->service, instance));
+        if (is_left_alone(run, unit))
+                return false;
+        if (!unit_has_its_text(run, unit) || instance->desired != unit_desired(unit))
+                return true;
+        return unit->place ? global_restarts(run, unit)
+                           : rollout_restarts(&run->request, unit->part->service, instance);
 }
 
 /* ---- the outcome ---- */
@@ -167,7 +171,7 @@ static bool passes_other_trial(Rollout *run, Unit *unit, const UnitVerdict *verd
 static void restart(Rollout *run, Unit *unit) {
         unit_say(run, unit, "restarting", "");
         if (unit_instance(run, unit)->is_restartable) {
-                (void)rollout_act(run, ROLLOUT_RESTART_UNIT, unit->name.text, NULL);
+                rollout_restart(run, unit->name.text);
                 return;
         }
         unit->phase = PHASE_STOPPING;
@@ -189,6 +193,10 @@ static void change(Rollout *run, Unit *unit, const UnitVerdict *before) {
         }
         if (runs)
                 unit_say(run, unit, unit->is_alone ? "replacing" : "starting", "");
+        if (unit->place && instance->desired == UNIT_LAUNCHED) {
+                global_roll(run, unit);
+                return;
+        }
         if (is_same || !runs || run->goes_back || run->request.no_rollback || instance->desired != UNIT_LAUNCHED ||
             instance->trial.state == INSTANCE_TRIAL_RUNS || !verdict_is_ready(before)) {
                 rollout_put(run, unit->name.text, is_same ? NULL : unit_text(unit), unit_desired(unit));
@@ -419,7 +427,7 @@ void unit_follow(Rollout *run, Unit *unit) {
                 return;
         rollout_await(run, instance);
         if (unit->phase == PHASE_STOPPING) {
-                if (instance_has_stopped(instance)) {
+                if (instance_has_stopped(instances_find(&run->app->instances, unit->name.text))) { /* everywhere */
                         unit->phase = PHASE_WATCHED;
                         rollout_put(run, unit->name.text, NULL, UNIT_LAUNCHED);
                 }

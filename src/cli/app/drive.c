@@ -115,6 +115,17 @@ static int renew_trial(App *app, const RolloutAction *action) {
                         &answer);
 }
 
+static int roll_unit(App *app, const RolloutAction *action) {
+        json_auto_t *body = json_pack("{s:o}", "machines", json_from_list(&action->machines)), *options = NULL;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (app_parse_unit(app, action->text, &options) != 0)
+                return CLI_FAILED;
+        if (json_object_set(body, "options", options) < 0)
+                return app_out_of_memory(app);
+        return app_request(app, "PUT", body, &answer, "/faering/v1/rolls/%s", action->unit.text);
+}
+
 static int print(const Driver *driver, const RolloutAction *action) {
         _cleanup_free_ char *named = machine_names_apply(fleet_names(), action->text);
         App *app = driver->app;
@@ -149,6 +160,12 @@ static int carry_out(Driver *driver, const RolloutAction *action) {
                 return begin_trial(app, action);
         case ROLLOUT_RENEW_TRIAL:
                 return renew_trial(app, action);
+        case ROLLOUT_ROLL_UNIT:
+                return roll_unit(app, action);
+        case ROLLOUT_END_ROLL:
+                return app_request(app, "DELETE", NULL, &answer, "/faering/v1/rolls/%s", unit);
+        case ROLLOUT_UNDO_ROLL:
+                return app_request(app, "DELETE", NULL, &answer, "/faering/v1/rolls/%s?back=true", unit);
         case ROLLOUT_RESTART_UNIT:
                 return app_request(app, "POST", NULL, &answer, "/faering/v1/restarts/%s", unit);
         case ROLLOUT_FORGET_RUN:

@@ -27,6 +27,8 @@ static const char *const gap_reasons[] = {
         [ORDER_WRITES_DATA] =
                 "two containers must not write to the same data. Only a service without writable data can "
                 "start first",
+        [ORDER_GLOBAL] = "each machine has one instance, and is without it for a moment. The machines take turns",
+        [ORDER_APART] = "an additional instance would have to be both apart and on the machine of its group",
         [ORDER_IN_THE_WAY] = "a network, a port or the machine changes. That happens only this once",
         [ORDER_ON_BRIDGES] =
                 "the application runs on the bridges of one machine. In the cluster network, a service can "
