@@ -139,7 +139,11 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
                 return compose_refuse(service->project, service->model, NULL, error,
                                       "the name of a service may have %d characters, as a name in DNS",
                                       APP_SERVICE_MAX);
+        app_draft_mode(service);
         r = app_draft_own_keys(service, error);
+        if (r < 0)
+                return r;
+        r = app_read_apart(service, error);
         if (r < 0)
                 return r;
         r = read_needs(service, error);
@@ -226,7 +230,13 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
                                 published, error);
         if (r < 0)
                 return r;
-        return app_draft_groups(draft) ?: check_all_replicas(input->project, draft, error);
+        r = app_check_globals(input->project, draft, error);
+        if (r < 0)
+                return r;
+        r = app_draft_groups(draft);
+        if (r < 0)
+                return r;
+        return app_draft_apart(input->project, draft, error) ?: check_all_replicas(input->project, draft, error);
 }
 
 /* ---- the image ---- */

@@ -33,6 +33,7 @@ typedef struct AppKnown {
         const json_t *off_bridge; /* name of a network → who is in it only by the cluster network */
         const Pairs *publish;     /* the head's options for publishing */
         const Version *current;
+        const StringList *old_placement; /* the services that are to be placed as 0.3.0 did */
         const Pairs *data; /* an absolute path that is data so far → itself if it is a volume of its own, or else "" */
         const Pairs *shares;     /* an absolute path → the type of the network share that some machine has there */
         const StringList *empty; /* absolute paths of which the machines have only empty directories */
@@ -80,6 +81,9 @@ int app_draft_set_image(AppDraft *draft, Service *service, const json_t *record,
 
 /* The part of that which needs no draft: puts the service's image into its container.json, and sets `health_msec`. -ENOMEM. */
 int app_apply_image(Service *service, json_t *container);
+
+/* The key of a service in Compose's model that 0.3.0 ignored, and that places it now. NULL: it has none. */
+const char *app_placement_key(const json_t *model);
 
 /* What a service's units depend on besides its draft. */
 typedef struct AppEarlier {

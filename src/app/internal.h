@@ -56,6 +56,18 @@ void app_encode_name(const char *name, Buffer *to);
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
 
+/* global.c: whether the service runs on each machine; sets that in its record; refuses what such a service cannot have. */
+bool app_is_global(const AppInput *input, const char *service);
+void app_draft_mode(Drafting *service);
+int app_check_globals(const ComposeProject *project, AppDraft *draft, Error *error);
+
+/* apart.c: reads the keys that keep a service apart; once the groups are known, finds those that it is kept from. */
+int app_read_apart(Drafting *service, Error *error);
+int app_draft_apart(ComposeProject *project, AppDraft *draft, Error *error);
+
+/* apart.c: appends the service's Conflicts=. With `earlier`, those that it has there, if they still do the same. */
+void app_write_conflicts(const Version *version, const Service *service, const Version *earlier, Buffer *to);
+
 /* publish.c: sets the target of each name, or "", in `targets`; gives the service its names, and takes the ports out of its
  * body that the entrance replaces; says whether an entry of `ports` is such a one. */
 int app_read_published(const AppInput *input, json_t *targets, Error *error);

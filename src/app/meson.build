@@ -1,10 +1,12 @@
 app_sources = files(
+  'apart.c',
   'binds.c',
   'build.c',
   'choice.c',
   'copying.c',
   'diff.c',
   'draft.c',
+  'global.c',
   'misplaced.c',
   'mounts.c',
   'networks.c',

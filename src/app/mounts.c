@@ -235,6 +235,8 @@ static int add_absolute(Drafting *service, const json_t *mount, json_t *own, Err
                 return compose_refuse(service->project, mount, NULL, error,
                                       "the source is not a path of Linux. Write it relative to the Compose file");
         volume_name_normalize(path);
+        if (service->record->is_global) /* it means the path of each machine */
+                return is_read_only(mount) || volume_is_system_path(path) ? 0 : note_data(service, mount, path);
         if (str_ends_with(path, "/docker.sock"))
                 return compose_warn(service->project, mount, NULL,
                                     "through docker.sock, %s sees only the containers of its own machine",
@@ -379,7 +381,7 @@ int app_add_unnamed_volume(const char *app, Service *service, const char *target
         if (r < 0)
                 return r;
         service->writes_data = true;
-        if (list_add_once(&service->volumes, *ret_name) < 0)
+        if (!service->is_global && list_add_once(&service->volumes, *ret_name) < 0)
                 return -ENOMEM;
         return pairs_set(&service->data, target, *ret_name);
 }
@@ -414,6 +416,8 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
         service->record->writes_data |= !is_read_only(mount);
         if (is_on_all_machines(service, key))
                 return 0;
+        if (service->record->is_global) /* each machine has its own */
+                return note_data(service, mount, name);
         if (str_equals(json_text(options, "type"), "tmpfs"))
                 return note_local(service, name);
         device = json_text(options, "device");

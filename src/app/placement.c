@@ -117,7 +117,7 @@ static bool reaches_host(const json_t *host) {
                str_equals(json_text(host, "PidMode"), "host");
 }
 
-/* A service in the host's network finds the others only at their published ports. */
+/* A service in the host's network finds the others only at their published ports. A global one is on their machine anyway. */
 static int share_host(AppDraft *draft) {
         json_auto_t *members = json_array();
         bool has_host_network = false, has_namespace = false;
@@ -127,12 +127,15 @@ static int share_host(AppDraft *draft) {
         json_object_foreach (draft->work, service, work) {
                 const json_t *host = host_config_of(work);
 
+                if (record_of(draft, service)->is_global)
+                        continue;
                 has_host_network |= str_equals(json_text(host, "NetworkMode"), "host");
                 has_namespace |= str_equals(json_text(host, "IpcMode"), "host") ||
                                  str_equals(json_text(host, "PidMode"), "host");
         }
         json_object_foreach (draft->work, service, work)
-                if ((reaches_host(host_config_of(work)) ||
+                if (!record_of(draft, service)->is_global &&
+                    (reaches_host(host_config_of(work)) ||
                      (has_host_network && record_of(draft, service)->ports.length > 0)) &&
                     app_list_add(members, service) < 0)
                         return -ENOMEM;

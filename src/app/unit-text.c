@@ -16,6 +16,7 @@ typedef struct Writing {
         Pairs needs;            /* service → need_kind_name(), for all that its start waits for */
         StringList required;    /* those of them that are not optional */
         const json_t *paths;    /* the values of its NeedsPath= */
+        const Version *earlier; /* whose Conflicts= it keeps if it can; may be NULL */
 } Writing;
 
 static void writing_deinit(Writing *writing) {
@@ -44,7 +45,12 @@ static void write_placement(Buffer *to, const Writing *writing) {
         const AppName template = app_unit_name(app, service->name, 0, "");
 
         (void)buffer_append_string(to, "\n[X-Fleet]\n");
+        if (service->is_global) {
+                (void)buffer_append_string(to, "Global=true\n");
+                return;
+        }
         write_lines(to, "NeedsPath=", writing->paths);
+        app_write_conflicts(writing->draft->version, service, writing->earlier, to);
         if (!service->is_spread) {
                 (void)buffer_printf(to, "Together=application:%s", app);
                 for (size_t i = 0; i < service->bridges.length; i++) {
@@ -248,6 +254,7 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         _cleanup_(writing_deinit) Writing writing = {.draft = draft,
                                                      .app = draft->version->name,
                                                      .service = service,
+                                                     .earlier = earlier->version,
                                                      .settings = settings_of(draft, service),
                                                      .paths = json_object_get(settings_of(draft, service), "oldPaths")};
         const Service *old = version_service(earlier->version, service->name);
@@ -261,6 +268,7 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         /* What the machines have at a path differs from day to day, and must not restart a service that has not changed. */
         if (!old || !str_starts_with(old->unit, text_of(&text))) {
                 writing.paths = json_object_get(writing.settings, "paths");
+                writing.earlier = NULL;
                 buffer_clear(&text);
                 if (write_service(&text, &writing) < 0)
                         return -ENOMEM;

@@ -35,9 +35,8 @@ static const Limitation of_service[] = {
         {"credential_spec", true, WINDOWS, NULL},
         {"deploy.endpoint_mode", false, "the modes are vip and dnsrr", "vip dnsrr"},
         {"deploy.labels", false, SWARM, NULL},
-        {"deploy.mode", false, SWARM, "replicated"},
+        {"deploy.mode", false, SWARM, "replicated global"},
         {"deploy.placement.constraints", false, SWARM ": choose machines under x-faering", NULL},
-        {"deploy.placement.max_replicas_per_node", false, SWARM, NULL},
         {"deploy.placement.preferences", false, SWARM, NULL},
         {"deploy.resources.reservations.devices", true, GPU, NULL},
         {"deploy.resources.reservations.generic_resources", false, SWARM, NULL},
@@ -297,7 +296,11 @@ static void check_formats(Loader *l, const json_t *service) {
 }
 
 void support_check_service(Loader *l, const json_t *service) {
+        const json_t *limit = model_at(service, "deploy.placement.max_replicas_per_node");
+
         check_formats(l, service);
+        if (json_integer_value(limit) > 1)
+                loader_warn(l, limit, "deploy.placement.max_replicas_per_node has no effect unless it is 1");
         apply(l, service, of_service);
         check_ports(l, service);
         check_mounts(l, service);
