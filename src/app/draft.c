@@ -221,7 +221,7 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         if (r == -ELOOP)
                 return compose_refuse(input->project, services, NULL, error,
                                       "the services depend on each other in a circle");
-        r = r ?: app_find_bridge_need(input->project, draft->version);
+        r = r ?: app_find_bridge_need(input, draft->version);
         if (r < 0)
                 return r;
         r = app_read_published(input, published, error) ?: app_survey_sources(input, &sources, error);

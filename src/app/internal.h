@@ -45,7 +45,7 @@ BindRole app_judge_bind(const Drafting *service, const char *path, bool is_read_
 int app_note_needed_path(Drafting *service, const char *path, bool is_shared);
 
 /* networks.c: if the project needs bridges, sets the version's "bound" to the reason. -ENOMEM. */
-int app_find_bridge_need(const ComposeProject *project, Version *version);
+int app_find_bridge_need(const AppInput *input, Version *version);
 
 /* networks.c: notes the service's bridges and its names in the cluster network, and changes the container's body to match. */
 int app_draft_networks(Drafting *service, json_t *body, Error *error);

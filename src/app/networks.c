@@ -48,7 +48,8 @@ static const char *find_key(const json_t *object, const char *keys) {
         return NULL;
 }
 
-static bool find_service_need(const ComposeProject *project, const char *name, const json_t *service, Buffer *why) {
+static bool find_service_need(const AppInput *input, const char *name, const json_t *service, Buffer *why) {
+        const ComposeProject *project = input->project;
         const char *key = find_key(service, "external_links mac_address"), *network;
         const json_t *value;
         size_t i;
@@ -58,7 +59,7 @@ static bool find_service_need(const ComposeProject *project, const char *name, c
                 return true;
         }
         json_array_foreach (json_object_get(service, "volumes"), i, value)
-                if (str_ends_with(json_text(value, "source"), "/docker.sock")) {
+                if (str_ends_with(json_text(value, "source"), "/docker.sock") && !app_is_global(input, name)) {
                         (void)buffer_printf(why, "%s uses docker.sock", name);
                         return true;
                 }
@@ -81,13 +82,13 @@ static bool find_service_need(const ComposeProject *project, const char *name, c
         return false;
 }
 
-int app_find_bridge_need(const ComposeProject *project, Version *version) {
+int app_find_bridge_need(const AppInput *input, Version *version) {
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
         const json_t *service;
         const char *name;
 
-        json_object_foreach (json_object_get(project->model, "services"), name, service)
-                if (find_service_need(project, name, service, &why))
+        json_object_foreach (json_object_get(input->project->model, "services"), name, service)
+                if (find_service_need(input, name, service, &why))
                         return buffer_string(&why) ? keep_text(&version->room, buffer_string(&why), &version->bound)
                                                    : -ENOMEM;
         return 0;
