@@ -60,9 +60,9 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
 }
 
 const char *app_nearest_own_key(const char *key) {
-        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to",  "machines",
-                                           "publish", /* also at the top */
-                                           "before_copy", "data",      "once",       "schedule", "shared"};
+        static const char *const keys[] = {
+                "copy_every", "copy_keep",   "copy_pause", "copy_to", "machines", "publish", /* also at the top */
+                "apart",      "before_copy", "data",       "once",    "schedule", "shared"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -78,11 +78,12 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                 const char *near = app_nearest_own_key(key);
 
                 if (!near || !str_equals(near, key))
-                        return compose_refuse(project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
-                                              near ? "did you mean "
-                                                   : "it has before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                                     "data, machines, once, publish, schedule and shared",
-                                              near ?: "");
+                        return compose_refuse(
+                                project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
+                                near ? "did you mean "
+                                     : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
+                                       "data, machines, once, publish, schedule and shared",
+                                near ?: "");
                 if (node == project->model && !str_starts_with(key, "copy_") && !str_equals(key, "machines") &&
                     !str_equals(key, "publish"))
                         return compose_refuse(project, own, key, error,
