@@ -38,6 +38,7 @@ typedef struct App {
         AppPaths paths;
         Pairs homes;                    /* new volume → the ID of the machine that has its data */
         Pairs planned;                  /* unit → the ID of the machine that the plan has named */
+        json_t *places;                 /* the plan's rows for the machines of global units; may be NULL */
         Pairs pins;                     /* those of them that must get just that machine, if they have none */
         StringList crowded;             /* the services that have no room for an additional instance */
         json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
@@ -138,6 +139,9 @@ static inline const char *app_machine_of(const App *app, const char *service, un
         return application_instance(&app->state, service, number)->machine;
 }
 
+/* That instance if it is placed on the machine, as a global one may be on many. Otherwise NULL. */
+const Instance *app_instance_on(const App *app, const char *service, unsigned number, const char *machine);
+
 /* Adds the IDs of the machines where instances are placed, each once. -ENOMEM. */
 int app_machines(const App *app, StringList *ids);
 
@@ -171,6 +175,9 @@ UnitVerdict app_judge_instance(const App *app, const Instance *instance, const j
 
 /* Sets `planned` and `crowded`, and fails if a unit that changes could run nowhere. *ret_differs: any unit would change. */
 int app_forecast(App *app, const Version *version, bool *ret_differs);
+
+/* Adds the IDs of the machines that a global service would run on, or else runs on. -ENOMEM. */
+int app_global_machines(const App *app, const char *service, StringList *ids);
 
 /* The scheduler's rows for a start of these services, which the caller releases. It refuses no unit for want of a machine. */
 int app_forecast_rows(App *app, const Version *version, const StringList *only, json_t **ret);

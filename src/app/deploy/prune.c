@@ -147,7 +147,7 @@ static bool belongs_here(const App *app, const json_t *container, const char *ma
         const char *service = docker_label(container, "com.docker.compose.service");
 
         return number && strlen(service) <= APP_SERVICE_MAX &&
-               str_equals(app_machine_of(app, service, (unsigned)strtoul(number + 1, NULL, 10)), machine);
+               app_instance_on(app, service, (unsigned)strtoul(number + 1, NULL, 10), machine);
 }
 
 /* A network without running containers can go at any time, but a service that is about to start would then fail. */
@@ -216,11 +216,11 @@ int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
                 (void)docker_ask_about(engine, "DELETE", "containers",
                                        app_container_name(app->name, service.text, number).text, "?force=1", NULL,
                                        &answer);
-        for (size_t i = 0; engine && record && i < record->volumes.length; i++) {
+        for (size_t i = 0; engine && record && i < record->data.values.length; i++) {
                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                app_put_instance(record->volumes.items[i], number, &name);
-                if (strstr(record->volumes.items[i], APP_INSTANCE) && buffer_string(&name))
+                app_put_instance(record->data.values.items[i], number, &name);
+                if (strstr(record->data.values.items[i], APP_INSTANCE) && buffer_string(&name))
                         (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
         }
         return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);

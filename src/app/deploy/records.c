@@ -14,6 +14,7 @@ void app_deinit(App *app) {
         json_decref(app->foreign);
         pairs_deinit(&app->homes);
         pairs_deinit(&app->planned);
+        json_decref(app->places);
         pairs_deinit(&app->pins);
         string_list_deinit(&app->crowded);
         json_decref(app->routes);

@@ -80,6 +80,15 @@ void app_warn_if_away(const App *app) {
                 }
 }
 
+const Instance *app_instance_on(const App *app, const char *service, unsigned number, const char *machine) {
+        const AppName unit = app_unit_name(app->name, service, number, "service");
+
+        instances_foreach (&app->state.instances, instance)
+                if (str_equals(instance->machine, machine) && str_equals(instance->unit, unit.text))
+                        return instance;
+        return NULL;
+}
+
 /* A job that has finished keeps its place, but nothing of it is there. */
 int app_machines(const App *app, StringList *ids) {
         for (int with_jobs = 0; with_jobs <= 1 && ids->length == 0; with_jobs++)
