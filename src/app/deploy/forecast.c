@@ -1,9 +1,12 @@
 /* Asks fleet where the units of a version would run, and explains it if one could run nowhere. */
+#include <errno.h>
+
 #include "app/deploy/app.h"
 #include "app/deploy/paths.h"
 #include "app/model/units.h"
 #include "app/publish.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "fleetclient/names.h"
 
 typedef struct Forecast {
@@ -155,6 +158,25 @@ static int choose_homes(Forecast *forecast) {
         return 0;
 }
 
+static void explain_apart(const App *app, const Version *version, const Service *service) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        unsigned count = 0;
+
+        version_foreach (version, other) {
+                if (!service_conflicts_with(service, app->name, other->name) &&
+                    !service_conflicts_with(other, app->name, service->name))
+                        continue;
+                text_list(&names, other->name);
+                count += app_replicas(app, other);
+        }
+        if (count > 1)
+                ui_complain(
+                        app->ui,
+                        "the %u instances of %s are kept apart, so each needs a machine of its own. Add machines, or "
+                        "run fewer. If two have their data on one machine, run \"faering volume move\" first",
+                        count, text_of(&names));
+}
+
 static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         const App *app = forecast->app;
         const Service *service =
@@ -164,6 +186,8 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service->name, app->name,
                     json_text(row, "why"));
         app_explain_paths(app, service);
+        if (service->is_apart)
+                explain_apart(app, forecast->version, service);
         if (app_port_of_entrance(service) && json_array_size(app->routes) > 0)
                 ui_complain(app->ui,
                             "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
@@ -182,6 +206,56 @@ static bool was_homeless(const Forecast *forecast, const char *unit) {
         return !json_object_get(forecast->changed, unit) && !app_unit(forecast->app, unit)->is_present;
 }
 
+static const Service *find_global(const Forecast *forecast) {
+        version_foreach (forecast->version, service)
+                if (service->is_global && is_asked(forecast, service->name))
+                        return service;
+        return NULL;
+}
+
+/* A global unit gives way to one that has its port, and would be missing on that machine. */
+static int read_places(const Forecast *forecast, json_t *places) {
+        const Service *global = find_global(forecast);
+        App *app = forecast->app;
+        const json_t *row;
+        size_t i;
+
+        if (global && !places)
+                return ui_fail(app->ui,
+                               "%s is global, and the faering-fleet that answers is of a release that cannot deploy "
+                               "such a service. Nothing was changed: upgrade that machine",
+                               global->name);
+        json_decref(app->places);
+        app->places = json_incref(places);
+        json_array_foreach (places, i, row)
+                if (str_equals(json_text(row, "state"), "blocked") &&
+                    json_object_get(forecast->changed, json_text(row, "unit")))
+                        return ui_fail(
+                                app->ui,
+                                "%s of %s could not run on each machine: %s. Nothing was changed: choose another "
+                                "port, or name its machines under \"x-faering: machines:\"",
+                                instance_service_of(app->name, json_text(row, "unit"), NULL).text, app->name,
+                                json_text(row, "why"));
+        return 0;
+}
+
+int app_global_machines(const App *app, const char *service, StringList *ids) {
+        const AppName unit = app_unit_name(app->name, service, 1, "service");
+        const bool is_planned = json_find(app->places, "unit", unit.text);
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (app->places, i, row)
+                if (str_equals(json_text(row, "unit"), unit.text) && str_equals(json_text(row, "state"), "runs") &&
+                    string_list_add(ids, json_text(row, "machine")) < 0)
+                        return -ENOMEM;
+        instances_foreach (&app->state.instances, instance)
+                if (!is_planned && str_equals(instance->unit, unit.text) && *instance->machine &&
+                    string_list_add(ids, instance->machine) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 /* Also says which units of other applications would move, because they share a bridge with this one. */
 static int read_rows(const Forecast *forecast, const json_t *rows) {
         App *app = forecast->app;
@@ -196,6 +270,11 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
                         return refuse_homeless(forecast, row);
                 if (is_own && *json_text(row, "to") && pairs_set(&app->planned, unit, json_text(row, "to")) < 0)
                         return app_out_of_memory(app);
+                if (!is_own && !json_has_text(forecast->destroy, unit) && !*json_text(row, "to") &&
+                    *json_text(row, "from") && find_global(forecast))
+                        return ui_fail(app->ui,
+                                       "%s would stop on %s: %s. Nothing was changed: choose other ports for %s", unit,
+                                       json_text(row, "from"), json_text(row, "why"), app->name);
                 if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
                         ui_complain(app->ui, "warning: %s would move to %s", unit,
                                     fleet_machine_label(json_text(row, "to")).text);
@@ -252,9 +331,10 @@ int app_forecast(App *app, const Version *version, bool *ret_differs) {
                 if (*app_unit(app, unit)->machine && pairs_set(&app->planned, unit, app_unit(app, unit)->machine) < 0)
                         return app_out_of_memory(app);
         *ret_differs = differs(&forecast);
-        if (!*ret_differs)
+        if (!*ret_differs && !find_global(&forecast))
                 return 0;
         if (choose_homes(&forecast) != 0 || ask(&forecast, NULL, &answer) != 0 ||
+            read_places(&forecast, json_object_get(answer.json, "places")) != 0 ||
             read_rows(&forecast, json_object_get(answer.json, "units")) != 0)
                 return UI_FAILED;
         return find_crowded(&forecast);

@@ -121,6 +121,12 @@ int app_print_remarks(App *app, const AppPlan *plan);
 /* One of them: which new instances begin with empty data. */
 void app_describe_new_instances(const App *app, const AppPlan *plan);
 
+/* ---- placement.c ---- */
+
+/* These also hold for a plan that changes nothing. */
+void app_describe_globals(const App *app, const AppPlan *plan);
+void app_describe_old_placement(const AppDraft *draft);
+
 /* ---- copies.c ---- */
 
 /* Whether the switch to the version changes the service's settings for copies; whether it is the first to ask for copies. */

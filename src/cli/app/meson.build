@@ -9,6 +9,7 @@ cli_sources += files(
   'naming.c',
   'outdated.c',
   'own-volumes.c',
+  'placement.c',
   'plan.c',
   'preview.c',
   'published.c',

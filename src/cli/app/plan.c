@@ -81,6 +81,10 @@ static void describe_service(const App *app, const Service *service, const char 
                 begin_note(notes);
                 (void)buffer_printf(notes, "%u instances", app_replicas(app, service));
         }
+        if (service->is_global || service->is_apart) {
+                begin_note(notes);
+                (void)buffer_append_string(notes, service->is_global ? "on each machine" : "kept apart");
+        }
         describe_needs(service, notes);
         if (service->ports.length > 0)
                 begin_note(notes);
@@ -113,11 +117,14 @@ typedef struct Rows {
 } Rows;
 
 /* Appends the names of the machines that the service's instances get. Returns whether one of them has another now. */
-static bool name_places(const App *app, const char *service, unsigned replicas, Buffer *to) {
+static bool name_places(const App *app, const Service *record, unsigned replicas, Buffer *to) {
         _cleanup_string_list_ StringList machines = {0};
+        const char *service = record->name;
         bool moves = false;
 
-        for (unsigned number = 1; number <= replicas; number++) {
+        if (record->is_global && replicas > 0)
+                (void)app_global_machines(app, service, &machines);
+        for (unsigned number = 1; !record->is_global && number <= replicas; number++) {
                 const char *now = app_machine_of(app, service, number);
                 const char *planned =
                         pairs_get(&app->planned, app_unit_name(app->name, service, number, "service").text);
@@ -196,7 +203,7 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
         const Service *old = version_service(app->state.current, service->name);
         const unsigned replicas = app_replicas(app, service), before = old ? count_instances(app, old) : 0;
         _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
-        const bool moves = name_places(app, service->name,
+        const bool moves = name_places(app, service,
                                        string_list_contains(&plan->searching, service->name) ? 0 : replicas, &places);
         json_auto_t *phrases = json_array();
         size_t count;
@@ -249,7 +256,7 @@ static int add_rows(App *app, AppPlan *plan, Rows *rows) {
                         continue;
                 rows->changed++;
                 (void)buffer_printf(&notes, "removed%s", service->volumes.length > 0 ? "; its data is kept" : "");
-                (void)name_places(app, service->name, count_instances(app, service), &places);
+                (void)name_places(app, service, count_instances(app, service), &places);
                 if (add_row(app, rows, service, &places, &notes) != 0)
                         return CLI_FAILED;
         }
@@ -465,6 +472,7 @@ int app_show_plan(App *app, AppPlan *plan) {
                 return code;
         if (rows.changed > 0 && print_remarks(app, plan) != 0)
                 return CLI_FAILED;
+        app_describe_globals(app, plan);
         if (current && app->state.pending)
                 printf("This continues a change that was interrupted.\n");
         if (current && rows.changed > 0 && has_data(plan->version))
