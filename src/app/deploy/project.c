@@ -66,17 +66,74 @@ static int look(void *userdata, const char *path, AppSource *ret, Error *error) 
 void project_deinit(Project *project) {
         app_draft_deinit(&project->draft);
         compose_project_deinit(&project->compose);
+        string_list_deinit(&project->old_placement);
+}
+
+static int draft(Project *project, const AppKnown *known, Error *error) {
+        AppInput input = {
+                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
+
+        if (!known->old_placement)
+                input.known.old_placement = &project->old_placement;
+        app_draft_deinit(&project->draft);
+        return app_draft(&input, &project->draft, error);
 }
 
 int project_redraft(const Ui *ui, Project *project, const AppKnown *known) {
-        const AppInput input = {
-                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
         Error error = ERROR_NONE;
-        int r;
+        const int r = draft(project, known, &error);
 
-        app_draft_deinit(&project->draft);
-        r = app_draft(&input, &project->draft, &error);
         return r < 0 ? ui_check(ui, r, &error) : 0;
+}
+
+/* Adds the services with a key that 0.3.0 ignored. With `current`, only those that run without it. */
+static int list_placed(const Project *project, const Version *current, StringList *names) {
+        const json_t *model;
+        const char *name;
+
+        json_object_foreach (json_object_get(project->compose.model, "services"), name, model) {
+                const Service *old = version_service(current, name);
+
+                if (app_placement_key(model) && (!current || (old && old->has_old_placement)) &&
+                    string_list_add(names, name) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int project_keep_placement(const Ui *ui, Project *project, const Version *current) {
+        const int r = current ? list_placed(project, current, &project->old_placement) : 0;
+
+        return r < 0 ? ui_fail(ui, "out of memory") : 0;
+}
+
+bool project_renew_placement(Project *project, const Version *current, const StringList *only) {
+        StringList *names = &project->old_placement;
+        const size_t before = names->length;
+
+        for (size_t i = before; i-- > 0;) {
+                if ((only->length > 0 && !string_list_contains(only, names->items[i])) ||
+                    str_equals(version_service(project->draft.version, names->items[i])->unit,
+                               version_service(current, names->items[i])->unit))
+                        continue;
+                free(names->items[i]);
+                names->items[i] = names->items[--names->length];
+                names->items[names->length] = NULL;
+        }
+        return names->length < before;
+}
+
+/* Only the cluster knows whether a service that could not be global or apart has to be. */
+static int draft_first(const Ui *ui, Project *project) {
+        _cleanup_string_list_ StringList all = {0};
+        Error error = ERROR_NONE;
+        const int r = draft(project, &(AppKnown){0}, &error);
+
+        if (r >= 0)
+                return 0;
+        if (list_placed(project, NULL, &all) < 0 || all.length == 0)
+                return ui_check(ui, r, &error);
+        return project_redraft(ui, project, &(AppKnown){.old_placement = &all});
 }
 
 int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
@@ -90,7 +147,7 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         request->environment = environ;
         r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;
-        return r < 0 ? ui_check(ui, r, &error) : project_redraft(ui, project, &(AppKnown){0});
+        return r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);
 }
 
 /* Only a deploy may wait for a pipe, or use up standard input. */
@@ -127,24 +184,19 @@ bool project_is_empty(const Ui *ui, const Project *project) {
         return true;
 }
 
-static void print_warnings_from(const Ui *ui, const Project *project, size_t first) {
-        for (size_t i = first; i < project->compose.warnings.length; i++)
-                ui_complain(ui, "warning: %s", project->compose.warnings.items[i]);
-}
-
-void project_print_warnings(const Ui *ui, const Project *project) {
-        print_warnings_from(ui, project, 0);
+void project_print_warnings(const Ui *ui, Project *project) {
+        while (project->printed < project->compose.warnings.length)
+                ui_complain(ui, "warning: %s", project->compose.warnings.items[project->printed++]);
 }
 
 int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options) {
-        const size_t printed = project->compose.warnings.length;
         Error error = ERROR_NONE;
         const int r = app_copying_settle(&project->compose, &project->draft, &error)
                               ?: app_copying_remember(options, project->draft.version, given);
 
         if (r < 0)
                 return ui_check(ui, r, &error);
-        print_warnings_from(ui, project, printed);
+        project_print_warnings(ui, project);
         if (memcmp(given, &(CopySettings){0}, sizeof(*given)) != 0 && !version_is_tied(project->draft.version))
                 ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
         return 0;

@@ -6,7 +6,9 @@
 typedef struct Project {
         ComposeProject compose;
         AppDraft draft;
-        bool deletes_files; /* --delete-files */
+        bool deletes_files;       /* --delete-files */
+        StringList old_placement; /* of AppKnown */
+        size_t printed;           /* of its warnings */
 } Project;
 
 void project_deinit(Project *project);
@@ -20,13 +22,23 @@ int project_find_name(Project *project, Error *error);
 /* Drafts it again with what the cluster knows. */
 int project_redraft(const Ui *ui, Project *project, const AppKnown *known);
 
+/*
+ * 0.3.0 ignored the keys of app_placement_key(), and an upgrade must restart nothing. So the first function has the next
+ * drafts ignore them for the services that still run that way. The second ends that for those whose finished unit has
+ * changed all the same, and returns whether there are any. Then the project must be drafted again. `only` has the
+ * services that the deploy concerns, or is empty for all.
+ */
+int project_keep_placement(const Ui *ui, Project *project, const Version *current);
+bool project_renew_placement(Project *project, const Version *current, const StringList *only);
+
 /* app_publish_remember(). The draft follows at the next project_redraft(). */
 int project_remember_published(const Ui *ui, Project *project, const json_t *given, AppOptions *options);
 
 /* Says so if the project has no service to deploy. */
 bool project_is_empty(const Ui *ui, const Project *project);
 
-void project_print_warnings(const Ui *ui, const Project *project);
+/* Prints each only once. */
+void project_print_warnings(const Ui *ui, Project *project);
 
 /* Once all services have their images: app_copying_settle(), and notes the options for copies in the head. */
 int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options);

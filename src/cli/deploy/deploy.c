@@ -294,14 +294,11 @@ static int resolve_images(Deploy *deploy) {
         return app_resolve_images(&deploy->app, &deploy->project.draft, &deploy->images);
 }
 
-static int prepare(Deploy *deploy) {
+static int draft_version(Deploy *deploy) {
         App *app = &deploy->app;
         int code;
 
-        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || (!deploy->dry && app_lock(app) != 0) ||
-            app_read(app, false) != 0 || checkout_claim(app, &deploy->project, &deploy->checkout) != 0 ||
-            begin_sealing(app, deploy->dry) != 0)
-                return CLI_FAILED;
+        (void)json_object_clear(deploy->bundles);
         code = project_remember_published(app->ui, &deploy->project, deploy->names, &app->state.head.options);
         code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
         project_print_warnings(app->ui, &deploy->project);
@@ -317,8 +314,24 @@ static int prepare(Deploy *deploy) {
         code = takeover_plan(&deploy->takeover);
         if (code != 0)
                 return code;
-        if (find_lacking(deploy) != 0 || gather_all(deploy) != 0 ||
-            (deploy->only.named.length > 0 ? keep_unnamed(deploy) : keep_other_profiles(deploy)) != 0 ||
+        return find_lacking(deploy) != 0 || gather_all(deploy) != 0 ? CLI_FAILED : 0;
+}
+
+static int prepare(Deploy *deploy) {
+        App *app = &deploy->app;
+        int code;
+
+        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || (!deploy->dry && app_lock(app) != 0) ||
+            app_read(app, false) != 0 || checkout_claim(app, &deploy->project, &deploy->checkout) != 0 ||
+            begin_sealing(app, deploy->dry) != 0 ||
+            project_keep_placement(app->ui, &deploy->project, app->state.current) != 0)
+                return CLI_FAILED;
+        do
+                code = draft_version(deploy);
+        while (code == 0 && project_renew_placement(&deploy->project, app->state.current, &deploy->only.named));
+        if (code != 0)
+                return code;
+        if ((deploy->only.named.length > 0 ? keep_unnamed(deploy) : keep_other_profiles(deploy)) != 0 ||
             list_uploads(deploy) != 0)
                 return CLI_FAILED;
         return settle_orders(deploy);
@@ -369,6 +382,7 @@ static int run(Deploy *deploy) {
         if (app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
         deploy_only_describe(&deploy->only);
+        app_describe_old_placement(&deploy->project.draft);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (deploy->plan.has_changes)
