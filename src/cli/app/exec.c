@@ -9,6 +9,7 @@
 #include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
+#include "fleetclient/names.h"
 
 enum { OWN_OPTIONS_MAX = 4 };
 
@@ -145,6 +146,24 @@ static const Instance *find_instance(App *app, const char *service, uint64_t giv
         return NULL;
 }
 
+/* The instances of a global service all have the number 1, so only their machines tell them apart. NULL after saying why. */
+static const Instance *find_on_machine(App *app, const char *service, const char *machine) {
+        json_auto_t *running = app_running_containers(app);
+
+        instances_foreach (&app->state.instances, instance) {
+                const UnitVerdict verdict = app_judge_instance(app, instance, running);
+
+                if (str_equals(instance->service.text, service) && !instance->is_one_off && !instance->is_timer &&
+                    verdict_is_running(&verdict) &&
+                    (str_equals(fleet_machine_label(instance->machine).text, machine) ||
+                     str_equals(instance->machine, machine)))
+                        return instance;
+        }
+        ui_complain(app->ui, "%s does not run on %s; \"faering app ps %s\" lists its machines", service, machine,
+                    app->name);
+        return NULL;
+}
+
 static int list_words(const AppCommand *command, unsigned number, StringList *words) {
         const StringList *arguments = command->arguments;
         int r = string_list_add(words, "exec") ?: string_list_add(words, command->tty ? "-it" : "-i");
@@ -165,9 +184,11 @@ static int list_words(const AppCommand *command, unsigned number, StringList *wo
 }
 
 int app_verb_exec(void *group, VerbCall *call) {
+        _cleanup_free_ char *machine = NULL;
         uint64_t number = 0;
         const Option options[] = {
                 {"instance", 0, OPTION_U64, "N", NULL, "which instance (default: the first that runs)", &number, NULL},
+                {"machine", 0, OPTION_STRING, "NAME", NULL, "the instance on this machine", &machine, NULL},
                 {"index", 0, OPTION_U64, "N", NULL, NULL, &number, NULL},
                 {0},
         };
@@ -179,7 +200,10 @@ int app_verb_exec(void *group, VerbCall *call) {
 
         if (!app_command_read(&command, group, call, options))
                 return call->exit_code;
-        instance = find_instance(&command.app, call->arguments.items[1], number);
+        if (machine && number > 0)
+                return fleet_refuse(group, "give --instance or --machine, but not both");
+        instance = machine ? find_on_machine(&command.app, call->arguments.items[1], machine)
+                           : find_instance(&command.app, call->arguments.items[1], number);
         if (!instance)
                 return CLI_FAILED;
         if (list_words(&command, instance->number, &words) < 0)

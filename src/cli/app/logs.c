@@ -43,7 +43,7 @@ static int list_units(Selection *selection, StringList *units) {
         instances_foreach (&app->state.instances, instance)
                 if (is_selected(selection, instance->unit) &&
                     (*instance->machine || instance->desired != UNIT_INACTIVE) &&
-                    string_list_add(units, instance->unit) < 0)
+                    list_add_once(units, instance->unit) < 0)
                         return app_out_of_memory(app);
         return 0;
 }

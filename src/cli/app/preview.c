@@ -16,10 +16,10 @@ static void preview_deinit(Preview *preview) {
         json_decref(preview->told);
 }
 
-static int preview_unit(Preview *preview, const Service *service, const char *unit) {
-        const Instance *instance = app_unit(preview->app, unit);
+/* `row` is the scheduler's, or NULL. */
+static int preview_instance(Preview *preview, const Service *service, const char *unit, const Instance *instance,
+                            const json_t *row) {
         const UnitState desired = *service->timer && !str_ends_with(unit, ".timer") ? UNIT_LOADED : UNIT_LAUNCHED;
-        const json_t *row = json_find(preview->rows, "unit", unit);
         bool is_same, restarts, runs;
 
         if (app_has_text(preview->app, preview->request->version, service, instance, &is_same) != 0)
@@ -35,6 +35,24 @@ static int preview_unit(Preview *preview, const Service *service, const char *un
         else if (!instance->is_done && (instance->desired != desired || *instance->waiting))
                 dry_run_say_in_place(&preview->dry, instance->row, runs ? "start" : "be loaded");
         return json_object_set(preview->told, unit, json_true()) < 0 ? app_out_of_memory(preview->app) : 0;
+}
+
+/* A global unit has a row for each machine that it would come to, and else an instance on each. */
+static int preview_unit(Preview *preview, const Service *service, const char *unit) {
+        const json_t *row = json_find(preview->rows, "unit", unit);
+        size_t i;
+
+        if (!service->is_global)
+                return preview_instance(preview, service, unit, app_unit(preview->app, unit), row);
+        instances_foreach (&preview->app->state.instances, instance)
+                if (!row && str_equals(instance->unit, unit) &&
+                    preview_instance(preview, service, unit, instance, NULL) != 0)
+                        return CLI_FAILED;
+        json_array_foreach (preview->rows, i, row)
+                if (str_equals(json_text(row, "unit"), unit) &&
+                    preview_instance(preview, service, unit, app_unit(preview->app, unit), row) != 0)
+                        return CLI_FAILED;
+        return 0;
 }
 
 static int preview_service(Preview *preview, const Service *service) {

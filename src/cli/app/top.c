@@ -56,6 +56,26 @@ static bool is_shown(const Top *top, const json_t *unit) {
         return number > 0 && !str_equals(condition, "stopped") && !str_equals(condition, "finished");
 }
 
+/* A global unit has a row for each of its machines. */
+static int add_unit(Top *top, json_t *unit, json_t *machines) {
+        json_t *ids = json_object_get(unit, "machines");
+
+        for (size_t i = 0; i < max_of(json_array_size(ids), (size_t)1); i++) {
+                json_t *own = json_copy(unit);
+
+                if (json_array_append_new(top->units, own) < 0 ||
+                    json_object_set_new(own, "machines", json_pack("[O*]", json_array_get(ids, i))) < 0)
+                        return -ENOMEM;
+                /* Machines that are away are asked, too: the daemon's refusal is the reason that their rows give. */
+                if (*machine_of(own) && !json_find(machines, "id", machine_of(own)))
+                        (void)json_array_append_new(machines,
+                                                    json_pack("{s:s, s:b}", "id", machine_of(own), "present", true));
+                if (!json_flag(unit, "global"))
+                        break;
+        }
+        return 0;
+}
+
 static int look(Top *top) {
         _cleanup_json_answer_ JsonAnswer overview = {0};
         json_auto_t *machines = json_array();
@@ -71,16 +91,9 @@ static int look(Top *top) {
                                               "yet, or is of an earlier release. \"faering status\" says which");
         fleet_names_load(&top->group->client, json_object_get(overview.json, "machines"));
         (void)json_array_clear(top->units);
-        json_array_foreach (json_object_get(overview.json, "list"), i, unit) {
-                if (!is_shown(top, unit))
-                        continue;
-                if (json_array_append(top->units, unit) < 0)
+        json_array_foreach (json_object_get(overview.json, "list"), i, unit)
+                if (is_shown(top, unit) && add_unit(top, unit, machines) < 0)
                         return fleet_check(top->group, -ENOMEM);
-                /* Machines that are away are asked, too: the daemon's refusal is the reason that their rows give. */
-                if (*machine_of(unit) && !json_find(machines, "id", machine_of(unit)))
-                        (void)json_array_append_new(machines,
-                                                    json_pack("{s:s, s:b}", "id", machine_of(unit), "present", true));
-        }
         json_decref(top->before);
         top->before = top->now;
         (void)json_object_clear(top->failures);
