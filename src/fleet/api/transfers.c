@@ -216,6 +216,15 @@ static void refuse(HttpRequest *request, int r, const Error *error) {
         fleet_fail(request, r == -ENOMEM ? 500 : status, r == -ENOMEM ? "out of memory" : error->text);
 }
 
+/* A recovery gives up what was written since the copy. That is for nothing where the service must not run, unless a person has chosen the machine. */
+static bool is_refused_for_misfit(const TransferOrder *order, int fit, Buffer *why) {
+        if (order->kind != TRANSFER_RECOVER || fit != MISFIT_APART || *order->machine)
+                return order->kind == TRANSFER_MOVE && fit > 0;
+        (void)buffer_append_string(why,
+                                   ". The services are kept apart, so choose a machine without any of them with --to");
+        return true;
+}
+
 static void order_transfer(FleetApi *api, HttpRequest *request) {
         const Slice text = http_request_body(request);
         json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
@@ -225,7 +234,7 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
         _cleanup_buffer_ Buffer misfit = BUFFER_INIT;
         Error error = ERROR_NONE;
         TransferOrder order = {0};
-        int check = 0, r = picture ? read_order(body, &order, &check, &error) : -ENOMEM;
+        int check = 0, fit = 0, r = picture ? read_order(body, &order, &check, &error) : -ENOMEM;
 
         if (r < 0) {
                 refuse(request, r, &error);
@@ -237,9 +246,9 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
                 refuse(request, r, &error);
         else if (r > 0)
                 get_transfer(api, request, transfer.id);
-        else if (find_misfit(picture, order.name, &transfer, &misfit) < 0)
+        else if ((fit = find_misfit(picture, order.name, &transfer, &misfit)) < 0)
                 refuse(request, -ENOMEM, &error);
-        else if (order.kind == TRANSFER_MOVE && buffer_length(&misfit) > 0)
+        else if (is_refused_for_misfit(&order, fit, &misfit))
                 fleet_fail(request, 409, buffer_string(&misfit));
         else if (check)
                 respond_with_plan(request, &transfer, &misfit);

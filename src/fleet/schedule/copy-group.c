@@ -123,7 +123,10 @@ int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const
                 decision = schedule_decide(&moved, unit);
                 (void)buffer_printf(why, "%s could not run on %s: ", picture_unit_name(unit), machine);
                 (void)schedule_describe(&decision, why);
-                return buffer_string(why) ? 1 : -ENOMEM;
+                if (!buffer_string(why))
+                        return -ENOMEM;
+                return decision.at_home == OBSTACLE_CONFLICT && unit->requirements->files.length > 0 ? MISFIT_APART
+                                                                                                     : MISFIT_OTHER;
         }
         return 0;
 }

@@ -20,5 +20,7 @@ void copy_group_deinit(CopyGroup *group);
 /* Fills a zeroed group. Volumes without a home are left out, but for `volume` itself. -ENOMEM. */
 int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group);
 
-/* 1: a wanted unit of the group could not run if the volumes were on the machine, and `why` says so. -ENOMEM. */
+enum { MISFIT_OTHER = 1, MISFIT_APART /* it is an application's, and is kept apart from a unit there */ };
+
+/* One of those: a wanted unit of the group could not run if the volumes were on the machine, and `why` says so. -ENOMEM. */
 int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const char *machine, Buffer *why);
