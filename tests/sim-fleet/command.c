@@ -7,6 +7,7 @@
 #include "app/test-project.h"
 #include "base/text.h"
 #include "fleet/api/handlers.h"
+#include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "transfers.h"
 
@@ -106,7 +107,8 @@ static void write_compose(const Wish *wish, Buffer *to) {
                                     ? "migrate: {condition: service_completed_successfully}"
                                     : "db: {condition: service_healthy, required: false}");
         if (wish->services[SHOP_WORKER].is_there)
-                (void)buffer_printf(to, "  worker: {%s%s}\n", common, wish->port_is_dbs ? "" : ", ports: [\"81:81\"]");
+                (void)buffer_printf(to, "  worker: {%s%s%s}\n", common, wish->port_is_dbs ? "" : ", ports: [\"81:81\"]",
+                                    wish->is_global ? ", deploy: {mode: global}" : "");
         if (wish->services[SHOP_REPORT].is_there)
                 (void)buffer_printf(to, "  report: {image: i, x-faering: {schedule: daily}}\n");
 }
@@ -354,6 +356,37 @@ static bool renew_trial(Driver *driver, const RolloutAction *action) {
         return WRITE(driver, registry_put_trial, action->unit.text, &trial) || is_connected(driver);
 }
 
+static bool roll_unit(Driver *driver, const RolloutAction *action) {
+        const char *name = action->unit.text;
+        const RegistryRoll *before = registry_roll(driver->api->registry, name);
+        const RegistryUnit *unit = find_unit(driver, name);
+        char from[UNIT_HASH_HEX_SIZE], to[UNIT_HASH_HEX_SIZE];
+        const RollRecord record = {.from = from, .to = to, .machines = action->machines};
+
+        if (!unit)
+                return false;
+        TEXT_COPY(from, before && !before->record.done && registry_roll_holds(before, unit) ? before->record.from
+                                                                                            : unit->hash);
+        must(text_hash(action->text, to, NULL) == 0);
+        return WRITE(driver, registry_put_text, to, action->text) && WRITE(driver, registry_put_roll, name, &record);
+}
+
+static bool end_roll(Driver *driver, const char *name, bool goes_back) {
+        const RegistryRoll *roll = registry_roll(driver->api->registry, name);
+        const RegistryUnit *unit = find_unit(driver, name);
+        char from[UNIT_HASH_HEX_SIZE], to[UNIT_HASH_HEX_SIZE];
+        const RollRecord record = {.from = from, .to = to, .done = true};
+        const char *hash = goes_back ? from : to;
+
+        if (!roll || !unit)
+                return false;
+        TEXT_COPY(from, roll->record.from);
+        TEXT_COPY(to, roll->record.to);
+        if (!str_equals(unit->hash, hash) && !WRITE(driver, registry_replace_unit, name, hash))
+                return false;
+        return goes_back ? WRITE(driver, registry_drop_roll, name) : WRITE(driver, registry_put_roll, name, &record);
+}
+
 static bool restart_unit(Driver *driver, const char *name) {
         const RegistryUnit *unit = find_unit(driver, name);
 
@@ -378,8 +411,13 @@ static bool look(Driver *driver) {
 /* The worker has neither a check nor a port, so only its steady run shows that it works. */
 static void check_words(const Driver *driver, const char *text) {
         const RegistryUnit *unit = find_unit(driver, "shop-worker@1.service");
+        const RegistryRoll *roll = unit ? registry_roll(driver->api->registry, unit->name) : NULL;
+        const char *judged = unit ? unit->text : NULL;
 
-        if (unit && mood_of_text(unit->text) == MOOD_CRASHES && str_starts_with(text, "  worker ") &&
+        if (roll && !roll->record.done &&
+            registry_roll_holds(roll, unit)) /* its stored text is still the earlier one */
+                judged = registry_text(driver->api->registry, roll->record.to);
+        if (judged && mood_of_text(judged) == MOOD_CRASHES && str_starts_with(text, "  worker ") &&
             str_ends_with(text, "  running"))
                 world_violate(driver->world, "the command says that a worker runs which always crashes");
 }
@@ -411,6 +449,11 @@ static bool carry_out(Driver *driver, const RolloutAction *action) {
                 return begin_trial(driver, action);
         case ROLLOUT_RENEW_TRIAL:
                 return renew_trial(driver, action);
+        case ROLLOUT_ROLL_UNIT:
+                return roll_unit(driver, action);
+        case ROLLOUT_END_ROLL:
+        case ROLLOUT_UNDO_ROLL:
+                return end_roll(driver, action->unit.text, action->kind == ROLLOUT_UNDO_ROLL);
         case ROLLOUT_RESTART_UNIT:
         case ROLLOUT_FORGET_RUN:
                 return restart_unit(driver, action->unit.text);

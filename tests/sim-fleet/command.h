@@ -21,6 +21,7 @@ typedef struct Wish {
         bool is_checked;     /* web has a health check, and otherwise "order: start-first" */
         bool restarts;       /* "restart: always" */
         bool port_is_dbs;    /* and otherwise the worker's */
+        bool is_global;      /* the worker is */
         bool has_large_file; /* for db */
 } Wish;
 

@@ -5,6 +5,7 @@
  */
 #include "app/model/units.h"
 #include "command.h"
+#include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "network.h"
 #include "transfers.h"
@@ -16,6 +17,7 @@ typedef struct Story {
         Shop shop;
         Wish wish; /* of the last deploy, without its faults */
         unsigned releases;
+        bool has_globals;
         bool is_calm;                /* all has worked, and nothing has happened to a machine or a program since */
         bool stopped[SHOP_SERVICES]; /* by somebody, or by a change that needs the service out of its way */
         Machine *rebooting;
@@ -220,6 +222,7 @@ static void draw_wish(Story *story, Wish *wish) {
         next->restarts ^= draw(world, 8) == 0;
         next->port_is_dbs ^= draw(world, 8) == 0;
         next->has_large_file = draw(world, 8) == 0;
+        next->is_global = story->has_globals && draw(world, 8) > 0;
         *wish = *next;
         if (odd < SHOP_REPORT && wish->services[odd].is_there)
                 wish->services[odd].mood = moods[odd][draw(world, 3)];
@@ -310,6 +313,7 @@ static void check_has_worked(World *world, const Application *app, const Service
 static void check_is_whole(World *world, const Application *app) {
         map_foreach (registry_units(world->seen), entry) {
                 const RegistryUnit *unit = entry->value;
+                const RegistryRoll *roll = registry_roll(world->seen, unit->name);
                 char hash[UNIT_HASH_HEX_SIZE];
                 unsigned number;
                 const Service *service =
@@ -317,6 +321,8 @@ static void check_is_whole(World *world, const Application *app) {
 
                 if (!unit->hash || str_ends_with(unit->name, ".timer"))
                         continue;
+                if (roll && !roll->record.done && registry_roll_holds(roll, unit))
+                        world_violate(world, "%s is half replaced, and the head has nothing unfinished", unit->name);
                 if (service)
                         hash_of(app, service, hash);
                 if (!service || number > application_replicas(app, service) || !str_equals(unit->hash, hash))
@@ -487,7 +493,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
                                 .history = 1000,
                                 .start = 100 * USEC_PER_MSEC,
                                 .stop = (seed % 7 < 2 ? 10 : 1) * USEC_PER_SEC};
-        Story story = {.world = world, .is_calm = true, .reboot = TIMER_INIT(on_reboot)};
+        Story story = {.world = world, .has_globals = seed % 4 == 1, .is_calm = true, .reboot = TIMER_INIT(on_reboot)};
 
         world_init(world, seed, verbose, &plan);
         network_make_sites(world);
