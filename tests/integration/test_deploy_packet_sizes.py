@@ -107,7 +107,8 @@ def test_the_setting_is_an_upper_limit(two):
 
 
 def test_status_names_a_path_that_no_route_shows(two):
-    two.sh("m1", "nft 'add table ip path; add chain ip path in { type filter hook input priority 0; }; add rule ip path in udp dport 2372 ip length > 1200 drop'")
+    two.sh("m1", "nft 'add table ip path; add chain ip path in { type filter hook input priority 0; }'")
+    two.sh("m1", "nft 'add rule ip path in udp dport 2372 ip length > 1200 drop'")
     try:
         (problem,) = problems(two)
         assert problem["kind"] == "mtu" and "m1" in problem["text"] and "m2" in problem["text"] and "--mtu 1120" in problem["next"]

@@ -173,7 +173,8 @@ def test_members_of_a_database_stay_apart(three):
 
         app.services.update({name: member(name, 2) for name in names[:3]})
         lines = [line.split() for line in app.deploy("--no-copy").splitlines()]
-        assert [words for words in lines if words[1:] in (["replacing"], ["healthy"])] == [[name, what] for name in names[:3] for what in ("replacing", "healthy")]
+        turns = [words for words in lines if words[1:] in (["replacing"], ["healthy"])]
+        assert turns == [[name, what] for name in names[:3] for what in ("replacing", "healthy")]
 
         lost = next(name for name in names[:3] if app.home(name) == "m3")
         done = three.run("m1", "faering", "volume", "move", f"pg_{lost}", "m1", "--yes")
