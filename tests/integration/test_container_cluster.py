@@ -345,6 +345,11 @@ def test_machines_with_ipv6_addresses(tmp_path: Path):
     lab.addresses = {n: f"2001:db8::{n}" for n in lab.addresses}
     with lab:
         assert "[2001:db8::2]:2372" in lab.engines[1].run("wg", "show", lab.tunnel(1), "endpoints").stdout
+        lab.members = {"front": Member(FRONT, ["shop"]), "web2": Member(WEB2, ["shop"], ["web"])}
+        lab.services = {"web.shop": ["web2"]}
+        lab.put()
+        for name in lab.members:
+            lab.run(name)
         lab.settings["mtu"] = 1200  # as fleet makes it of such a link
         lab.sh(lab.machine(1), "ip link set eth0 mtu 1280")
         lab.put()

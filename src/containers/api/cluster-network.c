@@ -74,6 +74,8 @@ static void on_answers(void *userdata, const EchoResult *results) {
                         (void)json_object_set_new(json_object_get(inquiry->answer, "narrow"), json_as_text(name),
                                                   json_integer(results[i].largest));
         }
+        if (json_object_size(json_object_get(inquiry->answer, "narrow")) == 0)
+                (void)json_object_del(inquiry->answer, "narrow");
         http_request_set_gone(inquiry->request, NULL, false);
         respond(inquiry->request, inquiry->answer);
 }
