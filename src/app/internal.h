@@ -45,7 +45,7 @@ BindRole app_judge_bind(const Drafting *service, const char *path, bool is_read_
 int app_note_needed_path(Drafting *service, const char *path, bool is_shared);
 
 /* networks.c: if the project needs bridges, sets the version's "bound" to the reason. -ENOMEM. */
-int app_find_bridge_need(const ComposeProject *project, Version *version);
+int app_find_bridge_need(const AppInput *input, Version *version);
 
 /* networks.c: notes the service's bridges and its names in the cluster network, and changes the container's body to match. */
 int app_draft_networks(Drafting *service, json_t *body, Error *error);
@@ -55,6 +55,18 @@ void app_encode_name(const char *name, Buffer *to);
 
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
+
+/* global.c: whether the service runs on each machine; sets that in its record; refuses what such a service cannot have. */
+bool app_is_global(const AppInput *input, const char *service);
+void app_draft_mode(Drafting *service);
+int app_check_globals(const ComposeProject *project, AppDraft *draft, Error *error);
+
+/* apart.c: reads the keys that keep a service apart; once the groups are known, finds those that it is kept from. */
+int app_read_apart(Drafting *service, Error *error);
+int app_draft_apart(ComposeProject *project, AppDraft *draft, Error *error);
+
+/* apart.c: appends the service's Conflicts=. With `earlier`, those that it has there, if they still do the same. */
+void app_write_conflicts(const Version *version, const Service *service, const Version *earlier, Buffer *to);
 
 /* publish.c: sets the target of each name, or "", in `targets`; gives the service its names, and takes the ports out of its
  * body that the entrance replaces; says whether an entry of `ports` is such a one. */
