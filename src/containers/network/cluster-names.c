@@ -102,7 +102,7 @@ static ClusterAnswer answer_service(const Search *search, const ClusterService *
 
 /* ---- containers ---- */
 
-/* A host name has the lasting address of its instance's name. The container's name has that of the container. */
+/* A host name has the lasting address of its instance's name. A container's name has its own, or all of a global service. */
 static ClusterAnswer answer_member(const Search *search, const char *name) {
         const ClusterDocument *document = search->asker->document;
 
@@ -116,9 +116,8 @@ static ClusterAnswer answer_member(const Search *search, const char *name) {
                         continue;
                 service = is_host ? cluster_document_service(document, network, other->instance) : NULL;
                 add_address(search, service && !service->offers[0].is_direct ? service->address : other->address);
-                return CLUSTER_FOREIGN;
         }
-        return CLUSTER_UNKNOWN;
+        return search->addresses->length > 0 ? CLUSTER_FOREIGN : CLUSTER_UNKNOWN;
 }
 
 /* ---- questions ---- */

@@ -14,7 +14,7 @@ typedef struct ClusterAsker {
         const StringList *more_names; /* of its container */
 } ClusterAsker;
 
-/* Adds the addresses of `name`, which is in lower case. A name that is known can have none. */
+/* Fills an empty list with the addresses of `name`, which is in lower case. A name that is known can have none. */
 ClusterAnswer cluster_names_resolve(const ClusterAsker *asker, const char *name, StringList *addresses);
 
 /* "NAME.NETWORK", which leads back to the address; the caller frees it. NULL: the asker does not know the address. */

@@ -330,19 +330,27 @@ bool agent_stays_may_write(const Agent *agent, const char *volume) {
         return false;
 }
 
+static InstanceHost known_host(const AgentUnit *unit) {
+        const char *text = agent_unit_text(unit);
+
+        if (is_service(unit->name, text) && strstr(text, "\nGlobal=true\n"))
+                return instance_host_of_global(unit->name, unit->agent->machine);
+        return registry_host_name(unit->agent->registry, unit->name);
+}
+
 /* NULL unless the unit has a container here whose host name the cluster has not recorded. */
 static const InstanceHost *find_unrecorded_host(const AgentUnit *unit) {
         const Stay *stay = find_stay(unit->agent, unit->name);
 
         if (!stay || !*stay->id || stay->has_left || !*stay->host.text ||
-            str_equals(stay->host.text, registry_host_name(unit->agent->registry, unit->name).text))
+            str_equals(stay->host.text, known_host(unit).text))
                 return NULL;
         return &stay->host;
 }
 
 bool agent_stay_put_host(AgentUnit *unit) {
         const InstanceHost *own = find_unrecorded_host(unit);
-        const InstanceHost host = own ? *own : registry_host_name(unit->agent->registry, unit->name);
+        const InstanceHost host = own ? *own : known_host(unit);
 
         return str_equals(host.text, instance_host_of_unit(unit->name).text) ||
                agent_put_file(unit, UNIT_CLIENT_HOST_FILE, host.text);

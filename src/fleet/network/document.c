@@ -236,7 +236,7 @@ static int find_replicated(Draft *draft) {
                     text->networking.networks[0].names.length == 0)
                         continue;
                 if (map_put(&seen, template_of(unit), unit, &other) < 0 ||
-                    ((other || text->global) && map_put(&draft->replicated, template_of(unit), unit, NULL) < 0))
+                    (other && map_put(&draft->replicated, template_of(unit), unit, NULL) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -255,6 +255,12 @@ static void write_identity(Draft *draft, const Member *member) {
         service = instance_service_of(text->owner, unit->name, &number);
         json_field_string(json, "application", text->owner);
         json_field_string(json, "container", app_container_name(text->owner, service.text, number).text);
+        if (text->global) { /* its instances share their number, and so have no name of their own */
+                const char *machine = member->own ? draft->machine : member->instance->machine;
+
+                json_field_string(json, "hostName", instance_host_of_global(unit->name, machine).text);
+                return;
+        }
         json_field_string(json, "hostName", registry_host_name(draft->registry, unit->name).text);
         (void)snprintf(instance.text, sizeof(instance.text), "%.*s-%.*s-%u", APP_NAME_MAX, text->owner, APP_SERVICE_MAX,
                        str_lower(service.text), number);

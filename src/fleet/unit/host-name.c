@@ -18,6 +18,14 @@ InstanceHost instance_host_of_unit(const char *unit) {
         return host;
 }
 
+InstanceHost instance_host_of_global(const char *unit, const char *machine) {
+        char both[2 * (INSTANCE_HOST_LENGTH + 1)];
+
+        (void)snprintf(both, sizeof(both), "%s %s", instance_host_of_unit(unit).text,
+                       instance_host_of_unit(machine).text);
+        return instance_host_of_unit(both);
+}
+
 InstanceHost instance_host_read(const char *text) {
         InstanceHost host = {""};
 

@@ -14,6 +14,9 @@ typedef struct InstanceHost {
 /* The name that an instance has unless the cluster has recorded another. Stored data depends on it: never change it. */
 InstanceHost instance_host_of_unit(const char *unit);
 
+/* The same for the instance of a global unit on the machine with that ID. It is never recorded. */
+InstanceHost instance_host_of_global(const char *unit, const char *machine);
+
 /* Empty unless the text is such a name. It may be NULL. */
 InstanceHost instance_host_read(const char *text);
 
