@@ -85,6 +85,9 @@ int app_apply_image(Service *service, json_t *container);
 /* The key of a service in Compose's model that 0.3.0 ignored, and that places it now. NULL: it has none. */
 const char *app_placement_key(const json_t *model);
 
+/* Whether a service in Compose's model has "endpoint_mode: dnsrr". */
+bool app_wants_own_addresses(const json_t *model);
+
 /* What a service's units depend on besides its draft. */
 typedef struct AppEarlier {
         const Version *version;    /* that runs; may be NULL */

@@ -187,6 +187,10 @@ static int list_names(Drafting *service, const json_t *endpoint, json_t *names, 
         return 0;
 }
 
+bool app_wants_own_addresses(const json_t *model) {
+        return str_equals(json_text(json_object_get(model, "deploy"), "endpoint_mode"), "dnsrr");
+}
+
 /* `names` may be NULL. */
 static int add_membership(Drafting *service, const char *network, bool is_internal, const json_t *names) {
         ServiceNetwork *membership = service_join(service->record, network);

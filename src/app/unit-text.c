@@ -137,10 +137,9 @@ static void write_optional(Buffer *to, const Writing *writing) {
 /* fleet/network/document.c acts on it. */
 static void write_endpoint(Buffer *to, const Writing *writing) {
         const json_t *model = json_object_get(json_object_get(writing->draft->work, writing->service->name), "model");
-        const bool is_direct = str_equals(json_text(json_object_get(model, "deploy"), "endpoint_mode"), "dnsrr");
 
         if (!writing->service->has_old_unit && writing->service->n_cluster > 0)
-                (void)buffer_printf(to, APP_ENDPOINT "%s\n", is_direct ? "dnsrr" : "vip");
+                (void)buffer_printf(to, APP_ENDPOINT "%s\n", app_wants_own_addresses(model) ? "dnsrr" : "vip");
 }
 
 /* The line changes a unit whenever that of the other service changes, so that both are replaced. */

@@ -125,7 +125,7 @@ void app_describe_new_instances(const App *app, const AppPlan *plan);
 
 /* These also hold for a plan that changes nothing. */
 void app_describe_globals(const App *app, const AppPlan *plan);
-void app_describe_old_placement(const AppDraft *draft);
+void app_describe_waiting_keys(const AppDraft *draft);
 
 /* ---- copies.c ---- */
 

@@ -1,4 +1,4 @@
-/* The remarks of a plan on global services, and on keys for placement that do not count yet. */
+/* The remarks of a plan on global services, and on keys that 0.3.0 ignored and that do not count yet. */
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
@@ -30,14 +30,19 @@ void app_describe_globals(const App *app, const AppPlan *plan) {
         }
 }
 
-void app_describe_old_placement(const AppDraft *draft) {
+void app_describe_waiting_keys(const AppDraft *draft) {
         version_foreach (draft->version, service) {
-                const char *key =
-                        app_placement_key(json_object_get(json_object_get(draft->work, service->name), "model"));
+                const json_t *model = json_object_get(json_object_get(draft->work, service->name), "model");
+                const char *key = app_placement_key(model);
 
                 if (key && service->has_old_placement)
                         printf("%s runs as an earlier release has placed it. Its \"%s\" counts from its next change, "
                                "such as a new label.\n",
                                service->name, key);
+                if (service->has_old_unit && service->n_cluster > 0 && app_wants_own_addresses(model))
+                        printf("%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
+                               "counts "
+                               "from its next change, or after \"faering deploy --recreate --only %s\".\n",
+                               service->name, service->name);
         }
 }

@@ -382,7 +382,7 @@ static int run(Deploy *deploy) {
         if (app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
         deploy_only_describe(&deploy->only);
-        app_describe_old_placement(&deploy->project.draft);
+        app_describe_waiting_keys(&deploy->project.draft);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (deploy->plan.has_changes)
