@@ -136,8 +136,8 @@ def test_status_names_another_container_that_writes_to_a_volume(three: Machines)
 @pytest.mark.full
 def test_status_names_a_container_of_dockerd(three: Machines, tmp_path: Path) -> None:
     """dockerd listens at the machine's usual socket, and has the same path in a file system of its own."""
-    data = tmp_path / "data"
-    dockerd = Dockerd(tmp_path)
+    data = "/srv/data"  # a path below /tmp would be no volume
+    dockerd = Dockerd(tmp_path, host="mount -t tmpfs tmpfs /srv")
     three.sh("m1", "rm -f /run/docker.sock")
     dockerd.options = ("--host", f"unix:///proc/{three.status()['m1']['pid']}/root/run/docker.sock")
     with dockerd, Application(three, "old", {"db": service(volumes=[f"{data}:/data"], **{"x-faering": {"machines": ["m1"]}})}) as app:
