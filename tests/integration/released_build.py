@@ -1,9 +1,13 @@
-"""The fixture `released`: all of release 0.2.0, built from git's history."""
+"""Earlier releases, built from git's history: the fixture `released` for 0.2.0, and local machines of 0.3.0."""
 import fcntl
+import os
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
+from fleets import wait_for
+from machines import Machines
 from stores import BUILD, ROOT
 
 RELEASE = "1e49889"
@@ -20,6 +24,35 @@ def build_release(commit: str) -> Path:
                            cwd=source, check=True)
         subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
     return source / "b"
+
+
+def replace_programs(folder: Path, build: Path) -> None:
+    for program in (path for path in (build / "src").rglob("faering*") if path.is_file() and os.access(path, os.X_OK)):
+        for place in folder.glob(f"usr/**/{program.name}"):
+            if place.is_file() and not place.is_symlink():
+                place.unlink()
+                shutil.copy(program, place)
+
+
+def older_programs(folder: Path) -> Path:
+    """For `Machines(folder, programs=…)`: those of 0.3.0."""
+    with Machines(folder, 1) as one:
+        for name in ("programs", "newer"):
+            shutil.copytree(one.directory / "programs", folder / name, symlinks=True)
+    replace_programs(folder / "programs", build_release("2f994627"))
+    return folder / "programs"
+
+
+def upgrade_programs(machines: Machines) -> None:
+    """Machines with older_programs() get those of this build. The daemons are killed, since a stop would end the units."""
+    newer = machines.directory.with_name("newer")
+    for name, machine in machines.status().items():
+        for program in (path for path in newer.glob("usr/**/faering*") if path.is_file() and not path.is_symlink()):
+            place = Path(f"/proc/{machine['pid']}/root") / program.relative_to(newer)
+            place.unlink()
+            shutil.copy(program, place)
+        machines.sh(name, "kill -KILL $(pidof faering-containers faering-fleet)")
+        wait_for("they answer again", lambda name=name: machines.run(name, "sh", "-c", "docker ps && faering fleet list-units").returncode == 0)
 
 
 @pytest.fixture(scope="module", name="released")

@@ -6,20 +6,13 @@ import pytest
 from applications import Application, prepare, service
 from fleets import BUILD, wait_for
 from machines import Machines
-from released_build import build_release
+from released_build import older_programs
 
 pytestmark = [pytest.mark.full, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")]
 
 
 def test_no_filter_is_ignored_and_no_line_comes_twice(tmp_path):
-    old, programs = build_release("2f994627"), tmp_path / "programs"
-    with Machines(tmp_path, 1) as one:
-        shutil.copytree(one.directory / "programs", programs, symlinks=True)
-    for program in (path for path in (old / "src").rglob("faering*") if path.is_file() and os.access(path, os.X_OK)):
-        for place in programs.rglob(program.name):
-            if place.is_file() and not place.is_symlink():
-                place.unlink()
-                shutil.copy(program, place)
+    programs = older_programs(tmp_path)
     for name in ("cli/faering", "fleet/faering-fleet"):
         shutil.copy(BUILD / "src" / name, programs / "usr")
 
