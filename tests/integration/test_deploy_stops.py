@@ -175,11 +175,11 @@ def test_the_waiter_is_small_and_passes_signals_on(one: Machines) -> None:
 
 
 def test_a_unit_keeps_its_programs_when_others_are_installed(one: Machines) -> None:
-    programs = "/usr/bin/faering $(ls /usr/libexec/faering/faering-waiter /usr/sbin/faering-waiter 2>/dev/null)"
     with Application(one, "shop", {"db": service(OBEYS, **STEERED)}) as app:
         app.deploy()
         before = client(one, "shop.db.1")
-        one.sh("m1", f"cp /usr/bin/faering /root/docker; for program in {programs}; do mount --bind /bin/false $program; done")
+        programs = one.sh("m1", f"echo $(command -v faering) $(readlink /proc/{before}/exe)").strip()
+        one.sh("m1", f"cp $(command -v faering) /root/docker; for program in {programs}; do mount --bind /bin/false $program; done")
         try:
             one.sh("m1", "/root/docker stop shop.db.1")
             wait_for("the unit has noted it", lambda: one.run("m1", "test", "-e", "/run/faering/files/shop-db@1.service/.stopped").returncode == 0)
