@@ -176,6 +176,9 @@ def test_members_of_a_database_stay_apart(three):
         turns = [words for words in lines if words[1:] in (["replacing"], ["healthy"])]
         assert turns == [[name, what] for name in names[:3] for what in ("replacing", "healthy")]
 
+        app.deploy("--only", "db1", "--recreate", "--no-copy")
+        assert three.sh("m1", "faering fleet cat pg-db1@1.service").count("Conflicts=") == 3
+
         lost = next(name for name in names[:3] if app.home(name) == "m3")
         done = three.run("m1", "faering", "volume", "move", f"pg_{lost}", "m1", "--yes")
         assert done.returncode == 1 and "conflicts" in done.stderr, done.stdout + done.stderr

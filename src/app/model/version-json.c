@@ -254,7 +254,10 @@ json_t *version_write(const Version *version) {
 int version_copy_service(Version *to, const Service *service) {
         json_auto_t *record = service_write(service), *notes = write_notes(service);
 
-        return record && notes ? read_service(to, service->name, record, notes) : -ENOMEM;
+        if (!record || !notes || read_service(to, service->name, record, notes) < 0)
+                return -ENOMEM;
+        return string_list_add_all(&version_service(to, service->name)->apart,
+                                   &service->apart); /* a draft's is not stored */
 }
 
 bool service_equals(const Service *a, const Service *b) {
