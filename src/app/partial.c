@@ -60,12 +60,17 @@ static bool loses_company(const Version *version, const Service *one, const Serv
         return false;
 }
 
+/* It has the host's network or none, so it fits beside services of both kinds. */
+static bool is_global_alone(const Service *service) {
+        return service->is_global && service->n_cluster == 0;
+}
+
 static int check_pair(const Mix *mix, const Service *named, const Service *kept, Error *error) {
         _cleanup_free_ char *container = str_printf("container:%s:%s", mix->current->name, named->name);
 
         if (!container)
                 return -ENOMEM;
-        if (named->is_spread != kept->is_spread)
+        if (named->is_spread != kept->is_spread && !is_global_alone(named) && !is_global_alone(kept))
                 return error_set(error, -EINVAL,
                                  "all services change between bridges and the cluster network" DEPLOY_ALL);
         if (loses_company(mix->drafted, named, kept, "") || loses_company(mix->current, kept, named, container))
