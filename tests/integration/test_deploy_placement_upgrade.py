@@ -59,7 +59,7 @@ def test_a_service_becomes_global_with_its_next_change(tmp_path):
         assert "3 services, unchanged" in said and said.count("counts from its next change") == 3 and app.starts() == starts
         app.services["web"]["labels"] = ["a=b"]
         assert app.deploy().count("counts from its next change") == 2 and count(two, "agent") == 1
-        app.services["agent"]["labels"] = ["a=b"]
+        app.deploy("--only", "agent", "--recreate")
         assert app.deploy().count("counts from its next change") == 1 and count(two, "agent") == 2
         assert app.app("exec", "agent", "--machine", home, "--", "cat", "/positions/mark") == "kept\n"
         assert not json.loads(two.run("m1", "faering", "status", "--json").stdout)["problems"]

@@ -37,7 +37,7 @@ void app_describe_old_placement(const AppDraft *draft) {
 
                 if (key && service->has_old_placement)
                         printf("%s runs as an earlier release has placed it. Its \"%s\" counts from its next change, "
-                               "such as a new label.\n",
+                               "such as --recreate.\n",
                                service->name, key);
         }
 }
