@@ -37,7 +37,7 @@ void app_describe_waiting_keys(const AppDraft *draft) {
 
                 if (key && service->has_old_placement)
                         printf("%s runs as an earlier release has placed it. Its \"%s\" counts from its next change, "
-                               "such as a new label.\n",
+                               "such as --recreate.\n",
                                service->name, key);
                 if (service->has_old_unit && service->n_cluster > 0 && app_wants_own_addresses(model))
                         printf("%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
