@@ -91,6 +91,11 @@ static bool has_lost_client(const AgentUnit *unit) {
         return has_given_up(unit) && str_equals(unit->state.result, "signal");
 }
 
+/* Its start is held back for long, and so does not replace a container that the text before has left running. */
+static bool is_held(const AgentUnit *unit) {
+        return unit->hold.skipped || (unit->hold.progress && !str_equals(unit->hold.progress, PROGRESS_NETWORK));
+}
+
 static bool rests(const AgentUnit *unit) {
         return !unit || !unit->loaded || (!unit->start_asked && has_no_process(unit)) || has_given_up(unit);
 }
@@ -251,7 +256,8 @@ static bool is_in_doubt(Agent *agent, const Stay *stay, bool *ret_is_over) {
                 *ret_is_over = !is_loaded && !registry_unit(agent->registry, stay->unit);
         if (stay->has_failed)
                 return true;
-        return !stay->is_known && rests(unit) && (stay->must_end || stay->has_left || !is_loaded || has_given_up(unit));
+        return !stay->is_known && rests(unit) &&
+               (stay->must_end || stay->has_left || !is_loaded || has_given_up(unit) || is_held(unit));
 }
 
 void agent_tend_stays(Agent *agent) {

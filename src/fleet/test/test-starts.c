@@ -237,6 +237,18 @@ static void test_a_container_is_stopped_once_its_unit_has_failed(void **state) {
         assert_false(stage->has_leftover);
 }
 
+/* As after a rollback while the engine was away, which has left the container of the bad version. */
+static void test_a_container_is_stopped_while_its_unit_waits_for_another(void **state) {
+        Stage *stage = *state;
+
+        pass(stage, 1);
+        stage->has_leftover = true;
+        start(stage, "[Service]\nExecStart=/bin/true\n[X-Fleet]\nNeeds=b.service" APPLICATION_UNIT_MARK "shop\n");
+        pass(stage, 5);
+        assert_int_equal(fake_supervisor_count(stage->supervisor, FAKE_START), 0);
+        assert_false(stage->has_leftover);
+}
+
 /* No engine runs here, so the placement stays. */
 static void test_a_text_is_not_loaded_on_a_machine_that_it_forbids(void **state) {
         static const char *const lines[] = {"MachineID=m2", "MachineMetadata=disk=ssd", "MachineName=other",
@@ -267,6 +279,8 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_a_oneshot_may_work_for_longer, stage_begin, stage_end),
                 cmocka_unit_test_setup_teardown(test_a_container_is_stopped_once_its_unit_has_failed, stage_begin,
                                                 stage_end),
+                cmocka_unit_test_setup_teardown(test_a_container_is_stopped_while_its_unit_waits_for_another,
+                                                stage_begin, stage_end),
                 cmocka_unit_test_setup_teardown(test_a_text_is_not_loaded_on_a_machine_that_it_forbids, stage_begin,
                                                 stage_end),
         };
