@@ -69,7 +69,7 @@ def describe_start():
 def describe_host():
     name = socket.gethostname()
     return {"name": name, "variable": os.environ.get("HOSTNAME"), "file": read("/etc/hostname"), "full": socket.getfqdn(),
-            "domain": read("/proc/sys/kernel/domainname"), "addresses": addresses_of(name)}
+            "domain": read("/proc/sys/kernel/domainname"), "addresses": addresses_of(name), "short": addresses_of(name.partition(".")[0])}
 
 
 def answer(connection, start):

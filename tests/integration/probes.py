@@ -37,7 +37,9 @@ def pack_probe(archive):
     library = Path(sysconfig.get_path("stdlib"))
     needed = [*library.glob("*.py"), *(library / name for name in ("collections", "encodings", "importlib", "json", "re", "urllib")),
               *library.glob("lib-dynload/resource.*")]
-    return pack(archive, PYTHON, more={"/probe.py": Path(__file__).with_name("probe.py"), **{str(path): path for path in needed}})
+    archive.with_name("host.conf").write_text("multi on\n")  # the order of a name's lines in /etc/hosts is by chance
+    own = {"/probe.py": Path(__file__).with_name("probe.py"), "/etc/host.conf": archive.with_name("host.conf")}
+    return pack(archive, PYTHON, more={**own, **{str(path): path for path in needed}})
 
 
 def generate(seed):
@@ -47,7 +49,8 @@ def generate(seed):
     for name in ("web", "db", "task-queue", "Cache")[:draw.randint(3, 4)]:
         networks = draw.sample(["default", "front", "back"], draw.choice([1, 1, 2]))
         replicas = draw.choice([1, 1, 1, 2])
-        choices = {"hostname": f"{name}-box", "domainname": "example.test", "init": True, "stop_signal": "SIGQUIT", "extra_hosts": ["extra.test:192.0.2.7"],
+        choices = {"hostname": f"{name}-box{'.home.test' * (seed % 2)}", "domainname": "example.test", "init": True, "stop_signal": "SIGQUIT",
+                   "extra_hosts": ["extra.test:192.0.2.7"],
                    "working_dir": "/usr", "shm_size": "8m", "cap_drop": ["NET_RAW"], "container_name": f"my-{name}-{seed}" if replicas == 1 else None,
                    "logging": draw.choice([{"driver": "none"}, {"driver": "local"}, {"driver": "json-file", "options": {"max-size": "1m"}}])}
         services[name] = {**COMMON, "environment": {"SERVICE": name},
@@ -85,8 +88,9 @@ class Compose:
         self.stock("compose", "restart", "--no-deps", service)
 
     def logs(self, service):
-        done = self.stock.run("compose", "logs", "--no-log-prefix", service)
-        return (done.stdout + done.stderr).replace("\x1b[2K", "")  # it clears each line, also without a terminal
+        """Not `docker compose logs`, which can put a line of one stream into a long line of the other."""
+        done = self.stock.run("logs", self.container(service, 1))
+        return done.stdout + done.stderr
 
 
 class Faering:
@@ -160,6 +164,7 @@ class Survey:
         self.add(instance, seen["start"])
         self.add(instance, {"host name": re.sub("^[0-9a-f]{12}$", "like an ID", name), "host name everywhere": host["variable"] == host["file"] == name,
                             "full host name": host["full"].replace(name, "HOST"), "domain": host["domain"], "addresses of itself": len(host["addresses"]),
+                            "short host name leads to itself": host["short"] == host["addresses"],
                             "found by its host name": self.side.docker(*instance, "inspect", name).returncode == 0,
                             "found by container_name" if "container_name" in self.services[instance[0]] else "found by Compose's name":
                             self.side.docker(*instance, "exec", given, "sh", "-c", "true").returncode == 0})

@@ -127,18 +127,30 @@ const Container *container_network_owner(const Container *container) {
                        : container;
 }
 
+static int list_more_addresses(const Container *container, StringList *addresses) {
+        for (const Endpoint *one = container->endpoints; one < container->endpoints + container->n_endpoints; one++) {
+                if (*one->address && !str_equals(one->address, container_address(container)) &&
+                    string_list_add(addresses, one->address) < 0)
+                        return -ENOMEM;
+                if (*one->address6 && string_list_add(addresses, one->address6) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int write_host_files(Container *container, const StringList *links, Error *error) {
         const ContainerSpec *spec = &container->spec;
         const ContainerNetwork *network = container->n_endpoints > 0
                                                   ? endpoint_network(container, &container->endpoints[0])
                                                   : container->engine->network;
-        _cleanup_string_list_ StringList server = {0}, options = {0};
+        _cleanup_string_list_ StringList server = {0}, options = {0}, addresses = {0};
         _cleanup_buffer_ Buffer resolv = BUFFER_INIT, servers = BUFFER_INIT, hosts = BUFFER_INIT;
         HostFiles files = {
                 .directory = container->directory,
                 .host_name = spec->host_name,
                 .domain = spec->domain,
                 .address = network && container_address(container)[0] ? container_address(container) : NULL,
+                .more_addresses = &addresses,
                 .gateway = network ? container_network_gateway(network) : NULL,
                 .extra_hosts = &spec->extra_hosts,
                 .links = links,
@@ -148,6 +160,8 @@ static int write_host_files(Container *container, const StringList *links, Error
                 .drop_loopback = spec->network != NETWORK_HOST,
         };
 
+        if (container->n_endpoints > 0 && list_more_addresses(container, &addresses) < 0)
+                return -ENOMEM;
         (void)file_read("/etc/resolv.conf", RESOLV_MAX, &resolv, NULL); /* a host without one is no reason not to run */
         if (container->resolver &&
             (string_list_add(&server, RESOLVER_ADDRESS) < 0 ||

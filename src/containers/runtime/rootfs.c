@@ -167,6 +167,16 @@ static void format_entries(const HostFiles *files, const StringList *entries, Bu
         }
 }
 
+/* As in Docker, a name with dots is followed by its first part. */
+static void format_own_entry(const HostFiles *files, const char *address, Buffer *buffer) {
+        (void)buffer_printf(buffer, "%s\t%s", address, files->host_name);
+        if (files->domain)
+                (void)buffer_printf(buffer, ".%s", files->domain);
+        if (files->domain || strchr(files->host_name, '.'))
+                (void)buffer_printf(buffer, " %.*s", (int)strcspn(files->host_name, "."), files->host_name);
+        (void)buffer_append_byte(buffer, '\n');
+}
+
 int hosts_format(const HostFiles *files, Buffer *buffer) {
         if (files->host_hosts.length > 0) {
                 (void)buffer_append(buffer, files->host_hosts.data, files->host_hosts.length);
@@ -179,11 +189,9 @@ int hosts_format(const HostFiles *files, Buffer *buffer) {
                 "fe00::0\tip6-localnet\nff00::0\tip6-mcastprefix\nff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
         format_entries(files, files->extra_hosts, buffer);
         format_entries(files, files->links, buffer);
-        if (files->domain)
-                (void)buffer_printf(buffer, "%s\t%s.%s %s\n", files->address ?: "127.0.1.1", files->host_name,
-                                    files->domain, files->host_name);
-        else
-                (void)buffer_printf(buffer, "%s\t%s\n", files->address ?: "127.0.1.1", files->host_name);
+        format_own_entry(files, files->address ?: "127.0.1.1", buffer);
+        for (size_t i = 0; files->more_addresses && i < files->more_addresses->length; i++)
+                format_own_entry(files, files->more_addresses->items[i], buffer);
         return buffer_failed(buffer);
 }
 

@@ -28,6 +28,7 @@ typedef struct HostFiles {
         const char *directory;          /* hosts, hostname and resolv.conf are written here */
         const char *host_name, *domain; /* domain may be NULL */
         const char *address;            /* NULL: none of its own */
+        const StringList *more_addresses; /* those in its other networks, and of IPv6; may be NULL */
         const char *gateway;            /* what "host-gateway" stands for; may be NULL */
         const StringList *extra_hosts;  /* "name:address" */
         const StringList *links;        /* "alias name:address"; may be NULL */

@@ -30,6 +30,15 @@ static void test_hosts_names_the_container_and_what_is_added(void **state) {
                 "fe80::1\tsix\n172.17.0.2\tbox.example box\n");
 }
 
+static void test_hosts_has_each_address_and_the_first_part_of_a_name(void **state) {
+        const HostFiles files = {.host_name = "mail.example", .address = "172.17.0.2", .more_addresses = &dns, .extra_hosts = &none};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(hosts_format(&files, &text), 0);
+        assert_true(str_ends_with(buffer_string(&text), "\n172.17.0.2\tmail.example mail\n10.0.0.53\tmail.example mail\n"));
+}
+
 static void test_name_servers_on_the_host_s_loopback_are_left_out(void **state) {
         HostFiles files = {.dns = &none,
                            .dns_search = &none,
@@ -64,6 +73,7 @@ static void test_own_name_servers_take_the_place_of_the_host_s(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_hosts_names_the_container_and_what_is_added),
+                cmocka_unit_test(test_hosts_has_each_address_and_the_first_part_of_a_name),
                 cmocka_unit_test(test_name_servers_on_the_host_s_loopback_are_left_out),
                 cmocka_unit_test(test_own_name_servers_take_the_place_of_the_host_s),
         };
