@@ -59,6 +59,11 @@ static int forget_versions(App *app) {
         return app_write_head(app) != 0 ? CLI_FAILED : app_prune(app);
 }
 
+/* The cluster does not know the volumes of a global service. */
+static bool has_data_on_each_machine(const Service *service) {
+        return service->is_global && service->data.keys.length > 0;
+}
+
 /* `facts` are whole lines on its volumes. */
 static int ask_and_remove(App *app, const char *facts, bool yes) {
         AppChange change = {.request = {.verb = CHANGE_REMOVE, .version = application_latest(&app->state)}, .yes = yes};
@@ -68,6 +73,10 @@ static int ask_and_remove(App *app, const char *facts, bool yes) {
                 printf("This stops all services of %s, and forgets its versions and secrets.%s\n", app->name,
                        *facts ? "" : " Its volumes stay.");
         printf("%s", facts);
+        version_foreach (change.request.version, service)
+                if (has_data_on_each_machine(service))
+                        printf("The data of %s stays on each machine, where \"docker volume rm\" deletes a volume.\n",
+                               service->name);
         if (cli_ask(*facts ? "Remove it with that data?" : "Remove it?", yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         app_warn_if_away(app);
@@ -79,12 +88,15 @@ static int ask_and_remove(App *app, const char *facts, bool yes) {
 
 int app_remove(App *app, bool yes) {
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+        const char *none = "It had no volumes.";
 
+        version_foreach (application_latest(&app->state), service)
+                if (has_data_on_each_machine(service))
+                        none = "It had no other volumes.";
         if (describe_volumes(app, &volumes) != 0 || ask_and_remove(app, "", yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed. %s\n%s", app->name,
-               buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:"
-                                           : "It had no volumes.",
+               buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:" : none,
                buffer_string(&volumes) ?: "");
         return CLI_OK;
 }
