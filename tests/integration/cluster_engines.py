@@ -114,6 +114,7 @@ class Member:
     networks: list[str]
     names: list[str] = field(default_factory=list)
     internal: bool = False
+    calls_as: str = ""
 
     @property
     def machine(self) -> int:
@@ -165,7 +166,7 @@ class Lab:
     def document(self, n: int) -> dict:
         def member(name: str, one: Member) -> dict:
             own = {"unit": f"{name}.service", "names": one.names, "internal": one.internal}
-            return {"address": one.address, "networks": one.networks, **(own if one.machine == n else {})}
+            return {"address": one.address, "networks": one.networks, "callsAs": one.calls_as, **(own if one.machine == n else {})}
 
         peers = [{"name": f"m{p}", "key": key, "address": self.addresses[p], "blocks": [f"10.210.{p}.0/24"]} for p, key in self.keys.items() if p != n]
         services = [{"address": f"10.210.{128 + number // 256}.{number % 256}", "name": name.split(".")[0], "network": name.split(".")[1],
