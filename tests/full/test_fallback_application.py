@@ -50,7 +50,7 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     host.ok("docker", "build", "-t", "tools", "/srv/tools")
     write_project(host, "first")
     host.sh(DEPLOY)
-    before = starts(host)
+    before, name = starts(host), host.ok("docker", "exec", "shop.db.1", "hostname")
 
     upgrade(host)
     wait_running(host)
@@ -60,6 +60,7 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     write_project(host, "third", deploy={"update_config": {"order": "start-first"}})
     assert "additional instance" in host.sh(f"rm /srv/shop/pages/prices; {DEPLOY} --delete-files")
     host.ok("faering", "app", "restart", "shop", "db")
+    assert host.ok("docker", "exec", "shop.db.1", "hostname") == name and "faering-waiter" in host.sh("ls -l /proc/[0-9]*/exe 2>/dev/null || true")
     assert host.sh("ls /var/lib/faering/containers/kept-logs")
     host.ok("docker", "run", "--name", "chatty", "--log-opt", "max-size=10k", "--log-opt", "max-file=2", "tools", "seq", "2000")
     host.write("/root/notes.service", "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/notes\n")
@@ -80,6 +81,7 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     host.ok("faering", "app", "rollback", "shop", "--yes")
     assert host.ok("docker", "exec", "shop.web.1", "sh", "-c", "echo $EDITION") == "third\n"
     assert host.ok("docker", "exec", "shop.db.1", "ls", "/pages") == "index\n"
+    host.ok("docker", "exec", "shop.db.1", "wget", "-qO", "/dev/null", "http://web/true")  # through rules that have had the new maps
     lines = [int(line) for line in host.ok("docker", "logs", "chatty").split()]
     assert lines == list(range(lines[0], 2001)) and lines[0] > 1
     assert "shop-web@1" in host.ok("faering", "app", "logs", "shop")
