@@ -30,6 +30,8 @@ bool rollout_restarts(const RolloutRequest *request, const Service *service, con
 
         if (instance->desired != UNIT_LAUNCHED || instance_is_away(instance))
                 return false;
+        if (str_equals(instance->state.sub, SUB_CONTAINER)) /* its unit is over, and nothing else would start it */
+                return true;
         if (verdict.reason == REASON_INTERRUPTED || has_ended_amiss(request, service, &verdict) ||
             (verdict.is_launched && verdict.reason > REASON_RESTARTING && verdict.reason != REASON_UNPLACEABLE))
                 return true;
