@@ -35,6 +35,7 @@ NO_CLUSTER = 'This machine belongs to no cluster: .* "faering context add" manag
 NO_FLEET = "Is faering-fleet running? --endpoint selects another address"  # which 0.3.0 also asked without a cluster
 # The lines that 0.3.0 did not print.
 ADDED_LINES = [
+    r"^Endpoint=vip\n",
     r"^[\w, -]+ will have a gap: .*\n",
     r"^The cluster would have no majority: .*\n",
     r"^\nWith a third machine that is not a worker, .*\n",

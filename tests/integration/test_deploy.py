@@ -348,7 +348,8 @@ def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three:
         one["Networks"] = {name: endpoint["Aliases"] for name, endpoint in one["NetworkSettings"]["Networks"].items()}
     ours, theirs = (comparable({key: one[key] for key in ("Name", "Config", "HostConfig", "Mounts", "Networks")}, {one["Id"][:12]: "ID"}) for one in both)
     assert {line.split(":")[0] for line in differences(ours, theirs)} - {".HostConfig.Binds"} == {
-        ".Name", ".Config.Image", ".Config.Labels.faering.application", ".Config.Labels.faering.settings", ".Mounts./pages.Source"}
+        ".Name", ".Config.Image", ".Config.Hostname", ".Config.Labels.faering.application", ".Config.Labels.faering.host-name",
+        ".Config.Labels.faering.settings", ".Mounts./pages.Source"}
 
 
 def test_only_voters_and_full_clients_reach_an_engine(three: Machines) -> None:
