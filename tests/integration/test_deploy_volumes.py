@@ -251,8 +251,12 @@ def test_a_volume_stays_while_its_home_is_away(pair: Machines) -> None:
     with Application(pair, "away", {"db": service(volumes=["rows:/rows"], **{"x-faering": {"machines": "m2"}})}, volumes={"rows": {}}) as app:
         app.deploy()
     assert pair.init("m2", "POST", "units/faering-fleet.service/stop")[0] == 200
-    wait_for("it is away", lambda: volumes(pair)["away_rows"] == "away")
-    assert "which is away" in refusal(pair.run("m1", "faering", "volume", "remove", "--yes", "away_rows"))
+    try:
+        wait_for("it is away", lambda: volumes(pair)["away_rows"] == "away")
+        assert "which is away" in refusal(pair.run("m1", "faering", "volume", "remove", "--yes", "away_rows"))
+    finally:
+        pair.init("m2", "POST", "units/faering-fleet.service/start")
+    wait_for("it is back", lambda: volumes(pair)["away_rows"] != "away")
 
 
 @pytest.mark.variant
