@@ -510,8 +510,16 @@ void programs_begin(World *world) {
         programs->worked = json_object();
         programs->first_home = NOBODY;
         for (size_t i = 0; i < world->plan.machines; i++) {
-                programs->hosts[i] = (Host){.base = {list_disks, read_clock, read_wall, remember, engine_is_up, look,
-                                                     cancel_look, list_services, end_service, cancel_services},
+                programs->hosts[i] = (Host){.base = {.disks = list_disks,
+                                                     .now = read_clock,
+                                                     .wall = read_wall,
+                                                     .remember = remember,
+                                                     .engine_is_up = engine_is_up,
+                                                     .look = look,
+                                                     .cancel = cancel_look,
+                                                     .list_services = list_services,
+                                                     .end_service = end_service,
+                                                     .cancel_services = cancel_services},
                                             .machine = &world->machines[i]};
                 container_engine_init(&programs->hosts[i].engine, &world->machines[i]);
         }
