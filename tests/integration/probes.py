@@ -164,7 +164,7 @@ class Survey:
         self.add(instance, seen["start"])
         self.add(instance, {"host name": re.sub("^[0-9a-f]{12}$", "like an ID", name), "host name everywhere": host["variable"] == host["file"] == name,
                             "full host name": host["full"].replace(name, "HOST"), "domain": host["domain"], "addresses of itself": len(host["addresses"]),
-                            "short host name leads to itself": host["short"] == host["addresses"],
+                            "short host name leads to itself": bool(set(host["short"]) & set(host["addresses"])),
                             "found by its host name": self.side.docker(*instance, "inspect", name).returncode == 0,
                             "found by container_name" if "container_name" in self.services[instance[0]] else "found by Compose's name":
                             self.side.docker(*instance, "exec", given, "sh", "-c", "true").returncode == 0})

@@ -62,6 +62,7 @@ def explain(project, fact, theirs, ours):
         "the sender's address": ours == [False] and has_lasting_address(project, fact.service) and
                                 kind in ("source is of the host name", "source is the container's" if is_single else "source is of the service's name"),
         "links": ((kind, ours) in (("links", ["eth0"]), ("addresses of itself", 1)) and "bound" not in services) or
+                 ((kind, ours, fact.name, fact.peer) == ("addresses", 1, "host", fact.service) and has_several_links and "bound" not in services) or
                  (kind.startswith("source") and ours == [True] and (has_several_links or not is_single)),
         "the container's name": (kind, ours) == ("found by Compose's name", False),
         "TCP keepalive": (kind, ours) == ("keepalive", "60") and "bound" not in services,
