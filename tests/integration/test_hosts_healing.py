@@ -84,6 +84,7 @@ def test_machine_with_a_nearly_full_disk_takes_no_new_units_until_it_has_room(ho
     assert f"the disk of {STORE_DISK}/log is nearly full" in wait_until("the cluster knows", why)
     assert why() in full.journal("faering-fleet")
     full.ok(*FLEET, "start", "--no-block", unit(full, "new", "ExecStart=/bin/sleep 1000"))
+    wait_until("the other machine has heard of it", lambda: other.ok(*FLEET, "list-unit-files", "--fields", "unit,dstate").count("launched") == 2)
     explained = other.ok(*FLEET, "explain", "new")
     assert "1 with a nearly full disk" in explained and why() in explained
     leave_free(56)  # above the reserve of 50 MiB, but not by enough
