@@ -256,7 +256,7 @@ static void write_identity(Draft *draft, const Member *member) {
         json_field_string(json, "application", text->owner);
         json_field_string(json, "container", app_container_name(text->owner, service.text, number).text);
         if (text->global) { /* its instances share their number, and so have no name of their own */
-                const char *machine = member->own ? draft->machine : member->instance->machine;
+                const char *machine = member->instance ? member->instance->machine : draft->machine;
 
                 json_field_string(json, "hostName", instance_host_of_global(unit->name, machine).text);
                 return;
