@@ -398,7 +398,7 @@ static char *finish_after(const char *first, const char *second, const char *bun
         assert_int_equal(string_list_add(&lacking, lacks), 0);
         job = version_service(old.version, "job");
         job->has_old_unit = is_old;
-        if (is_old) { /* the text that 0.3.0 wrote */
+        if (is_old && job->n_cluster > 0) { /* the text that 0.3.0 wrote */
                 char *line = strstr(job->unit, ENDPOINT);
 
                 memmove(line, line + strlen(ENDPOINT), strlen(line + strlen(ENDPOINT)) + 1);
