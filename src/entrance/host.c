@@ -14,6 +14,18 @@ bool entrance_host_is_valid(const char *host) {
         return true;
 }
 
+bool entrance_host_is_wildcard(const char *host) {
+        return str_starts_with(host, "*.") && entrance_host_is_valid(host + strlen("*."));
+}
+
+uint16_t entrance_host_port(const char *host) {
+        uint64_t port = 0;
+
+        if (host[0] != ':' || host[1] == '0' || str_parse_u64(slice_from(host + 1), UINT16_MAX, &port) < 0)
+                return 0;
+        return (uint16_t)port;
+}
+
 bool entrance_host_is_public(const char *host) {
         /* Those that are reserved for special use, and those that are common in private networks and not delegated. */
         static const char reserved[] = "alt arpa corp example example.com example.net example.org home internal "

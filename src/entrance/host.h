@@ -11,6 +11,12 @@ enum { ENTRANCE_HOST_MAX = 253 };
 /* Whether it consists of labels of lower-case letters, digits and -. Such a text is one word in any file. */
 bool entrance_host_is_valid(const char *host);
 
+/* *.example.org stands for each name with one more label than example.org. */
+bool entrance_host_is_wildcard(const char *host);
+
+/* A route of a TCP port has a host such as ":2222". Returns that port, or 0 for any other text. */
+uint16_t entrance_host_port(const char *host);
+
 /* Whether a public CA could issue for it: it is not an address, a single label, or in a reserved domain. */
 bool entrance_host_is_public(const char *host);
 

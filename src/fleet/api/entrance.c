@@ -161,7 +161,7 @@ void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, con
                 serve_change(api, request, &(SealedWork){.run = run_add});
         else if (method != HTTP_METHOD_DELETE)
                 fleet_fail(request, 405, "only POST and DELETE supported against this resource");
-        else if (!entrance_host_is_valid(path + (str_starts_with(path, "*.") ? 2 : 0)))
+        else if (!entrance_host_is_valid(path) && !entrance_host_is_wildcard(path))
                 fleet_fail(request, 400, "a certificate is called by its first name; see \"faering entrance show\"");
         else
                 serve_change(api, request, &(SealedWork){.run = run_remove, .words = {path}});
