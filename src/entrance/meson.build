@@ -1,5 +1,7 @@
 entrance_sources = files(
   'acme-failure.c',
+  'haproxy-backend.c',
+  'haproxy-frontend.c',
   'haproxy.c',
   'host.c',
   'plan.c',

@@ -1,0 +1,27 @@
+#pragma once
+/* What haproxy.c, haproxy-frontend.c and haproxy-backend.c share. A failed Buffer is noticed when it becomes a file. */
+#include "base/buffer.h"
+#include "base/json.h"
+#include "entrance/haproxy.h"
+
+#define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
+
+typedef struct Writer {
+        const HaproxySite *site;
+        const json_t *settings;
+        json_t *files;
+        json_t *hosts;  /* those that are served → true if requests are routed by their paths */
+        json_t *chains; /* the text of a certificate → the number of its file */
+        Buffer main, backends, host_map, path_map, certificates, proxies;
+} Writer;
+
+/* The expression for the visitor's address. */
+const char *haproxy_visitor(const Writer *writer);
+
+/* These append to `main`. The first writes all that comes before the frontend. */
+void haproxy_write_general(Writer *writer);
+void haproxy_write_frontend(Writer *writer, const char *thumbprint);
+
+/* These append to `backends`. -ENOMEM. */
+void haproxy_write_users(Writer *writer, const char *host);
+int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);
