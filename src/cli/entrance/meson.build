@@ -1,4 +1,5 @@
 cli_sources += files(
+  'certificates.c',
   'change.c',
   'show.c',
   'terms.c',
