@@ -79,12 +79,17 @@ EntranceChoice entrance_choose(const json_t *state, const char *host, int64_t no
 
 /* ---- orders ---- */
 
-static bool is_ordered(const json_t *state, const char *host, int64_t now) {
+static bool is_wanted(const json_t *state, const char *host, int64_t now) {
         const char *server = json_text(acme_of(state), "server");
 
         if (!*server || str_equals(server, ENTRANCE_ACME_NONE) || is_valid(find_own(state, host, now), now))
                 return false;
         return !strstr(server, ".letsencrypt.org/") || entrance_host_is_public(host);
+}
+
+/* CAs issue wildcards only after a challenge by DNS. */
+static bool is_ordered(const json_t *state, const char *host, int64_t now) {
+        return is_wanted(state, host, now) && !entrance_host_is_wildcard(host);
 }
 
 /* A failure counts only while the setting is the same. */
@@ -166,14 +171,15 @@ static bool is_due(EntrancePlan *plan, int64_t when, int64_t now) {
         return when <= now;
 }
 
-/* An object with a member for each host. */
+/* An object with a member for each host. A TCP port has no certificate. */
 static json_t *list_hosts(const json_t *routes) {
         json_auto_t *hosts = json_object();
         const json_t *route;
         size_t i;
 
         json_array_foreach (routes, i, route)
-                if (json_object_set_new(hosts, json_text(route, "host"), json_null()) < 0)
+                if (entrance_host_port(json_text(route, "host")) == 0 &&
+                    json_object_set_new(hosts, json_text(route, "host"), json_null()) < 0)
                         return NULL;
         return json_incref(hosts);
 }
@@ -240,13 +246,17 @@ static json_t *summarize_host(const json_t *state, const char *host, int64_t now
                 when == NEVER || json_object_get(record, "renew") ? NULL : find_failure(record, acme_of(state));
         const char *problem = failure ? json_text(failure, "problem") : judge_dates(state, choice, own, now);
         const char *order = when <= now ? "due" : NULL;
+        const bool needs_dns = when == NEVER && is_wanted(state, host, now) && !problem;
 
-        return json_pack("{ss,sO*,sO*,ss*,ss*,sO*,sO*,so*}", "source", choice.source, "issuer",
+        if (needs_dns)
+                problem = "a CA issues a wildcard only by DNS; see \"faering entrance dns\"";
+        return json_pack("{ss,sO*,sO*,ss*,ss*,sO*,sO*,so*,so*}", "source", choice.source, "issuer",
                          json_object_get(choice.certificate, "issuer"), "expires",
                          json_object_get(choice.certificate, "until"), "order", failure ? "failed" : order, "problem",
                          problem, "retry", json_object_get(failure, "retry"), "begins",
                          is_early(choice.certificate, now) ? json_object_get(choice.certificate, "from") : NULL,
-                         "unsigned", awaits_signing(state, choice, now) ? json_true() : NULL);
+                         "unsigned", awaits_signing(state, choice, now) ? json_true() : NULL, "needsDNS",
+                         needs_dns ? json_true() : NULL);
 }
 
 json_t *entrance_summarize(const json_t *state, const json_t *routes, int64_t now) {

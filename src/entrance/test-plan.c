@@ -175,8 +175,35 @@ static void test_a_valid_certificate_comes_before_an_early_one(void **state) {
         assert_ptr_equal(entrance_choose(f->state, HOST, plan_at(f, NOW)->next).certificate, early);
 }
 
+static void test_a_tcp_port_has_no_certificate(void **state) {
+        Fixture *f = *state;
+        json_auto_t *summary = NULL;
+
+        succeed(f);
+        json_array_append_new(f->routes, json_pack("{ss}", "host", ":2222"));
+        assert_false(plan_at(f, NOW)->order || f->plan.sign.length > 0);
+        summary = entrance_summarize(f->state, f->routes, NOW);
+        assert_int_equal(json_object_size(json_object_get(summary, "certificates")), 1);
+}
+
+static void test_a_wildcard_is_not_ordered_by_http(void **state) {
+        Fixture *f = *state;
+        json_auto_t *summary = NULL;
+
+        succeed(f);
+        json_array_append_new(f->routes, json_pack("{ss}", "host", "*." HOST));
+        assert_null(plan_at(f, NOW)->order);
+        assert_string_equal(f->plan.sign.items[0], "*." HOST);
+        summary = entrance_summarize(f->state, f->routes, NOW);
+        assert_true(json_flag(json_object_get(json_object_get(summary, "certificates"), "*." HOST), "needsDNS"));
+        json_object_set_new(json_object_get(f->state, "own"), "*." HOST, certificate("*." HOST, 20));
+        assert_string_equal(entrance_choose(f->state, "*." HOST, NOW).source, "own");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(test_a_tcp_port_has_no_certificate, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_wildcard_is_not_ordered_by_http, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_what_a_clock_has_dated_ahead_is_made_again, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_valid_certificate_comes_before_an_early_one, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_certificates_are_renewed_after_two_thirds, set_up, tear_down),

@@ -67,6 +67,14 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
 
         if (!*problem)
                 return;
+        if (json_flag(certificate, "needsDNS")) {
+                judge_add_problem(
+                        judge, "certificate", host,
+                        str_printf("Nothing is ordered for %s, since a CA issues a wildcard only by DNS.", host),
+                        strdup("Name your DNS provider with \"faering entrance dns\", or use \"faering entrance "
+                               "add-cert\"."));
+                return;
+        }
         if (!str_equals(json_text(certificate, "order"), "failed")) {
                 judge_dates(judge, host, certificate);
                 return;
@@ -95,7 +103,7 @@ void judge_entrance(Judge *judge) {
         if (json_flag(judge->facts, "entranceSealed"))
                 judge_add_note(judge,
                                "This report leaves out the entrance, which only a machine with secrets can see.");
-        if (json_object_size(certificates) == 0)
+        if (json_object_size(certificates) == 0 && json_array_size(json_object_get(entrance, "routes")) == 0)
                 return;
         if (*json_text(entrance, "problem")) {
                 judge_add_problem(judge, "entrance", "",
@@ -104,6 +112,8 @@ void judge_entrance(Judge *judge) {
                 return;
         }
         judge_machines(judge, entrance);
+        if (json_object_size(certificates) == 0) /* only TCP ports are published */
+                return;
         json_object_foreach (certificates, host, certificate) {
                 const char *source = json_text(certificate, "source");
 

@@ -182,7 +182,7 @@ void entrance_lead_certificates(Entrance *entrance) {
                         entrance_submit(entrance, run_store_order, on_tended, json_deep_copy(entrance->order));
         else if (plan->redates)
                 entrance->tending = entrance_submit(entrance, run_redate, on_tended, NULL);
-        else if (plan->sign.length > 0 || (plan->drop.length > 0 && authority))
+        else if (authority ? plan->sign.length + plan->drop.length > 0 : json_array_size(entrance_routes(entrance)) > 0)
                 entrance->tending =
                         entrance_submit(entrance, run_tend, on_tended,
                                         json_pack("{so*,so,so}", "authority", json_deep_copy(authority), "sign",
