@@ -40,15 +40,11 @@ int haproxy_write_backend(Writer *writer, const json_t *route, const char *name)
         _cleanup_string_list_ StringList servers = {0};
         Buffer *to = &writer->backends;
 
-        if (haproxy_list_servers(route, &servers) < 0)
+        if (!writer->site->omits_servers && haproxy_list_servers(route, &servers) < 0)
                 return -ENOMEM;
         (void)buffer_printf(to, "\nbackend %s\n", name);
         write_limit(writer, json_text(route, "host"));
-        /* A check of the only instance could not help any request. Two checks fail within 2.2 s of a machine's death. */
-        if (servers.length > 1)
-                (void)buffer_append_string(to, "  default-server check inter 700ms fastinter 100ms downinter 700ms "
-                                               "fall 2 rise 1\n");
         for (size_t i = 0; i < servers.length; i++)
-                (void)buffer_printf(to, "  server %s %s\n", servers.items[i], servers.items[i]);
+                (void)buffer_printf(to, "  server %s\n", servers.items[i]);
         return 0;
 }

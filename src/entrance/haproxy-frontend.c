@@ -28,8 +28,6 @@ void haproxy_write_general(Writer *writer) {
                             "  stats socket %s/" HAPROXY_STATS_SOCKET " mode 600 level admin\n"
                             "  noreuseport\n"
                             "  fd-hard-limit 131072\n"
-                            "  hard-stop-after 1h\n"
-                            "  mworker-max-reloads 100\n"
                             "  ssl-load-extra-files none\n"
                             "  httpclient.ssl.verify none\n" /* unused; it would read the system's CAs at each reload */
                             "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
@@ -39,12 +37,12 @@ void haproxy_write_general(Writer *writer) {
                             "  retries 3\n"
                             "  option redispatch 1\n"
                             "  option idle-close-on-response\n"
-                            /* The kernel ends connections to a dead machine. Cutting them when a check fails would also
-                             * cut requests that are about to try another instance. */
+                            /* The kernel ends idle connections to a dead machine, and task-steer.c the others. Cutting
+                             * them when a check fails would also cut requests that are about to try another instance. */
                             "  option srvtcpka\n"
                             "  srvtcpka-idle 20s\n"
                             "  srvtcpka-intvl 10s\n"
-                            "  default-server tcp-ut 60s\n"
+                            "  srvtcpka-cnt 4\n"
                             "  timeout connect 1s\n"
                             "  timeout check 1s\n"
                             "  timeout http-request 30s\n"

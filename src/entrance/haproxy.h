@@ -20,6 +20,7 @@ typedef struct HaproxySite {
         const char *mark;   /* what "show info" gives as the description */
         unsigned uid, gid;  /* of the workers */
         bool has_ipv6;
+        bool omits_servers; /* for the mark: instances change without a reload */
 } HaproxySite;
 
 /* *ret is an object with the content of each file, by its name. A host is left out until it has a certificate, so the
@@ -34,9 +35,17 @@ int haproxy_check_route(const json_t *route, Error *error);
 /* It stays the same when other routes change. The caller frees it; NULL without memory. */
 char *haproxy_backend_name(const json_t *route);
 
-/* Adds each instance once, as ADDRESS:PORT, which is also its server's name. -ENOMEM. */
+/* Adds each instance once, as the words that follow "server". The first is its name: ADDRESS:PORT, and perhaps more
+ * after a "-". -ENOMEM. */
 int haproxy_list_servers(const json_t *route, StringList *to);
 
 /* Adds the lines that make a running HAProxy use the instances of `routes`. `servers` is its answer to "show servers
  * state". HAProxy refuses the lines about a route that it does not have yet. -EINVAL, -ENOMEM. */
 int haproxy_steer(const json_t *routes, const char *servers, StringList *commands, Error *error);
+
+/* Judges the answer to one of those lines. */
+bool haproxy_has_obeyed(const char *answer);
+
+/* Adds BACKEND/SERVER for each server that is no longer wanted and still has requests. `stats` is the answer to "show
+ * stat". -ENOMEM. */
+int haproxy_list_lingering(const char *stats, StringList *to);

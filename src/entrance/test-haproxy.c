@@ -95,26 +95,65 @@ static void test_a_thousand_names_add_no_rule(void **state) {
                          count(json_text(one, HAPROXY_MAIN_FILE), "http-request"));
 }
 
-static void test_steering_adds_before_it_drains(void **state) {
+static void assert_lines(const StringList *lines, const char *expected) {
+        _cleanup_buffer_ Buffer all = BUFFER_INIT;
+
+        for (size_t i = 0; i < lines->length; i++)
+                (void)buffer_append_string(&all, lines->items[i]);
+        assert_string_equal(text_of(&all), expected);
+}
+
+static void test_steering_adds_before_it_withdraws(void **state) {
         static const char servers[] = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state\n"
                                       "2 successor 1 next - 2 0\n"
                                       "3 a.test:x_2by 1 10.0.0.1:80 10.0.0.1 2 0 1\n"
-                                      "3 a.test:x_2by 2 10.0.0.2:80 10.0.0.2 2 8 1\n"
-                                      "4 b.test: 1 10.0.0.1:80 10.0.0.1 2 8 1\n"
+                                      "3 a.test:x_2by 2 10.0.0.2:80 10.0.0.2 2 1 1\n"
+                                      "4 b.test: 1 10.0.0.1:80 10.0.0.1 2 1 1\n"
                                       "5 c.test: 1 10.0.0.1:80 10.0.0.1 0 0 1\n";
         json_auto_t *routes = json_pack("[ooo]", route("a.test", "/x+y", "::1"), route("b.test", "/", "10.0.0.1"),
                                         route("c.test", "/", "10.0.0.1"));
         _cleanup_string_list_ StringList commands = {0};
-        _cleanup_buffer_ Buffer all = BUFFER_INIT;
 
         (void)state;
         assert_int_equal(haproxy_steer(routes, servers, &commands, NULL), 0);
-        for (size_t i = 0; i < commands.length; i++)
-                (void)buffer_append_string(&all, commands.items[i]);
-        assert_string_equal(text_of(&all), "add server a.test:x_2by/::1:80 ::1:80\n"
-                                           "set server a.test:x_2by/::1:80 state ready\n"
-                                           "set server a.test:x_2by/10.0.0.1:80 state drain\n"
-                                           "set server b.test:/10.0.0.1:80 state ready\n");
+        assert_lines(&commands, "add server a.test:x_2by/::1:80 ::1:80\n"
+                                "set server a.test:x_2by/::1:80 state ready\n"
+                                "set server a.test:x_2by/10.0.0.1:80 state maint\n"
+                                "set server b.test:/10.0.0.1:80 state ready\n");
+}
+
+static void test_a_second_instance_brings_checks_and_each_keeps_its_protocol(void **state) {
+        json_auto_t *routes = json_pack("[o]", route("a.test", "/", "10.0.0.1"));
+        _cleanup_string_list_ StringList commands = {0};
+
+        (void)state;
+        json_array_append_new(json_object_get(json_array_get(routes, 0), "backends"),
+                              json_pack("{ss,si,ss}", "address", "10.0.0.2", "port", 81, "protocol", "h2c"));
+        assert_int_equal(haproxy_steer(routes,
+                                       "3 a.test: 1 10.0.0.1:80 10.0.0.1 2 0\n"
+                                       "3 a.test: 2 10.0.0.1:80-checked 10.0.0.1 0 1\n",
+                                       &commands, NULL),
+                         0);
+        assert_lines(&commands, "enable health a.test:/10.0.0.1:80-checked\n"
+                                "set server a.test:/10.0.0.1:80-checked state ready\n"
+                                "add server a.test:/10.0.0.2:81-h2c-checked 10.0.0.2:81 proto h2 check inter 700ms "
+                                "fastinter 100ms downinter 700ms fall 2 rise 1\n"
+                                "enable health a.test:/10.0.0.2:81-h2c-checked\n"
+                                "set server a.test:/10.0.0.2:81-h2c-checked state ready\n"
+                                "set server a.test:/10.0.0.1:80 state maint\n");
+}
+
+static void test_only_withdrawn_servers_with_requests_linger(void **state) {
+        _cleanup_string_list_ StringList found = {0};
+
+        (void)state;
+        assert_int_equal(haproxy_list_lingering("# pxname,svname,qcur,qmax,scur,,,,,,,,,,,,,status\n"
+                                                "a.test:,10.0.0.1:80,0,0,2,,,,,,,,,,,,,UP,1\n"
+                                                "a.test:,10.0.0.2:80,0,0,0,,,,,,,,,,,,,MAINT,1\n"
+                                                "a.test:,10.0.0.3:80,0,0,1,,,,,,,,,,,,,MAINT,1\n\n",
+                                                &found),
+                         0);
+        assert_lines(&found, "a.test:/10.0.0.3:80");
 }
 
 int main(void) {
@@ -122,7 +161,9 @@ int main(void) {
                 cmocka_unit_test(test_longer_paths_come_first_and_each_has_the_limit),
                 cmocka_unit_test(test_a_route_that_is_not_one_word_is_refused),
                 cmocka_unit_test(test_a_thousand_names_add_no_rule),
-                cmocka_unit_test(test_steering_adds_before_it_drains),
+                cmocka_unit_test(test_steering_adds_before_it_withdraws),
+                cmocka_unit_test(test_a_second_instance_brings_checks_and_each_keeps_its_protocol),
+                cmocka_unit_test(test_only_withdrawn_servers_with_requests_linger),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -209,7 +209,7 @@ static void send_report(Entrance *entrance) {
 
 static void note_load(Entrance *entrance, const char *problem) {
         entrance->needs_load |= problem != NULL;
-        set_report(entrance, problem);
+        set_report(entrance, problem || !*entrance->steering_problem.text ? problem : entrance->steering_problem.text);
         entrance_note(entrance, &entrance->load, "load the entrance's configuration", problem);
 }
 
@@ -217,7 +217,7 @@ static void on_loaded(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
 
         entrance->loading = NULL;
-        entrance->needs_steering |= entrance->needs_load; /* the new worker has the routes of when the load began */
+        entrance->needs_steering = true; /* a new worker has the instances of when the load began */
         note_load(entrance, json_string_value(json_object_get(result, "problem")));
 }
 
@@ -225,34 +225,47 @@ static void load(Entrance *entrance) {
         json_auto_t *input = NULL;
         Error error = ERROR_NONE;
 
-        if (!entrance->needs_load || entrance->loading || !json_object_get(entrance->state, "authority") ||
-            !entrance_may(entrance, &entrance->load))
+        /* It ends what waits for withdrawn instances, so these must have been withdrawn. */
+        if (!entrance->needs_load || entrance->loading || entrance->steering ||
+            !json_object_get(entrance->state, "authority") || !entrance_may(entrance, &entrance->load))
                 return;
         input = json_pack("{sO,sO}", "state", entrance->state, "routes", entrance_routes(entrance));
-        entrance->needs_load = false;
+        entrance->needs_load = entrance->load_has_waited = false;
         entrance->has_files = true;
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
             0)
                 note_load(entrance, error.text);
 }
 
+static void note_steering(Entrance *entrance, const char *problem) {
+        const bool had_failed = entrance->steer.failures >= PATIENT_FAILURES;
+
+        entrance->needs_steering |= problem != NULL;
+        entrance_note(entrance, &entrance->steer, "change the entrance's instances", problem);
+        (void)snprintf(entrance->steering_problem.text, sizeof(entrance->steering_problem.text), "%s",
+                       entrance->steer.failures >= PATIENT_FAILURES ? problem : "");
+        entrance->needs_load |= had_failed != (entrance->steer.failures >= PATIENT_FAILURES); /* which reports it */
+}
+
 static void on_steered(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
 
-        (void)result; /* a load meets the same problem, and reports it */
         entrance->steering = NULL;
-        entrance->config.wake(entrance->config.userdata);
+        entrance->load_has_waited = entrance->needs_load;
+        note_steering(entrance, json_string_value(json_object_get(result, "problem")));
 }
 
 static void steer(Entrance *entrance) {
         json_auto_t *input = NULL;
+        Error error = ERROR_NONE;
 
-        if (!entrance->needs_steering || entrance->steering)
+        if (!entrance->needs_steering || entrance->steering || !entrance_may(entrance, &entrance->steer))
                 return;
         input = json_pack("{sO}", "routes", entrance_routes(entrance));
         entrance->needs_steering = false;
-        (void)entrance_task_start(entrance->config.loop, "steer", input, on_steered, entrance, &entrance->steering,
-                                  NULL);
+        if (entrance_task_start(entrance->config.loop, "steer", input, on_steered, entrance, &entrance->steering,
+                                &error) < 0)
+                note_steering(entrance, error.text);
 }
 
 /* Without its sockets HAProxy takes no changes, and only a new master makes them again. The unit restarts it. */
@@ -343,7 +356,7 @@ const json_t *entrance_state(const Entrance *entrance) {
 
 void entrance_routes_changed(Entrance *entrance) {
         entrance->needs_plan = entrance->needs_steering = true;
-        entrance->load.not_before = 0;
+        entrance->load.not_before = entrance->steer.not_before = 0;
         entrance->config.wake(entrance->config.userdata);
 }
 

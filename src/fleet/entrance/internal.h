@@ -29,12 +29,13 @@ struct Entrance {
         int64_t planned; /* when the plan was made, by the wall clock */
 
         /* this machine's HAProxy */
-        bool needs_load, needs_steering, has_files;
+        bool needs_load, load_has_waited, needs_steering, has_files;
         pid_t pid, listening_pid; /* of its master; of the last one whose socket was seen */
         EntranceTask *loading, *steering;
         Attempt restart; /* its pause runs while the master's socket is missing */
-        Attempt load, reporting;
-        char *report; /* what the store should have; NULL: nothing */
+        Attempt load, steer, reporting;
+        Error steering_problem; /* empty unless it lasts */
+        char *report;           /* what the store should have; NULL: nothing */
         bool needs_report;
         StoreCall *report_call;
 

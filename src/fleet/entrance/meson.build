@@ -5,6 +5,7 @@ fleet_entrance_sources = files(
   'lead.c',
   'task-acme.c',
   'task-load.c',
+  'task-steer.c',
   'task.c',
 )
 fleet_entrance_dependencies = [entrance_dep, cluster_dep, fleet_agent_dep, fleet_registry_dep]

@@ -1,16 +1,16 @@
 /*
  * Makes HAProxy run the configuration that the routes lead to. Each configuration has a folder that is named by its digest,
  * and a link points at the one in force; the unit waits for that link. HAProxy tells the digest that it runs, so a task
- * that was cut short is simply done again.
+ * that was cut short is simply done again. The digest leaves out the instances, which task-steer.c changes.
  */
 #include <errno.h>
 #include <netinet/in.h>
 #include <openssl/sha.h>
 #include <pwd.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "entrance/haproxy.h"
 #include "entrance/settings.h"
@@ -20,14 +20,12 @@
 #include "os/run-program.h"
 
 #define CURRENT ENTRANCE_HOME "/current"
-#define STATS_SOCKET ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET
 #define JAIL ENTRANCE_HOME "/" HAPROXY_JAIL
 
 enum {
         MARK_BYTES = 8,
         MARK_SIZE = 2 * MARK_BYTES + 1,
         NOBODY = 65534,
-        ANSWER_SECONDS = 20, /* a worker that is starting answers only when it has read all certificates */
         LOAD_SECONDS = 20,
         LOAD_MSEC_PER_ROUTE = 100,
         POLL_USEC = 20000,
@@ -35,47 +33,15 @@ enum {
 
 /* ---- HAProxy's sockets ---- */
 
-static int command(const char *path, const char *line, Buffer *answer) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-        const struct timeval patience = {.tv_sec = ANSWER_SECONDS};
-        char piece[4096];
-        ssize_t length;
-
-        TEXT_COPY(address.sun_path, path);
-        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
-            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) < 0 ||
-            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 || shutdown(fd, SHUT_WR) < 0)
-                return -errno;
-        while ((length = read(fd, piece, sizeof(piece))) > 0)
-                (void)buffer_append(answer, piece, (size_t)length);
-        return 0;
-}
-
 /* False: HAProxy does not run. */
 static bool ask_mark(char mark[static MARK_SIZE]) {
         static const char label[] = "\ndescription: ";
         _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        const bool runs = command(STATS_SOCKET, "show info\n", &answer) >= 0;
+        const bool runs = entrance_task_command(ENTRANCE_STATS_SOCKET, "show info\n", &answer) >= 0;
         const char *found = strstr(text_of(&answer), label);
 
         text_copy(mark, MARK_SIZE, found ? found + strlen(label) : "");
         return runs;
-}
-
-int entrance_task_steer(const json_t *input, json_t *result, Error *error) {
-        _cleanup_string_list_ StringList lines = {0};
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        int r;
-
-        (void)result;
-        if (command(STATS_SOCKET, "show servers state\n", &answer) < 0 || buffer_length(&answer) == 0)
-                return 0;
-        r = haproxy_steer(json_object_get(input, "routes"), text_of(&answer), &lines, error);
-        for (size_t i = 0; r >= 0 && i < lines.length; i++)
-                (void)command(STATS_SOCKET, lines.items[i], &answer); /* the next load brings what fails here */
-        return r;
 }
 
 /* ---- this machine ---- */
@@ -126,6 +92,7 @@ static int make_mark(HaproxySite site, char mark[static MARK_SIZE], Error *error
         int r;
 
         site.folder = site.mark = "";
+        site.omits_servers = true;
         r = haproxy_configure(&site, &files, error);
         if (r < 0)
                 return r;
@@ -152,6 +119,17 @@ static int write_files(const HaproxySite *site, Error *error) {
                         return r;
         }
         return 0;
+}
+
+/* A HAProxy that starts again, perhaps while fleet is away, then has the present instances. */
+static int write_instances(const HaproxySite *site, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" HAPROXY_MAIN_FILE, site->folder);
+        json_auto_t *files = NULL;
+        const int r = path ? haproxy_configure(site, &files, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        return file_replace(path, 0600, slice_from(json_text(files, HAPROXY_MAIN_FILE)), false, error);
 }
 
 static int check_files(const char *folder, Error *error) {
@@ -207,7 +185,7 @@ static int await_mark(const char *wanted, size_t routes, Error *error) {
                 if (str_equals(mark, wanted))
                         return 0;
                 if (*mark && !has_asked)
-                        has_asked = command(ENTRANCE_MASTER_SOCKET, "reload\n", &answer) >= 0;
+                        has_asked = entrance_task_command(ENTRANCE_MASTER_SOCKET, "reload\n", &answer) >= 0;
                 (void)usleep(POLL_USEC);
         } while (clock_monotonic() < deadline);
         if (!runs && check_ports(error) < 0)
@@ -224,13 +202,13 @@ static int load(HaproxySite site, Error *error) {
         if (r < 0)
                 return r;
         read_link(before);
-        if (str_equals(running, mark) && str_equals(before, mark))
-                return 0;
-        if (!runs && !*before && check_ports(error) < 0)
-                return -EADDRINUSE;
         (void)snprintf(folder, sizeof(folder), ENTRANCE_HOME "/%s", mark);
         site.folder = folder;
         site.mark = mark;
+        if (str_equals(running, mark) && str_equals(before, mark) && access(CURRENT "/" HAPROXY_MAIN_FILE, F_OK) == 0)
+                return write_instances(&site, error);
+        if (!runs && !*before && check_ports(error) < 0)
+                return -EADDRINUSE;
         r = write_files(&site, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, json_array_size(site.routes), error);
         if (r < 0)
                 (void)point_at(r == -EADDRINUSE ? "" : before, NULL);
@@ -238,12 +216,15 @@ static int load(HaproxySite site, Error *error) {
 }
 
 int entrance_task_load(const json_t *input, json_t *result, Error *error) {
-        const int r = load((HaproxySite){.state = json_object_get(input, "state"),
-                                         .routes = json_object_get(input, "routes"),
-                                         .now = time(NULL),
-                                         .home = ENTRANCE_HOME},
-                           error);
+        int r = entrance_task_end_stuck(); /* after a reload, they would be out of reach */
 
+        if (r < 0)
+                return r;
+        r = load((HaproxySite){.state = json_object_get(input, "state"),
+                               .routes = json_object_get(input, "routes"),
+                               .now = time(NULL),
+                               .home = ENTRANCE_HOME},
+                 error);
         (void)result;
         remove_unused();
         return r;

@@ -6,6 +6,8 @@
  */
 #include <jansson.h>
 
+#include "base/buffer.h"
+#include "entrance/haproxy.h"
 #include "os/process.h"
 
 /* argv[0] of such a process; argv[1] is the task's name. */
@@ -13,6 +15,7 @@
 
 #define ENTRANCE_HOME "/run/faering/entrance"
 #define ENTRANCE_MASTER_SOCKET ENTRANCE_HOME "/master.sock"
+#define ENTRANCE_STATS_SOCKET ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET
 
 typedef struct EntranceTask EntranceTask;
 
@@ -29,12 +32,19 @@ EntranceTask *entrance_task_cancel(EntranceTask *task);
 /* The main function of the task's process. */
 int entrance_task_main(const char *name);
 
-/* "load" gets "state" and "routes". It does nothing if HAProxy already runs what they lead to. */
+/* "load" gets "state" and "routes". It reloads HAProxy unless that runs what they lead to, apart from the instances. */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
 
-/* "steer" gets "routes", and changes the instances of the running HAProxy at once. A load takes milliseconds for each
- * certificate, and with many of them would come too late for an instance that is about to stop. */
+/* "steer" gets "routes", and changes the instances of the running HAProxy. It never waits for a load, which takes
+ * milliseconds for each certificate and would come too late for an instance that is about to stop. */
 int entrance_task_steer(const json_t *input, json_t *result, Error *error);
+
+/* For a task: sends a line to one of HAProxy's sockets, and appends the answer. It fails if HAProxy does not run. */
+int entrance_task_command(const char *path, const char *line, Buffer *answer);
+
+/* For a task: ends the requests of instances that were withdrawn and cannot be reached. The kernel would go on sending
+ * for 15 minutes, and HAProxy lets no server that is added at run time have a shorter limit. -ENOMEM. */
+int entrance_task_end_stuck(void);
 
 /* "order" gets "host", "acme", "account" and "addresses", and gives "certificate". */
 int entrance_task_acme(const json_t *input, json_t *result, Error *error);

@@ -1,0 +1,129 @@
+/* Talks to the running HAProxy: changes its instances, and ends the requests that wait for a dead machine. */
+#include <errno.h>
+#include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/json.h"
+#include "base/text.h"
+#include "entrance/haproxy.h"
+#include "fleet/entrance/task.h"
+
+enum {
+        ANSWER_SECONDS = 20, /* a worker that is starting answers only when it has read all certificates */
+        PROBE_MSEC = 3500,   /* the kernel sends its third attempt to connect after 3 s */
+};
+
+int entrance_task_command(const char *path, const char *line, Buffer *answer) {
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+        const struct timeval patience = {.tv_sec = ANSWER_SECONDS};
+        char piece[4096];
+        ssize_t length;
+
+        TEXT_COPY(address.sun_path, path);
+        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) < 0 ||
+            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 || shutdown(fd, SHUT_WR) < 0)
+                return -errno;
+        while ((length = read(fd, piece, sizeof(piece))) > 0)
+                (void)buffer_append(answer, piece, (size_t)length);
+        return 0;
+}
+
+int entrance_task_steer(const json_t *input, json_t *result, Error *error) {
+        _cleanup_string_list_ StringList lines = {0};
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        int r;
+
+        (void)result;
+        /* A HAProxy that starts later is followed by a load, and each load by this task. */
+        if (entrance_task_command(ENTRANCE_STATS_SOCKET, "show servers state\n", &answer) < 0)
+                return 0;
+        if (buffer_length(&answer) == 0)
+                return error_set(error, -ETIMEDOUT, "HAProxy does not say which instances it uses");
+        r = haproxy_steer(json_object_get(input, "routes"), text_of(&answer), &lines, error);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < lines.length; i++) {
+                const char *line = lines.items[i];
+
+                buffer_clear(&answer);
+                r = entrance_task_command(ENTRANCE_STATS_SOCKET, line, &answer);
+                if (r < 0)
+                        return error_set_errno(error, r, "cannot tell HAProxy of a change of instances");
+                if (!haproxy_has_obeyed(text_of(&answer)))
+                        return error_set(error, -EIO, "HAProxy refuses \"%.*s\": %.*s", (int)strcspn(line, "\n"), line,
+                                         (int)strcspn(text_of(&answer), "\n"), text_of(&answer));
+        }
+        return 0;
+}
+
+/* ---- dead machines ---- */
+
+/* Begins to connect to the address that a server's name begins with. Returns the socket, or -1 if that tells nothing. */
+static int begin_probe(const char *server) {
+        const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
+        _cleanup_free_ char *address = slice_dup((Slice){server, strcspn(server, "-")});
+        char *colon = address ? strrchr(address, ':') : NULL;
+        _cleanup_close_ int fd = -1;
+        struct addrinfo *found;
+        bool has_begun;
+
+        if (!colon)
+                return -1;
+        *colon = '\0';
+        if (getaddrinfo(address, colon + 1, &hints, &found) != 0)
+                return -1;
+        fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        has_begun = fd >= 0 && (connect(fd, found->ai_addr, found->ai_addrlen) == 0 || errno == EINPROGRESS);
+        freeaddrinfo(found);
+        return has_begun ? take_fd(fd) : -1;
+}
+
+/* An instance that is stopping accepts or refuses, and may finish its requests. Closes `fd`. */
+static bool is_dead(int fd, Usec deadline) {
+        _cleanup_close_ int taken = fd;
+        struct pollfd waiting = {.fd = taken, .events = POLLOUT};
+        const Usec now = clock_monotonic();
+        int failure = 0, ready;
+
+        if (taken < 0)
+                return false;
+        ready = poll(&waiting, 1, now < deadline ? (int)((deadline - now) / USEC_PER_MSEC) : 0);
+        (void)getsockopt(taken, SOL_SOCKET, SO_ERROR, &failure, &(socklen_t){sizeof(failure)});
+        return ready == 0 || failure == EHOSTUNREACH || failure == ENETUNREACH;
+}
+
+int entrance_task_end_stuck(void) {
+        _cleanup_string_list_ StringList lingering = {0};
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        json_auto_t *probes = json_object(); /* a server's name → its socket, and then whether it is dead */
+        const char *server;
+        json_t *probe;
+        Usec deadline;
+
+        (void)entrance_task_command(ENTRANCE_STATS_SOCKET, "show stat -1 4 -1\n", &answer);
+        if (haproxy_list_lingering(text_of(&answer), &lingering) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < lingering.length; i++) {
+                server = strchr(lingering.items[i], '/') + 1;
+                if (!json_object_get(probes, server) &&
+                    json_object_set_new(probes, server, json_integer(begin_probe(server))) < 0)
+                        return -ENOMEM;
+        }
+        deadline = clock_monotonic() + PROBE_MSEC * USEC_PER_MSEC;
+        json_object_foreach (probes, server, probe)
+                (void)json_object_set(probes, server, json_boolean(is_dead((int)json_integer_value(probe), deadline)));
+        for (size_t i = 0; i < lingering.length; i++) {
+                _cleanup_free_ char *line = str_printf("shutdown sessions server %s\n", lingering.items[i]);
+
+                if (!line)
+                        return -ENOMEM;
+                if (json_flag(probes, strchr(lingering.items[i], '/') + 1))
+                        (void)entrance_task_command(ENTRANCE_STATS_SOCKET, line, &answer);
+        }
+        return 0;
+}
