@@ -265,7 +265,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_PATHS);
+        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_ROUTES);
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);

@@ -27,6 +27,7 @@ enum {
         APPLICATIONS_KEYS = 2,    /* the keys of application-keys.h, and trials */
         APPLICATIONS_NETWORK = 3, /* the keys of network-keys.h */
         APPLICATIONS_PATHS = 4,   /* NeedsPath= */
+        APPLICATIONS_ROUTES = 5,  /* Redirect=, and wildcards, TCP ports and options in Publish= */
 };
 
 typedef struct PictureMachine PictureMachine;
