@@ -50,6 +50,7 @@ int agent_network_read(AgentUnit *unit, Slice text) {
                 return r == -ENOMEM ? r : 0;
         unit->network.keys = requirements.networking;
         requirements.networking = (UnitNetworking){0};
+        unit_networking_drop_redirects(&unit->network.keys);
         unit->network.is_exclusive = requirements.no_overlap || requirements.stop_on_partition;
         return 0;
 }

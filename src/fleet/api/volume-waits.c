@@ -102,6 +102,14 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
                 return r;
         if (unit_requirements_read(file, name, &requirements) < 0)
                 return -ENOMEM;
+        key = unit_networking_new_form(&requirements.networking);
+        old = key ? fleet_machine_below(api->registry, APPLICATIONS_ROUTES) : NULL;
+        if (old)
+                return error_set(error, -EINVAL,
+                                 "%s has %s, and machine %s runs a release that does not know that. Upgrade all "
+                                 "machines first",
+                                 name, key,
+                                 old->record.hostname && *old->record.hostname ? old->record.hostname : old->id);
         key = unit_application_key(&requirements);
         if (!key && requirements.volumes.length == 0)
                 return 0;

@@ -197,7 +197,7 @@ static DirectoryUnit *add_unit(Directory *directory, const char *name) {
 /* NULL unless the unit's text may have one of the keys. Most have none, and are not read. */
 static const char *text_to_read(const RegistryUnit *known) {
         if (!known || !registry_unit_is_complete(known) || !registry_text_has_keys(known) ||
-            (!strstr(known->text, "Network") && !strstr(known->text, "Publish")))
+            (!strstr(known->text, "Network") && !strstr(known->text, "Publish") && !strstr(known->text, "Redirect")))
                 return NULL;
         return unit_name_split(slice_from(known->name)).kind == UNIT_NAME_TEMPLATE ? NULL : known->text;
 }
@@ -352,10 +352,12 @@ int directory_admit(const Directory *directory, const UnitFile *file, const char
                         if (networking_find_published(&other->wanted.networking, claim) &&
                             !str_equals(other->name, name) && !str_equals(other->wanted.owner, text.owner))
                                 return error_set(error, -EEXIST,
-                                                 "%s cannot publish %s%s, because %s has that name. Choose another "
-                                                 "name or path, or take it from there first",
+                                                 "%s cannot publish %s%s, because %s has that %s, or take it from "
+                                                 "there first",
                                                  name, claim->host, claim->path[1] ? claim->path : "",
-                                                 other->wanted.owner);
+                                                 other->wanted.owner,
+                                                 claim->host[0] == ':' ? "port. Choose another"
+                                                                       : "name. Choose another name or path");
                 }
         }
         return 0;

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The units that have Network= or Publish=, with their instances on all machines, as the mirror shows them. An event
+ * The units that have Network=, Publish= or Redirect=, with their instances on all machines, as the mirror shows them. An event
  * costs only the work for its own unit. Pure.
  */
 #include "fleet/registry/network.h"

@@ -35,7 +35,22 @@ static const char *address_of(const Registry *registry, const DirectoryInstance 
         return address && (address_from_text(address) || inet_pton(AF_INET6, address, &parsed) == 1) ? address : NULL;
 }
 
-/* Replaces the backends as soon as it finds a fitter instance. An instance of an earlier text keeps that text's port. */
+/* For json_pack(), where "o*" leaves a member out. */
+static json_t *true_if(const UnitPublished *published, PublishOption option) {
+        return published->options & option ? json_true() : NULL;
+}
+
+static json_t *make_backend(const char *unit, const char *address, const UnitPublished *own) {
+        const char *protocol = own->options & PUBLISH_HTTPS ? "https" : NULL;
+
+        if (own->options & PUBLISH_H2C)
+                protocol = "h2c";
+        return json_pack("{s:s, s:s, s:i, s:s*, s:o*}", "unit", unit, "address", address, "port", own->port, "protocol",
+                         protocol, "proxyProtocol", true_if(own, PUBLISH_PROXY_PROTOCOL));
+}
+
+/* Replaces the backends as soon as it finds a fitter instance. An instance of an earlier text keeps that text's port and
+ * protocol. */
 static int add_backends(const Directory *directory, const Claim *claim, Fitness *best, json_t *backends) {
         for (size_t i = 0; i < claim->unit->n_instances; i++) {
                 const DirectoryInstance *instance = &claim->unit->instances[i];
@@ -44,13 +59,12 @@ static int add_backends(const Directory *directory, const Claim *claim, Fitness 
                 AddressText room;
                 const char *address = address_of(directory->registry, instance, &room);
 
-                if (!own || !address || fitness < *best)
+                if (!own || own->redirect || !address || fitness < *best)
                         continue;
                 if (fitness > *best)
                         (void)json_array_clear(backends);
                 *best = fitness;
-                if (json_array_append_new(backends, json_pack("{s:s, s:s, s:i}", "unit", claim->unit->name, "address",
-                                                              address, "port", own->port)) < 0)
+                if (json_array_append_new(backends, make_backend(claim->unit->name, address, own)) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -59,15 +73,18 @@ static int add_backends(const Directory *directory, const Claim *claim, Fitness 
 /* The first of the claims is the oldest. */
 static json_t *make_route(const Directory *directory, const Claim *claims, size_t count) {
         const char *owner = claims[0].unit->wanted.owner;
+        const UnitPublished *first = claims[0].published;
         json_auto_t *backends = json_array();
         Fitness best = FITNESS_DOUBTFUL;
 
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; !first->redirect && i < count; i++)
                 if (str_equals(claims[i].unit->wanted.owner, owner) &&
                     add_backends(directory, &claims[i], &best, backends) < 0)
                         return NULL;
-        return json_pack("{s:s, s:s, s:o, s:O}", "host", claims[0].published->host, "path", claims[0].published->path,
-                         "owner", json_string(owner) ?: json_string(""), "backends", backends);
+        return json_pack("{s:s, s:s, s:o, s:O, s:o*, s:o*, s:s*}", "host", first->host, "path", first->path, "owner",
+                         json_string(owner) ?: json_string(""), "backends", backends, "stripPrefix",
+                         true_if(first, PUBLISH_STRIP_PREFIX), "hsts", true_if(first, PUBLISH_HSTS), "redirect",
+                         first->redirect);
 }
 
 json_t *routes_derive(const Directory *directory) {

@@ -214,6 +214,34 @@ static void test_a_name_has_one_owner(void **state) {
         check(scene, "1.2 1.4 2.2", "1.2 2.2");
 }
 
+static void test_routes_have_options_only_where_they_apply(void **state) {
+        json_auto_t
+                *routes = NULL,
+                *expected = json_loads(
+                        "[{\"host\":\"*.blog.example\",\"path\":\"/"
+                        "a\",\"owner\":\"blog.service\",\"stripPrefix\":true,\"hsts\":true,"
+                        "\"backends\":[{\"unit\":\"blog.service\",\"address\":\"10.210.1.4\",\"port\":81,\"protocol\":"
+                        "\"h2c\"}]},"
+                        "{\"host\":\":2222\",\"path\":\"/\",\"owner\":\"blog.service\",\"backends\":"
+                        "[{\"unit\":\"blog.service\",\"address\":\"10.210.1.4\",\"port\":22,\"proxyProtocol\":true}]},"
+                        "{\"host\":\"old.example\",\"path\":\"/"
+                        "\",\"owner\":\"blog.service\",\"redirect\":\"shop.example\","
+                        "\"backends\":[]}]",
+                        0, NULL);
+        Scene *scene = *state;
+
+        put_unit(scene, "blog.service", OTHER_HASH,
+                 "[X-Fleet]\nNetwork=blog\nPublish=*.blog.example/a 81 h2c strip-prefix hsts\n"
+                 "Publish=:2222 22 proxy-protocol\nRedirect=old.example shop.example\n",
+                 "b");
+        report(scene, "b", "blog.service", (StateRecord){.address = "10.210.1.4", .hash = OTHER_HASH});
+        json_decref(derive(scene));
+        routes = routes_derive(&scene->directory);
+        assert_int_equal(json_object_size(json_array_get(routes, 3)), 4);
+        assert_int_equal(json_array_remove(routes, 3), 0);
+        assert_true(json_equal(routes, expected));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
@@ -223,6 +251,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_instances_outlast_an_outage_of_the_store, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_dead_instance_goes_with_its_place, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_name_has_one_owner, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_routes_have_options_only_where_they_apply, set_up, tear_down),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

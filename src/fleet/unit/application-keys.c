@@ -169,6 +169,10 @@ static int read_publish(const char *line, UnitRequirements *to, Error *error) {
         return unit_networking_add_published(&to->networking, line, error);
 }
 
+static int read_redirect(const char *line, UnitRequirements *to, Error *error) {
+        return unit_networking_add_redirect(&to->networking, line, error);
+}
+
 typedef struct ApplicationKey {
         const char *name;
         int (*read)(const char *value, UnitRequirements *to, Error *error);
@@ -191,6 +195,7 @@ static const ApplicationKey keys[] = {
         {"Network", read_network, false},
         {"InternalNetwork", read_internal_network, false},
         {"Publish", read_publish, false},
+        {"Redirect", read_redirect, false},
 };
 
 static const ApplicationKey *find_key(const char *name) {
@@ -244,7 +249,9 @@ const char *unit_copy_key(const UnitCopying *copying) {
 const char *unit_network_key(const UnitRequirements *requirements) {
         if (requirements->networking.n_networks > 0)
                 return requirements->networking.networks[0].internal ? "InternalNetwork=" : "Network=";
-        return requirements->networking.n_published > 0 ? "Publish=" : NULL;
+        if (requirements->networking.n_published > 0)
+                return requirements->networking.published[0].redirect ? "Redirect=" : "Publish=";
+        return NULL;
 }
 
 const char *unit_application_key(const UnitRequirements *requirements) {

@@ -1,4 +1,4 @@
-/* Reads the lines of Network=, InternalNetwork= and Publish=. What passes here is plain text wherever it is written later. */
+/* Reads the lines of Network=, InternalNetwork=, Publish= and Redirect=. What passes is plain text wherever it is written. */
 #include "fleet/unit/network-keys.h"
 
 #include <errno.h>
@@ -10,15 +10,22 @@
 
 enum { LABEL_MAX = 63 };
 
+/* In the order of the bits of PublishOption. */
+static const char *const option_words[] = {"https", "h2c", "strip-prefix", "hsts", "proxy-protocol"};
+
+static void published_deinit(UnitPublished *published) {
+        free(published->host);
+        free(published->path);
+        free(published->redirect);
+}
+
 void unit_networking_deinit(UnitNetworking *networking) {
         for (size_t i = 0; i < networking->n_networks; i++) {
                 free(networking->networks[i].name);
                 string_list_deinit(&networking->networks[i].names);
         }
-        for (size_t i = 0; i < networking->n_published; i++) {
-                free(networking->published[i].host);
-                free(networking->published[i].path);
-        }
+        for (size_t i = 0; i < networking->n_published; i++)
+                published_deinit(&networking->published[i]);
         free(networking->networks);
         free(networking->published);
         *networking = (UnitNetworking){0};
@@ -34,15 +41,18 @@ static UnitNetwork *append_network(UnitNetworking *to, const char *name, bool in
         return larger[to->n_networks].name ? &larger[to->n_networks++] : NULL;
 }
 
-static int append_published(UnitNetworking *to, const char *host, const char *path, uint16_t port) {
+static int append_published(UnitNetworking *to, const UnitPublished *from) {
         UnitPublished *larger = reallocarray(to->published, to->n_published + 1, sizeof(*larger)), *added;
 
         if (!larger)
                 return -ENOMEM;
         to->published = larger;
         added = &larger[to->n_published++];
-        *added = (UnitPublished){strdup(host), strdup(path), port};
-        return added->host && added->path ? 0 : -ENOMEM;
+        *added = *from;
+        added->host = strdup(from->host);
+        added->path = strdup(from->path);
+        added->redirect = from->redirect ? strdup(from->redirect) : NULL;
+        return added->host && added->path && (added->redirect || !from->redirect) ? 0 : -ENOMEM;
 }
 
 int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to) {
@@ -53,7 +63,7 @@ int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to) {
                         return -ENOMEM;
         }
         for (size_t i = 0; i < from->n_published; i++)
-                if (append_published(to, from->published[i].host, from->published[i].path, from->published[i].port) < 0)
+                if (append_published(to, &from->published[i]) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -140,16 +150,36 @@ static bool is_ascii(const char *text) {
         return true;
 }
 
-static int check_host(const char *host, Error *error) {
-        const char *last = strrchr(host, '.');
+/* `text` is ":2222". One port has one spelling, since names are compared as texts. */
+static int check_tcp_port(const char *text, Error *error) {
+        uint64_t port;
+
+        if (str_ends_with(text, "/udp"))
+                return error_set(error, -EINVAL, "the entrance does not support UDP. Open that port on the machine");
+        if (text[1] == '0' || str_parse_u64(slice_from(text + 1), UINT16_MAX, &port) < 0)
+                return error_set(error, -EINVAL, "expected a TCP port from 1 to 65535 and nothing else, such as :2222");
+        if (slice_find_word(slice_from(":80 :443"), ' ', slice_from(text)) >= 0)
+                return error_set(error, -EINVAL,
+                                 "the entrance serves host names on the port %s. Publish a name, or another port",
+                                 text + 1);
+        if (slice_find_word(slice_from(":2374 :2378 :2379 :2380 :49154"), ' ', slice_from(text)) >= 0)
+                return error_set(error, -EINVAL, "the cluster itself uses the port %s. Choose another", text + 1);
+        return 0;
+}
+
+static int check_host(const char *name, Error *error) {
+        const char *host = str_starts_with(name, "*.") ? name + strlen("*.") : name, *last = strrchr(host, '.');
 
         if (!is_ascii(host))
                 return error_set(error, -EINVAL, "write the host name in its ASCII form, which begins with xn--");
-        if (strchr(host, '*'))
-                return error_set(error, -EINVAL, "a host name cannot be a wildcard; publish each name");
+        if (strchr(host, '*') || (host != name && !last))
+                return error_set(error, -EINVAL,
+                                 "a wildcard is \"*.\" before a domain of at least two labels, such as *.example.org");
         if (strchr(host, ':'))
-                return error_set(error, -EINVAL, "expected a host name without a port: the entrance uses 80 and 443");
-        if (host[strspn(host, ALPHANUMERIC ".-")] || !has_valid_labels(host) || host[0] == '-' ||
+                return error_set(error, -EINVAL,
+                                 "expected a host name without a port: the entrance serves names on 80 and 443. A TCP "
+                                 "port stands alone, such as :2222");
+        if (host[strspn(host, ALPHANUMERIC ".-")] || !has_valid_labels(name) || host[0] == '-' ||
             str_ends_with(host, "-") || strstr(host, ".-") || strstr(host, "-."))
                 return error_set(error, -EINVAL,
                                  "expected a host name such as shop.example.org, of letters, digits and \"-\"");
@@ -181,11 +211,13 @@ int unit_publish_parse(const char *text, char **ret_host, char **ret_path, Error
         if (strstr(text, "://"))
                 return error_set(error, -EINVAL, "leave out \"%.*s://\": the entrance always uses HTTPS",
                                  (int)min_of(strcspn(text, ":"), (size_t)LABEL_MAX), text);
+        if (text[0] == ':' && check_tcp_port(text, error) < 0)
+                return -EINVAL;
         if (str_ends_with(host, "."))
                 host[length - 1] = '\0';
         if (path[1] && str_ends_with(path, "/"))
                 path[strlen(path) - 1] = '\0';
-        if (check_host(host, error) < 0 || check_path(path, error) < 0)
+        if (text[0] != ':' && (check_host(host, error) < 0 || check_path(path, error) < 0))
                 return -EINVAL;
         (void)str_lower(host);
         *ret_host = take_ptr(host);
@@ -193,23 +225,153 @@ int unit_publish_parse(const char *text, char **ret_host, char **ret_path, Error
         return 0;
 }
 
+static int read_options(const char *at, unsigned *options, Error *error) {
+        for (;;) {
+                _cleanup_free_ char *word = next_word(&at);
+                size_t i = 0;
+
+                if (!word)
+                        return -ENOMEM;
+                if (!*word)
+                        return 0;
+                while (i < ARRAY_SIZE(option_words) && !str_equals(word, option_words[i]))
+                        i++;
+                if (i == ARRAY_SIZE(option_words))
+                        return error_set(error, -EINVAL,
+                                         "\"%.50s\" is not an option: expected https, h2c, strip-prefix or hsts, or "
+                                         "for a TCP port proxy-protocol",
+                                         word);
+                *options |= 1U << i;
+        }
+}
+
+void unit_publish_write_options(unsigned options, Buffer *to) {
+        for (size_t i = 0; i < ARRAY_SIZE(option_words); i++)
+                if (options & (1U << i))
+                        (void)buffer_printf(to, " %s", option_words[i]);
+}
+
+static int check_options(const UnitPublished *published, Error *error) {
+        const unsigned options = published->options, for_http = options & ~(unsigned)PUBLISH_PROXY_PROTOCOL;
+        const bool is_tcp = published->host[0] == ':';
+
+        if (is_tcp && for_http)
+                return error_set(error, -EINVAL, "%s is for a host name: the entrance passes a TCP port on unchanged",
+                                 option_words[__builtin_ctz(for_http)]);
+        if (!is_tcp && options != for_http)
+                return error_set(error, -EINVAL,
+                                 "proxy-protocol is for a TCP port. Under a host name, the service finds the "
+                                 "visitor's address in X-Forwarded-For");
+        if ((options & PUBLISH_HTTPS) && (options & PUBLISH_H2C))
+                return error_set(error, -EINVAL, "choose either https, or h2c for HTTP/2 without TLS");
+        if ((options & PUBLISH_STRIP_PREFIX) && !published->path[1])
+                return error_set(error, -EINVAL, "strip-prefix needs a path to strip, such as %s/api", published->host);
+        return 0;
+}
+
+static int add_claim(UnitNetworking *to, const UnitPublished *claim, Error *error) {
+        for (size_t i = 0; i < to->n_published; i++) {
+                const UnitPublished *other = &to->published[i];
+
+                if (str_equals(other->host, claim->host) && str_equals(other->path, claim->path))
+                        return error_set(error, -EINVAL, "this unit publishes that name twice");
+                if (other->redirect && claim->redirect &&
+                    (str_equals(other->redirect, claim->host) || str_equals(claim->redirect, other->host)))
+                        return error_set(error, -EINVAL, "one redirect leads to another. Give both the final name");
+        }
+        if (to->n_published == UNIT_PUBLISHED_MAX)
+                return error_set(error, -EINVAL, "a unit may publish at most %d names", UNIT_PUBLISHED_MAX);
+        return append_published(to, claim);
+}
+
 int unit_networking_add_published(UnitNetworking *to, const char *line, Error *error) {
-        _cleanup_free_ char *name = next_word(&line), *number = next_word(&line), *host = NULL, *path = NULL;
+        _cleanup_free_ char *name = next_word(&line), *number = next_word(&line);
+        _cleanup_(published_deinit) UnitPublished claim = {0};
         uint64_t port;
         int r;
 
         if (!name || !number)
                 return -ENOMEM;
-        if (line[strspn(line, BLANKS)] || str_parse_u64(slice_from(number), UINT16_MAX, &port) < 0 || port == 0)
+        if (str_parse_u64(slice_from(number), UINT16_MAX, &port) < 0 || port == 0)
                 return error_set(error, -EINVAL,
-                                 "expected HOST[/PATH] and the unit's port, such as \"shop.example.org 8000\"");
-        r = unit_publish_parse(name, &host, &path, error);
+                                 "expected HOST[/PATH] or :PORT, and then the unit's port, such as "
+                                 "\"shop.example.org 8000\"");
+        claim.port = (uint16_t)port;
+        r = unit_publish_parse(name, &claim.host, &claim.path, error);
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < to->n_published; i++)
-                if (str_equals(to->published[i].host, host) && str_equals(to->published[i].path, path))
-                        return error_set(error, -EINVAL, "this unit publishes that name twice");
-        if (to->n_published == UNIT_PUBLISHED_MAX)
-                return error_set(error, -EINVAL, "a unit may publish at most %d names", UNIT_PUBLISHED_MAX);
-        return append_published(to, host, path, (uint16_t)port);
+        r = read_options(line, &claim.options, error);
+        if (r < 0)
+                return r;
+        return check_options(&claim, error) < 0 ? -EINVAL : add_claim(to, &claim, error);
+}
+
+static int read_redirect_host(const char *text, char **ret, Error *error) {
+        _cleanup_free_ char *path = NULL;
+        const int r = unit_publish_parse(text, ret, &path, error);
+
+        if (r < 0)
+                return r;
+        if (text[0] == ':' || path[1])
+                return error_set(error, -EINVAL, "a redirect leads from a host name to another, and keeps the path");
+        return 0;
+}
+
+int unit_networking_add_redirect(UnitNetworking *to, const char *line, Error *error) {
+        _cleanup_free_ char *from = next_word(&line), *target = next_word(&line);
+        _cleanup_(published_deinit) UnitPublished claim = {.path = strdup("/")};
+        int r;
+
+        if (!from || !target || !claim.path)
+                return -ENOMEM;
+        if (!*target || line[strspn(line, BLANKS)])
+                return error_set(error, -EINVAL, "expected two host names, such as \"www.example.org example.org\"");
+        r = read_redirect_host(from, &claim.host, error);
+        if (r < 0)
+                return r;
+        r = read_redirect_host(target, &claim.redirect, error);
+        if (r < 0)
+                return r;
+        if (claim.redirect[0] == '*')
+                return error_set(error, -EINVAL, "a redirect must lead to one name, not to a wildcard");
+        if (str_equals(claim.host, claim.redirect) ||
+            (claim.host[0] == '*' && str_equals(claim.host + 1, claim.redirect + strcspn(claim.redirect, "."))))
+                return error_set(error, -EINVAL, "%s would redirect to itself", claim.redirect);
+        return add_claim(to, &claim, error);
+}
+
+void unit_networking_drop_redirects(UnitNetworking *networking) {
+        size_t kept = 0;
+
+        for (size_t i = 0; i < networking->n_published; i++)
+                if (networking->published[i].redirect)
+                        published_deinit(&networking->published[i]);
+                else
+                        networking->published[kept++] = networking->published[i];
+        networking->n_published = kept;
+}
+
+int unit_networking_check(const UnitNetworking *networking, Error *error) {
+        for (size_t i = 0; networking->n_networks == 0 && i < networking->n_published; i++) {
+                const UnitPublished *one = &networking->published[i];
+
+                if (one->host[0] == ':' && strtoul(one->host + 1, NULL, 10) == one->port)
+                        return error_set(error, -EINVAL,
+                                         "Publish=%s %u: the unit listens on its machine, where the entrance needs "
+                                         "that port, too. Give one of them another port",
+                                         one->host, one->port);
+        }
+        return 0;
+}
+
+const char *unit_networking_new_form(const UnitNetworking *networking) {
+        for (size_t i = 0; i < networking->n_published; i++) {
+                const UnitPublished *one = &networking->published[i];
+
+                if (one->redirect)
+                        return "Redirect=";
+                if (one->options != 0 || one->host[0] == '*' || one->host[0] == ':')
+                        return "a wildcard, a TCP port or an option in Publish=";
+        }
+        return NULL;
 }

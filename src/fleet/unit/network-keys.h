@@ -1,5 +1,6 @@
 #pragma once
-/* The values of Network=, InternalNetwork= and Publish=. docs/units.md says what they mean. Pure. */
+/* The values of Network=, InternalNetwork=, Publish= and Redirect=. docs/units.md says what they mean. Pure. */
+#include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
 
@@ -18,10 +19,22 @@ typedef struct UnitNetwork {
         bool internal;
 } UnitNetwork;
 
+/* The words that may follow the port in Publish=. */
+typedef enum PublishOption {
+        PUBLISH_HTTPS = 1 << 0,
+        PUBLISH_H2C = 1 << 1,
+        PUBLISH_STRIP_PREFIX = 1 << 2,
+        PUBLISH_HSTS = 1 << 3,
+        PUBLISH_PROXY_PROTOCOL = 1 << 4,
+} PublishOption;
+
+/* A line of Publish= or Redirect=. */
 typedef struct UnitPublished {
-        char *host; /* in lower case, without a dot at its end */
-        char *path; /* "/", or else without a slash at its end */
-        uint16_t port;
+        char *host;       /* in lower case, without a dot at its end; also "*.example.org", or ":2222" for a TCP port */
+        char *path;       /* "/", or else without a slash at its end */
+        char *redirect;   /* the host name that visitors are sent to; NULL in Publish= */
+        uint16_t port;    /* 0 in Redirect= */
+        unsigned options; /* of PublishOption */
 } UnitPublished;
 
 typedef struct UnitNetworking {
@@ -39,9 +52,22 @@ int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to);
 /* Add one line. -EINVAL with `error`, -ENOMEM. */
 int unit_networking_add_network(UnitNetworking *to, const char *line, bool internal, Error *error);
 int unit_networking_add_published(UnitNetworking *to, const char *line, Error *error);
+int unit_networking_add_redirect(UnitNetworking *to, const char *line, Error *error);
+
+/* Leaves only those of `published` that lead to a port of the unit. */
+void unit_networking_drop_redirects(UnitNetworking *networking);
+
+/* Refuses a TCP port that the entrance and the unit would both open on a machine. -EINVAL with `error`. */
+int unit_networking_check(const UnitNetworking *networking, Error *error);
+
+/* The first thing in these keys that 0.3.0 does not know, such as "Redirect="; NULL: there is none. */
+const char *unit_networking_new_form(const UnitNetworking *networking);
+
+/* Appends the words for these options in a fixed order, each after a blank. */
+void unit_publish_write_options(unsigned options, Buffer *to);
 
 /* Whether that can be a unit's name in a network. -EINVAL with `error`. */
 int unit_network_name_check(const char *name, Error *error);
 
-/* Reads HOST[/PATH] into heap strings, in the form of UnitPublished. -EINVAL with `error`, -ENOMEM. */
+/* Reads HOST[/PATH] or :PORT into heap strings, in the form of UnitPublished. -EINVAL with `error`, -ENOMEM. */
 int unit_publish_parse(const char *text, char **ret_host, char **ret_path, Error *error);

@@ -1,4 +1,4 @@
-/* Network=, InternalNetwork= and Publish=: what is read, and what is refused. */
+/* Network=, InternalNetwork=, Publish= and Redirect=: what is read, and what is refused. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -41,6 +41,8 @@ static void test_published_names_have_one_form(void **state) {
                 {"Publish=shop/ 80", "shop", "/"},
                 {"Publish=xn--bcher-kva.example/API/v%i/ 80", "xn--bcher-kva.example", "/API/v2"},
                 {"Publish=1.example/.well-known/matrix   80", "1.example", "/.well-known/matrix"},
+                {"Publish=*.Shop.example./api 80", "*.shop.example", "/api"},
+                {"Publish=:2222 80", ":2222", "/"},
         };
 
         (void)state;
@@ -55,6 +57,43 @@ static void test_published_names_have_one_form(void **state) {
         }
 }
 
+static void test_options_are_written_in_one_order(void **state) {
+        _cleanup_unit_requirements_ UnitRequirements read = {0};
+        _cleanup_buffer_ Buffer words = BUFFER_INIT;
+
+        (void)state;
+        read_lines("Redirect=WWW.shop.example Shop.example.\nPublish=shop.example/a 80 hsts  strip-prefix h2c", &read);
+        assert_null(read.fault);
+        assert_string_equal(read.networking.published[0].redirect, "shop.example");
+        unit_networking_drop_redirects(&read.networking);
+        assert_int_equal(read.networking.n_published, 1);
+        unit_publish_write_options(read.networking.published[0].options, &words);
+        assert_string_equal(buffer_string(&words), " h2c strip-prefix hsts");
+}
+
+static void test_new_forms_are_told_from_those_of_older_releases(void **state) {
+        static const char *const lines[] = {"Publish=shop.example/a 80", "Publish=*.shop.example 80", "Publish=:22 80",
+                                            "Publish=shop.example 80 hsts", "Redirect=a.example b.example"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+                _cleanup_unit_requirements_ UnitRequirements read = {0};
+
+                read_lines(lines[i], &read);
+                assert_int_equal(unit_networking_new_form(&read.networking) != NULL, i > 0);
+        }
+}
+
+static void test_the_entrance_does_not_connect_to_itself(void **state) {
+        _cleanup_unit_requirements_ UnitRequirements on_machine = {0}, in_network = {0};
+
+        (void)state;
+        read_lines("Publish=:1883 1883", &on_machine);
+        read_lines("Publish=:1883 1883\nNetwork=home", &in_network);
+        assert_int_equal(unit_networking_check(&on_machine.networking, NULL), -EINVAL);
+        assert_int_equal(unit_networking_check(&in_network.networking, NULL), 0);
+}
+
 static void test_refusals_say_why(void **state) {
         static const char *const cases[][2] = {
                 {"Network=a/b", "expected a network"},
@@ -64,10 +103,43 @@ static void test_refusals_say_why(void **state) {
                 {"Publish=shop.example", "the unit's port"},
                 {"Publish=shop.example 0", "the unit's port"},
                 {"Publish=shop.example 65536", "the unit's port"},
-                {"Publish=shop.example 80 81", "the unit's port"},
+                {"Publish=shop.example 80 81", "not an option"},
                 {"Publish=https://shop.example 80", "leave out \"https://\""},
                 {"Publish=shop.example:8443 80", "without a port"},
-                {"Publish=*.example 80", "wildcard"},
+                {"Publish=*.example 80", "at least two labels"},
+                {"Publish=*.example. 80", "at least two labels"},
+                {"Publish=a.*.org 80", "a wildcard is"},
+                {"Publish=*.*.shop.org 80", "a wildcard is"},
+                {"Publish=*shop.example.org 80", "a wildcard is"},
+                {"Publish=* 80", "a wildcard is"},
+                {"Publish=*.0.2.1 80", "not an address"},
+                {"Publish=:53/udp 53", "does not support UDP"},
+                {"Publish=:53/tcp 53", "and nothing else"},
+                {"Publish=: 22", "expected a TCP port"},
+                {"Publish=:0 22", "expected a TCP port"},
+                {"Publish=:022 22", "expected a TCP port"},
+                {"Publish=:+22 22", "expected a TCP port"},
+                {"Publish=:22. 22", "expected a TCP port"},
+                {"Publish=:65536 22", "expected a TCP port"},
+                {"Publish=:80 22", "serves host names on the port 80"},
+                {"Publish=:443 22", "serves host names on the port 443"},
+                {"Publish=:2379 22", "the cluster itself uses"},
+                {"Publish=:2222 22 hsts", "hsts is for a host name"},
+                {"Publish=:2222 22 proxy-protocol https", "https is for a host name"},
+                {"Publish=shop.example 80 proxy-protocol", "is for a TCP port"},
+                {"Publish=shop.example 80 h2c https", "choose either"},
+                {"Publish=shop.example/ 80 strip-prefix", "needs a path"},
+                {"Redirect=www.shop.example", "two host names"},
+                {"Redirect=www.shop.example shop.example hsts", "two host names"},
+                {"Redirect=shop.example SHOP.example.", "to itself"},
+                {"Redirect=*.shop.example www.shop.example", "to itself"},
+                {"Redirect=a.example *.shop.example", "not to a wildcard"},
+                {"Redirect=a.example/x b.example", "keeps the path"},
+                {"Redirect=a.example b.example/x", "keeps the path"},
+                {"Redirect=:2222 b.example", "from a host name"},
+                {"Redirect=a.example https://b.example", "leave out"},
+                {"Redirect=a.example b.example\nRedirect=b.example a.example", "leads to another"},
+                {"Publish=a.example 80\nRedirect=a.example b.example", "twice"},
                 {"Publish=b\303\274cher.example 80", "xn--"},
                 {"Publish=192.0.2.1 80", "not an address"},
                 {"Publish=/api 80", "expected a host name"},
@@ -118,6 +190,9 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_lines_of_one_network_add_up),
                 cmocka_unit_test(test_published_names_have_one_form),
+                cmocka_unit_test(test_options_are_written_in_one_order),
+                cmocka_unit_test(test_new_forms_are_told_from_those_of_older_releases),
+                cmocka_unit_test(test_the_entrance_does_not_connect_to_itself),
                 cmocka_unit_test(test_refusals_say_why),
                 cmocka_unit_test(test_lint_wants_the_key_and_the_container_together),
         };

@@ -181,7 +181,7 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
         if (requirements->health_check && str_starts_with(requirements->health_check, "container:") &&
             health_check_parse(requirements->health_check, &check, error) < 0)
                 return error_prefix(error, -EINVAL, "HealthCheck=%.200s", requirements->health_check);
-        return 0;
+        return unit_networking_check(&requirements->networking, error);
 }
 
 int unit_validate_keys(const UnitFile *file, const char *name, Error *error) {
