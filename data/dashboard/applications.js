@@ -57,10 +57,12 @@ function outside(isSecure, rest, label) {
 }
 
 /**
- * This computer reaches local machines only through forwarded ports.
- * @param {string} name HOST[/PATH]
+ * This computer reaches local machines only through forwarded ports. A browser can open neither a TCP port nor a wildcard.
+ * @param {string} name HOST[/PATH] or :PORT
  */
 export function nameLink(name) {
+  if (name.startsWith(':')) return h('span', null, `TCP port ${name.slice(1)}`);
+  if (name.startsWith('*')) return h('span', null, name);
   const forward = state.about.forwards?.find(one => one.port === 443);
   return outside(true, forward ? name.replace(/^[^/]*/, `$&:${forward.hostPort}`) : name, name);
 }

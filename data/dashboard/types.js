@@ -24,7 +24,7 @@
 /**
  * @typedef {{name: string, kind: string, image: string, template: string, replicas: number, schedule?: string,
  *   needs?: Record<string, string>, ports?: string[], links?: {scheme: string, port: number}[],
- *   publish?: Record<string, number>}} Service
+ *   publish?: Record<string, number>, publishOptions?: Record<string, string>, redirects?: Record<string, string>}} Service
  */
 /** @typedef {{name: string, version: number, pending: number, time: number, by: string, services: Service[], newerFormat?: number}} Application */
 /**

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "app/copying.h"
+#include "app/publish.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -133,6 +134,18 @@ static int flatten_bundle(const json_t *files, json_t *flat) {
                ?: put(flat, "volumes", slice_from(""), json_object_get(container, "volumes"));
 }
 
+static int put_published(json_t *flat, const Service *service) {
+        for (size_t i = 0; i < service->publish.keys.length; i++) {
+                const char *name = service->publish.keys.items[i];
+                json_auto_t *value = json_sprintf("%s %s", service->publish.values.items[i],
+                                                  pairs_get(&service->publish_options, name));
+
+                if (!value || put(flat, app_publish_prefix(name), slice_from(app_publish_shown(name)), value) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 /* The stored form has each setting as one value, which makes them easy to compare. */
 static int flatten(AppSide side, bool with_bundle, json_t *flat) {
         static const char *const keys[][2] = {{"replicas", "number of instances"},
@@ -148,7 +161,8 @@ static int flatten(AppSide side, bool with_bundle, json_t *flat) {
                 if (put(flat, keys[i][1], slice_from(""), json_object_get(record, keys[i][0])) < 0)
                         return -ENOMEM;
         if (put_members(flat, "copy_", json_object_get(record, "copies"), "") < 0 ||
-            put_members(flat, "https://", json_object_get(record, "publish"), "") < 0)
+            put_published(flat, side.service) < 0 ||
+            put_members(flat, "redirect of ", json_object_get(record, "redirects"), "") < 0)
                 return -ENOMEM;
         return put(flat, "image", slice_from(""), json_object_get(json_object_get(record, "image"), "use"))
                        ?: with_bundle ? flatten_bundle(side.files, flat)

@@ -15,6 +15,7 @@ app_sources = files(
   'publish.c',
   'revise.c',
   'schedule.c',
+  'traefik.c',
   'unit-settings.c',
   'unit-text.c',
 )

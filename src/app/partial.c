@@ -65,6 +65,15 @@ static bool is_global_alone(const Service *service) {
         return service->is_global && service->n_cluster == 0;
 }
 
+static int check_names(const Pairs *names, const Service *kept, Error *error) {
+        for (size_t i = 0; i < names->keys.length; i++)
+                if (pairs_has(&kept->publish, names->keys.items[i]) ||
+                    pairs_has(&kept->redirects, names->keys.items[i]))
+                        return error_set(error, -EINVAL, "%s still has the name %s" DEPLOY_ALL, kept->name,
+                                         names->keys.items[i]);
+        return 0;
+}
+
 static int check_pair(const Mix *mix, const Service *named, const Service *kept, Error *error) {
         _cleanup_free_ char *container = str_printf("container:%s:%s", mix->current->name, named->name);
 
@@ -81,11 +90,9 @@ static int check_pair(const Mix *mix, const Service *named, const Service *kept,
                     bridge_changes(mix->current->networks, mix->drafted->networks, named->bridges.items[i]))
                         return error_set(error, -EINVAL, "the network %s changes, and %s is in it, too" DEPLOY_ALL,
                                          named->bridges.items[i], kept->name);
-        for (size_t i = 0; i < named->publish.keys.length; i++)
-                if (pairs_has(&kept->publish, named->publish.keys.items[i]))
-                        return error_set(error, -EINVAL, "%s still has the name %s" DEPLOY_ALL, kept->name,
-                                         named->publish.keys.items[i]);
-        return 0;
+        if (check_names(&named->publish, kept, error) < 0)
+                return -EINVAL;
+        return check_names(&named->redirects, kept, error);
 }
 
 static int check_fit(const Mix *mix, Error *error) {

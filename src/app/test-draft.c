@@ -268,6 +268,25 @@ static void test_publish_becomes_a_key_of_the_unit(void **state) {
                 {"network_mode: 'service:vpn', x-faering: {publish: 80=a.example}", "  vpn: {image: x}",
                  "no address of its own", NULL},
                 {"network_mode: none, x-faering: {publish: 80=a.example}", "", "it has no network", NULL},
+                {"x-faering: {publish: ['81=*.A.example/b  hsts https', '22=:2222 proxy-protocol']}", "",
+                 "Publish=*.a.example/b 81 https hsts\nPublish=:2222 22 proxy-protocol\n", NULL},
+                {"ports: ['2222:22', '80:80'], x-faering: {publish: '22=:2222'}", "", "\nPort=80/tcp\n", "Port=2222"},
+                {"ports: ['2222:22/udp'], x-faering: {publish: '22=:2222'}", "", "\nPort=2222/udp\n", NULL},
+                {"ports: ['2222:22'], x-faering: {publish: '2222=:2222 proxy-protocol'}", "", "Did you mean web:22?",
+                 NULL},
+                {"x-faering: {publish: '53=:53/udp'}", "", "does not support UDP", NULL},
+                {"x-faering: {publish: '80=a.example strip-prefix'}", "", "needs a path", NULL},
+                {"x-faering: {publish: \"80=a.example hsts\\nExecStart=x\"}", "", "is not an option", NULL},
+                {"x-faering: {publish: [80=a.example, 80=a.example hsts]}", "", "given twice", NULL},
+                {"x-faering: {publish: 80=a.example, redirect: WWW.a.example=a.example}", "",
+                 "Publish=a.example 80\nRedirect=www.a.example a.example\n", NULL},
+                {"x-faering: {publish: 80=a.example/b}", "x-faering: {redirect: [b.example=a.example]}",
+                 "\nRedirect=b.example a.example\n", NULL},
+                {"x-faering: {publish: '80=*.a.example', redirect: a.example=www.a.example}", "",
+                 "\nRedirect=a.example www.a.example\n", NULL},
+                {"x-faering: {redirect: a.example}", "", "compose.yaml:2:31: redirect: expected HOST=TARGET", NULL},
+                {"x-faering: {redirect: a.example=a.example}", "", "to itself", NULL},
+                {"x-faering: {publish: 80=a.example, redirect: a.example=b.example}", "", "given twice", NULL},
         };
 
         (void)state;
@@ -297,7 +316,8 @@ static void test_an_option_for_publishing_holds_until_the_file_changes_that_name
                 json_auto_t *given = json_object(), *web = NULL;
 
                 assert_true(!steps[i][1] ||
-                            app_publish_read_option(steps[i][1], !strchr(steps[i][1], '='), given, NULL) == 0);
+                            app_publish_read_option(strchr(steps[i][1], '=') ? WISH_PUBLISH : WISH_UNPUBLISH,
+                                                    steps[i][1], given, NULL) == 0);
                 assert_int_equal(load_bundle(slice_from(text), &read, NULL), 0);
                 assert_int_equal(app_publish_remember(&read, given, &head.options, NULL), 0);
                 assert_int_equal(draft_knowing(slice_from(text), (AppKnown){.publish = &head.options.publish}, &project,
@@ -308,6 +328,60 @@ static void test_an_option_for_publishing_holds_until_the_file_changes_that_name
                 assert_string_equal(result ?: "", steps[i][2] ?: "");
         }
         assert_int_equal(head.options.publish.keys.length, 0);
+}
+
+static void test_a_name_is_taken_back_by_what_gave_it(void **state) {
+        static const char *const cases[][2] = {{"web:80=a.example/b=c hsts", "a.example/b=c"},
+                                               {"80=a.example", "a.example"},
+                                               {"a.example/b=c", "a.example/b=c"},
+                                               {"git:22=:2222", ":2222"},
+                                               {":2222", ":2222"},
+                                               {"www.a.example=a.example", "www.a.example"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *given = json_object();
+
+                assert_int_equal(app_publish_read_option(WISH_UNPUBLISH, cases[i][0], given, NULL), 0);
+                assert_string_equal(json_object_iter_key(json_object_iter(given)), cases[i][1]);
+        }
+}
+
+static void test_a_redirect_must_lead_to_a_service(void **state) {
+        /* The file's entries, the name that is taken back, and whether that is refused. */
+        static const char *const cases[][3] = {{"b.example=a.example", NULL, NULL},
+                                               {"b.example=a.example", "a.example", "refused"},
+                                               {"b.example=c.example", NULL, "refused"},
+                                               {"b.example=c.example", "b.example", NULL},
+                                               {"b.example=a.example, c.example=b.example", NULL, "refused"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *text = str_printf(
+                        "services: {web: {image: x, x-faering: {publish: 80=a.example, redirect: [%s]}}}", cases[i][0]);
+                _cleanup_compose_project_ ComposeProject read = {0};
+                json_auto_t *given = json_object();
+                _cleanup_head_ Head head = {0};
+
+                assert_true(!cases[i][1] || app_publish_read_option(WISH_UNPUBLISH, cases[i][1], given, NULL) == 0);
+                assert_int_equal(load_bundle(slice_from(text), &read, NULL), 0);
+                assert_int_equal(app_publish_remember(&read, given, &head.options, NULL), cases[i][2] ? -EINVAL : 0);
+        }
+}
+
+static void test_labels_for_traefik_give_protocols_and_tcp_ports(void **state) {
+        json_auto_t *arguments = json_array();
+        json_auto_t *service =
+                json_pack("{s:{s:s, s:s, s:s, s:s, s:s}}", "labels", "traefik.http.routers.a.rule", "Host(`a.example`)",
+                          "traefik.http.services.a.loadbalancer.server.port", "81",
+                          "traefik.http.services.a.loadbalancer.server.scheme", "h2c", "traefik.tcp.routers.b.rule",
+                          "HostSNI(`*`)", "traefik.tcp.services.b.loadbalancer.server.port", "22");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(app_publish_suggest("git", service, arguments), 0);
+        join(arguments, ",", &text);
+        assert_string_equal(buffer_string(&text), "git:81=a.example h2c,git:22=:PORT");
 }
 
 static void test_labels_for_traefik_give_suggestions(void **state) {
@@ -514,6 +588,9 @@ int main(void) {
                 cmocka_unit_test(test_only_services_that_share_something_share_a_machine),
                 cmocka_unit_test(test_publish_becomes_a_key_of_the_unit),
                 cmocka_unit_test(test_an_option_for_publishing_holds_until_the_file_changes_that_name),
+                cmocka_unit_test(test_a_name_is_taken_back_by_what_gave_it),
+                cmocka_unit_test(test_a_redirect_must_lead_to_a_service),
+                cmocka_unit_test(test_labels_for_traefik_give_protocols_and_tcp_ports),
                 cmocka_unit_test(test_labels_for_traefik_give_suggestions),
                 cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),

@@ -80,9 +80,16 @@ static void write_networks(Buffer *to, const Service *service) {
                         (void)buffer_printf(to, " %s", network->names.items[k]);
                 (void)buffer_append_byte(to, '\n');
         }
-        for (size_t i = 0; i < service->publish.keys.length; i++)
-                (void)buffer_printf(to, "Publish=%s %s\n", service->publish.keys.items[i],
-                                    service->publish.values.items[i]);
+        for (size_t i = 0; i < service->publish.keys.length; i++) {
+                const char *name = service->publish.keys.items[i],
+                           *options = pairs_get(&service->publish_options, name);
+
+                (void)buffer_printf(to, "Publish=%s %s%s%s\n", name, service->publish.values.items[i],
+                                    *options ? " " : "", options);
+        }
+        for (size_t i = 0; i < service->redirects.keys.length; i++)
+                (void)buffer_printf(to, "Redirect=%s %s\n", service->redirects.keys.items[i],
+                                    service->redirects.values.items[i]);
 }
 
 /*

@@ -111,12 +111,14 @@ void view_take_version(json_t *facts, const char *name, const json_t *answer) {
 static json_t *describe_service(const char *app, const Head *head, const Service *service) {
         json_auto_t *record = service_write(service);
 
-        return json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", service->name, "kind",
-                         service_kind_name(service->kind), "image", service->image.name, "template",
+        return json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", service->name,
+                         "kind", service_kind_name(service->kind), "image", service->image.name, "template",
                          app_unit_name(app, service->name, 0, "service").text, "replicas",
                          app_options_replicas(&head->options, service), "schedule", json_object_get(record, "schedule"),
                          "needs", json_object_get(record, "needs"), "ports", json_object_get(record, "ports"), "links",
-                         json_object_get(record, "links"), "publish", json_object_get(record, "publish"));
+                         json_object_get(record, "links"), "publish", json_object_get(record, "publish"),
+                         "publishOptions", json_object_get(record, "publishOptions"), "redirects",
+                         json_object_get(record, "redirects"));
 }
 
 static json_t *describe_application(const char *name, const json_t *stored_head, const json_t *stored_version) {

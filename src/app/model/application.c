@@ -58,7 +58,7 @@ static bool is_port_wanted(const Application *app, const Version *version, const
 
 /* Appends the lines of a unit that fleet takes from its stored text, and not from the one that a machine runs. */
 static void list_claims(const Service *service, Buffer *to) {
-        static const char keys[] = "InternalNetwork MachineMetadata MachineName Network Port Publish";
+        static const char keys[] = "InternalNetwork MachineMetadata MachineName Network Port Publish Redirect";
         Slice rest = slice_from(service->unit), line;
 
         while (slice_split(&rest, '\n', &line))

@@ -1,6 +1,7 @@
 /*
  * The stored form of a version. Two versions run the same if their "services" are equal, and 0.3.0 compares those, too.
  * So a service's record has exactly the members that 0.3.0 writes, and what came later is in the version's "notes".
+ * Only a service that uses options of Publish=, or redirects, has further members.
  */
 #include <errno.h>
 
@@ -83,7 +84,9 @@ static int read_networking(Service *service, const json_t *record) {
                 if (!port || pairs_set(&service->publish, name, port) < 0)
                         return -ENOMEM;
         }
-        return 0;
+        if (pairs_read(json_object_get(record, "publishOptions"), &service->publish_options) < 0)
+                return -ENOMEM;
+        return pairs_read(json_object_get(record, "redirects"), &service->redirects);
 }
 
 static int read_lists(Service *service, const json_t *record) {
@@ -222,6 +225,8 @@ json_t *service_write(const Service *service) {
                            service->bundle, "unit", service->unit, "timer", unless_empty(service->timer));
         r |= set_unless_empty(record, "copies", take_ptr(copies));
         r |= set_unless_empty(record, "publish", take_ptr(publish));
+        r |= set_unless_empty(record, "publishOptions", pairs_write(&service->publish_options));
+        r |= set_unless_empty(record, "redirects", pairs_write(&service->redirects));
         r |= set_unless_empty(record, "replaced", json_from_list(&service->replaced));
         r |= set_unless_empty(record, "cluster", take_ptr(cluster));
         r |= set_unless_empty(record, "together", json_from_list(&service->together));

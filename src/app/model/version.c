@@ -37,6 +37,8 @@ static void service_free(Service *service) {
                 string_list_deinit(&service->cluster[i].names);
         json_decref(service->image.health);
         pairs_deinit(&service->publish);
+        pairs_deinit(&service->publish_options);
+        pairs_deinit(&service->redirects);
         pairs_deinit(&service->data);
         free(service->cluster);
         free(service->needs);

@@ -60,9 +60,11 @@ typedef struct Service {
         StringList ports, bridges;
         ServiceNetwork *cluster;
         size_t n_cluster, cluster_capacity;
-        Pairs publish;       /* HOST[/PATH] → the container's port */
-        StringList replaced; /* the ports of the file that the entrance replaces */
-        uint16_t link_port;  /* for a browser; 0: none */
+        Pairs publish;         /* HOST[/PATH] or :PORT → the container's port */
+        Pairs publish_options; /* those of these names that have options → their words */
+        Pairs redirects;       /* HOST → one of its hosts */
+        StringList replaced;   /* the ports of the file that the entrance replaces */
+        uint16_t link_port;    /* for a browser; 0: none */
         bool link_is_https;
 
         bool is_spread;         /* fleet places it by itself. Otherwise it is on bridges, with its whole application */

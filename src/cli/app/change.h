@@ -87,6 +87,9 @@ int app_ask_terms(App *app, const Version *version, bool yes);
 /* A row for each name, with "url", "service", "port", "certificate" and "problem". The caller releases them. */
 json_t *app_list_published(const App *app, const Version *version);
 
+/* A name as lists have it: "https://shop.example.org", or ":2222". NULL without memory. */
+json_t *app_address_of(const char *name);
+
 /* ---- plan.c ---- */
 
 /* Zeroed but for the first three, it is ready. */

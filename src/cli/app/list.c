@@ -65,6 +65,15 @@ static bool is_additional(const App *app, const Instance *instance) {
 /* ---- ps ---- */
 
 /* Gives each row the names of its service. */
+/* "8443 https", or where a redirect leads. */
+static void write_target(const Cell *cell) {
+        app_write_number(cell);
+        if (*json_text(cell->row, "options"))
+                (void)buffer_printf(cell->text, " %s", json_text(cell->row, "options"));
+        if (*json_text(cell->row, "redirect"))
+                (void)buffer_printf(cell->text, "redirects to %s", json_text(cell->row, "redirect"));
+}
+
 static void add_published(json_t *rows, const json_t *published) {
         json_t *row, *name;
         size_t i, k;
@@ -157,7 +166,7 @@ int app_verb_ps(void *group, VerbCall *call) {
         static const Column of_names[] = {
                 {"PUBLISHED", .key = "url"},
                 {"SERVICE", .key = "service"},
-                {"PORT", .key = "port", .write = app_write_number},
+                {"PORT", .key = "port", .write = write_target},
                 {"CERTIFICATE", .key = "certificate"},
                 {"NOTE", .key = "problem"},
                 {0},
@@ -243,7 +252,7 @@ static json_t *describe_app(const App *app) {
         app_name_machines(&machines, &places);
         (void)app_publish_list(version, &names);
         for (size_t i = 0; i < names.keys.length; i++)
-                (void)json_array_append_new(ports, json_sprintf("https://%s", names.keys.items[i]));
+                (void)json_array_append_new(ports, app_address_of(names.keys.items[i]));
         version_foreach (version, service)
                 for (size_t i = 0; i < service->ports.length; i++)
                         (void)json_array_append_new(ports, json_string(service->ports.items[i]));

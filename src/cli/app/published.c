@@ -1,6 +1,7 @@
 /* What the commands check and say about an application's published names. */
 #include "app/publish.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/app/change.h"
 #include "cli/entrance/entrance.h"
 
@@ -47,12 +48,57 @@ int app_check_published(App *app, const Version *version) {
                 if (!pairs_has(&names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
                 return ui_fail(
-                        app->ui,
-                        "%s is published by %s. Nothing was changed: choose another name or a path below it, or take "
-                        "it back there",
-                        name, json_text(route, "owner"));
+                        app->ui, "%s is published by %s. Nothing was changed: choose another %s, or take it back there",
+                        name, json_text(route, "owner"), app_publish_is_tcp(name) ? "port" : "name or a path below it");
         }
         return 0;
+}
+
+/* What the user should know before a name gets that target. */
+static void remark_on_name(const App *app, const Service *service, const char *name) {
+        const Service *old = version_service(app->state.current, service->name);
+        const char *options = pairs_get(&service->publish_options, name);
+
+        if (old && (pairs_has(&old->publish, name) || pairs_has(&old->redirects, name)) &&
+            str_equals(pairs_get(&old->publish_options, name), options))
+                return;
+        if (name[0] == '*')
+                printf("A wildcard gets a trusted certificate only by DNS: see \"faering entrance dns\".\n");
+        if (app_publish_is_tcp(name) && !*options)
+                ui_complain(app->ui,
+                            "warning: on the TCP port %s, %s sees the entrance's address and not the visitor's. If it "
+                            "can read the PROXY protocol, add the word proxy-protocol",
+                            name + 1, service->name);
+        if (str_equals(name, ":22"))
+                ui_complain(app->ui, "warning: the port 22 usually belongs to the machines' sshd, and the entrance "
+                                     "cannot open it there. Publish another, such as :2222, or move sshd first");
+}
+
+static void describe_names(const App *app, const Service *service) {
+        for (size_t i = 0; i < service->publish.keys.length; i++) {
+                const char *name = service->publish.keys.items[i],
+                           *options = pairs_get(&service->publish_options, name);
+
+                printf("%s%s leads to the port %s of %s%s%s.\n", app_publish_prefix(name), app_publish_shown(name),
+                       service->publish.values.items[i], service->name, *options ? ", with " : "", options);
+                remark_on_name(app, service, name);
+        }
+        for (size_t i = 0; i < service->redirects.keys.length; i++) {
+                printf("https://%s redirects to https://%s.\n", service->redirects.keys.items[i],
+                       service->redirects.values.items[i]);
+                remark_on_name(app, service, service->redirects.keys.items[i]);
+        }
+}
+
+static void describe_replaced(const Service *service) {
+        const StringList *ports = &service->replaced;
+
+        if (ports->length == 0)
+                return;
+        printf("The entrance replaces the port%s %s", ports->length > 1 ? "s" : "", ports->items[0]);
+        for (size_t i = 1; i < ports->length; i++)
+                printf("%s%s", i + 1 < ports->length ? ", " : " and ", ports->items[i]);
+        printf(" of %s.\n", service->name);
 }
 
 void app_describe_published(const App *app, const Version *version) {
@@ -61,25 +107,20 @@ void app_describe_published(const App *app, const Version *version) {
         (void)app_publish_list(version, &names);
         (void)app_publish_list(app->state.current, &before);
         version_foreach (version, service) {
-                const StringList *replaced = &service->replaced;
+                const char *port = app_port_of_entrance(service, &names);
 
-                for (size_t i = 0; i < service->publish.keys.length; i++)
-                        printf("https://%s leads to the port %s of %s.\n", service->publish.keys.items[i],
-                               service->publish.values.items[i], service->name);
-                if (replaced->length == 1)
-                        printf("The entrance replaces the port %s of %s.\n", replaced->items[0], service->name);
-                else if (replaced->length > 1)
-                        printf("The entrance replaces the ports %s and %s of %s.\n", replaced->items[0],
-                               replaced->items[1], service->name);
-                if (names.keys.length > 0 && app_port_of_entrance(service) && app_replicas(app, service) > 0)
+                describe_names(app, service);
+                describe_replaced(service);
+                if (port && app_replicas(app, service) > 0)
                         ui_complain(app->ui,
                                     "warning: %s wants the port %s, so it cannot share a machine with the entrance. "
                                     "Publish it, too, or give it another port",
-                                    service->name, app_port_of_entrance(service));
+                                    service->name, port);
         }
         for (size_t i = 0; i < before.keys.length; i++)
                 if (!pairs_has(&names, before.keys.items[i]))
-                        printf("https://%s is no longer published.\n", before.keys.items[i]);
+                        printf("%s%s is no longer published.\n", app_publish_prefix(before.keys.items[i]),
+                               app_publish_shown(before.keys.items[i]));
 }
 
 /* Labels may also name middlewares, such as a log-in, so nothing is published unasked. */
@@ -96,7 +137,7 @@ void app_suggest_published(const AppDraft *draft) {
                        "middleware, such "
                        "as a log-in:\n");
         for (size_t i = 0; i < json_array_size(arguments); i++)
-                printf("  --publish %s\n", json_item(arguments, i));
+                printf("  --publish %s\n", shell_word(json_item(arguments, i)).text);
 }
 
 int app_ask_terms(App *app, const Version *version, bool yes) {
@@ -111,6 +152,25 @@ int app_ask_terms(App *app, const Version *version, bool yes) {
         return hosts.length > 0 ? entrance_ask_terms(app_group(app), &hosts, yes) : 0;
 }
 
+json_t *app_address_of(const char *name) {
+        return json_sprintf("%s%s", app_publish_is_tcp(name) ? "" : "https://", name);
+}
+
+static json_t *describe_name(const json_t *entrance, const Service *service, const char *name) {
+        _cleanup_free_ char *host = slice_dup((Slice){name, strcspn(name, "/")});
+        const json_t *certificate = host ? entrance_certificate(entrance, host) : NULL;
+        const char *options = pairs_get(&service->publish_options, name),
+                   *target = pairs_get(&service->redirects, name);
+        _cleanup_buffer_ Buffer state = BUFFER_INIT;
+
+        if (!app_publish_is_tcp(name))
+                entrance_describe_certificate(certificate, &state);
+        return json_pack("{s:o, s:s, s:i, s:s, s:s, s:s*, s:s*}", "url", app_address_of(name), "service", service->name,
+                         "port", (int)strtol(pairs_get(&service->publish, name), NULL, 10), "certificate",
+                         buffer_string(&state) ?: "", "problem", json_text(certificate, "problem"), "options",
+                         *options ? options : NULL, "redirect", *target ? target : NULL);
+}
+
 json_t *app_list_published(const App *app, const Version *version) {
         _cleanup_pairs_ Pairs names = {0};
         json_auto_t *entrance = NULL;
@@ -118,18 +178,9 @@ json_t *app_list_published(const App *app, const Version *version) {
 
         (void)app_publish_list(version, &names);
         entrance = names.keys.length > 0 ? entrance_read(app->fleet) : NULL;
-        for (size_t i = 0; i < names.keys.length; i++) {
-                const char *name = names.keys.items[i], *service = names.values.items[i];
-                _cleanup_free_ char *host = slice_dup((Slice){name, strcspn(name, "/")});
-                const json_t *certificate = host ? entrance_certificate(entrance, host) : NULL;
-                const json_int_t port = strtol(pairs_get(&version_service(version, service)->publish, name), NULL, 10);
-                _cleanup_buffer_ Buffer state = BUFFER_INIT;
-
-                entrance_describe_certificate(certificate, &state);
-                (void)json_array_append_new(rows,
-                                            json_pack("{s:s+, s:s, s:I, s:s, s:s}", "url", "https://", name, "service",
-                                                      service, "port", port, "certificate", buffer_string(&state) ?: "",
-                                                      "problem", json_text(certificate, "problem")));
-        }
+        for (size_t i = 0; i < names.keys.length; i++)
+                (void)json_array_append_new(
+                        rows,
+                        describe_name(entrance, version_service(version, names.values.items[i]), names.keys.items[i]));
         return rows;
 }

@@ -67,7 +67,8 @@ static void print_running(const App *app) {
         printf("%s is running", app->name);
         (void)app_publish_list(version, &names);
         for (size_t i = 0; i < names.keys.length; i++)
-                printf("%shttps://%s", count++ > 0 ? ", " : ": ", names.keys.items[i]);
+                printf("%s%s%s", count++ > 0 ? ", " : ": ", app_publish_prefix(names.keys.items[i]),
+                       app_publish_shown(names.keys.items[i]));
         for (size_t i = version->n_services; i-- > 0 && count < LINKS_MAX;) {
                 const Service *service = version->services[i];
                 const char *address = application_instance(&app->state, service->name, 1)->address;

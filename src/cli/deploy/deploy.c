@@ -25,10 +25,11 @@ enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 typedef struct Deploy {
         ComposeRequest request;
         char *name;
-        StringList scale, publish, unpublish;
-        json_t *names;                 /* what the last two say, checked */
-        char *copy_options[COPY_KEYS]; /* as they were given, or NULL */
-        CopySettings copies;           /* the same, checked */
+        StringList scale;
+        StringList wishes[PUBLISH_WISHES]; /* as they were given */
+        json_t *names;                     /* the same, checked */
+        char *copy_options[COPY_KEYS];     /* as they were given, or NULL */
+        CopySettings copies;               /* the same, checked */
         bool print, no_copy, dry, recreate;
         ImageWishes images;
         DeployOnly only;
@@ -55,8 +56,8 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->request.env_files);
         string_list_deinit(&deploy->request.profiles);
         string_list_deinit(&deploy->scale);
-        string_list_deinit(&deploy->publish);
-        string_list_deinit(&deploy->unpublish);
+        for (size_t i = 0; i < PUBLISH_WISHES; i++)
+                string_list_deinit(&deploy->wishes[i]);
         json_decref(deploy->names);
         free(deploy->name);
         for (size_t i = 0; i < COPY_KEYS; i++)
@@ -403,13 +404,13 @@ static int read_copy_options(FleetGroup *group, Deploy *deploy) {
         return 0;
 }
 
-static int read_names(FleetGroup *group, const StringList *list, bool takes_back, json_t *names) {
-        for (size_t i = 0; i < list->length; i++) {
-                Error error = {.text = "out of memory"};
+static int read_names(FleetGroup *group, Deploy *deploy) {
+        Error error = {.text = "out of memory"};
 
-                if (app_publish_read_option(list->items[i], takes_back, names, &error) < 0)
-                        return fleet_refuse(group, "%s", error.text);
-        }
+        for (PublishWish wish = 0; wish < PUBLISH_WISHES; wish++)
+                for (size_t i = 0; i < deploy->wishes[wish].length; i++)
+                        if (app_publish_read_option(wish, deploy->wishes[wish].items[i], deploy->names, &error) < 0)
+                                return fleet_refuse(group, "%s", error.text);
         return 0;
 }
 
@@ -418,7 +419,9 @@ static const char *find_general_option(const Deploy *deploy) {
         for (CopyKey key = 0; key < COPY_KEYS; key++)
                 if (deploy->copy_options[key])
                         return "the options for copies";
-        if (deploy->publish.length + deploy->unpublish.length > 0)
+        if (deploy->wishes[WISH_REDIRECT].length > 0)
+                return "--redirect";
+        if (deploy->wishes[WISH_PUBLISH].length + deploy->wishes[WISH_UNPUBLISH].length > 0)
                 return "--publish or --unpublish";
         return deploy->print ? "--print" : NULL;
 }
@@ -439,8 +442,14 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
-                 "serve that port by HTTPS; the cluster remembers this", &deploy.publish, NULL},
-                {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name", &deploy.unpublish, NULL},
+                 "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Further words: https, "
+                 "h2c, "
+                 "strip-prefix, hsts, proxy-protocol",
+                 &deploy.wishes[WISH_PUBLISH], NULL},
+                {"redirect", 0, OPTION_LIST, "HOST=TARGET", NULL, "send the visitors of a name to a published one",
+                 &deploy.wishes[WISH_REDIRECT], NULL},
+                {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name, TCP port or redirect",
+                 &deploy.wishes[WISH_UNPUBLISH], NULL},
                 {"copy-every", 0, OPTION_STRING, "TIME", NULL,
                  "copy the data to another machine this often, such as 1h, or never; the cluster remembers this",
                  &deploy.copy_options[COPY_KEY_EVERY], NULL},
@@ -487,8 +496,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return fleet_refuse(group, "--only cannot be combined with %s: that concerns the whole application",
                                     find_general_option(&deploy));
         deploy.request.name = deploy.name;
-        code = read_names(group, &deploy.publish, false, deploy.names)
-                       ?: read_names(group, &deploy.unpublish, true, deploy.names);
+        code = read_names(group, &deploy);
         if (code != 0)
                 return code;
         code = read_copy_options(group, &deploy) ?: project_read(&group->ui, &deploy.request, &deploy.project);
