@@ -28,23 +28,18 @@ void haproxy_write_general(Writer *writer) {
                             "  stats socket %s/" HAPROXY_STATS_SOCKET " mode 600 level admin\n"
                             "  noreuseport\n"
                             "  fd-hard-limit 131072\n"
+                            /* Log-in services keep their tokens in many large cookies. */
+                            "  tune.bufsize 65536\n"
+                            "  tune.http.maxhdr 1000\n"
+                            /* So much of an upload passes in each round trip. */
+                            "  tune.h2.initial-window-size 2097152\n"
                             "  ssl-load-extra-files none\n"
                             "  httpclient.ssl.verify none\n" /* unused; it would read the system's CAs at each reload */
                             "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
                             "\ndefaults\n"
-                            "  mode http\n"
-                            "  balance roundrobin\n"
-                            "  retries 3\n"
-                            "  option redispatch 1\n"
-                            "  option idle-close-on-response\n"
-                            /* The kernel ends idle connections to a dead machine, and task-steer.c the others. Cutting
-                             * them when a check fails would also cut requests that are about to try another instance. */
-                            "  option srvtcpka\n"
-                            "  srvtcpka-idle 20s\n"
-                            "  srvtcpka-intvl 10s\n"
-                            "  srvtcpka-cnt 4\n"
-                            "  timeout connect 1s\n"
-                            "  timeout check 1s\n"
+                            "  mode http\n" SHARED_DEFAULTS "  option idle-close-on-response\n"
+                            "  option abortonclose\n"  /* the service learns that a visitor has left */
+                            "  option http-no-delay\n" /* small events are not collected */
                             "  timeout http-request 30s\n"
                             "  timeout http-keep-alive 75s\n"
                             "  timeout client 10m\n"
@@ -55,6 +50,10 @@ void haproxy_write_general(Writer *writer) {
                             "\nbackend successor\n"
                             "  option http-server-close\n"
                             "  server next unix@/successor.sock send-proxy-v2\n"
+                            "\nbackend successor-grpc\n"
+                            "  server next unix@/successor.sock send-proxy-v2 proto h2\n"
+                            "\nbackend guesses\n"
+                            "  stick-table type binary len 20 size 100k expire 2m store gpc0_rate(1m)\n"
                             "\nbackend no-path\n"
                             "  http-request return " PAGE_NO_PATH "\n",
                             site->mark, site->home, site->uid, site->gid, site->home);
@@ -135,7 +134,9 @@ static void write_path_rules(Writer *writer) {
                 "  http-request set-var(txn.host) " PLAIN_HOST " if by_path\n"
                 "  http-request set-var(txn.path) path,url_dec,regsub(//+,/,g) if by_path\n"
                 "  http-request return " PAGE_BAD_PATH " if by_path !has_path || by_path has_dots\n"
-                "  http-request set-var(txn.route) var(txn.host),concat(,txn.path,/),map_beg(%s/paths.map,no-path)"
+                "  http-request set-var(txn.site) var(txn.host) if by_path\n"
+                "  http-request set-var(txn.site) var(txn.wildcard) if by_path { var(txn.wildcard) -m found }\n"
+                "  http-request set-var(txn.route) var(txn.site),concat(,txn.path,/),map_beg(%s/paths.map,no-path)"
                 " if by_path\n",
                 writer->site->folder);
 }
@@ -151,12 +152,14 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
          * date by then, so it hands the request to the new worker. No other request ends these rules without a route. */
         (void)buffer_append_string(to, "  default_backend successor\n"
+                                       "  acl grpc req.hdr(content-type) -m beg application/grpc\n"
                                        "  http-request allow if { stopping } secure\n");
         /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
          * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
-         * section 9.2.1) takes the same hop, which has a connection for each request. */
+         * section 9.2.1) takes the same hop, which has a connection for each request. gRPC needs
+         * HTTP/2 all the way. */
         (void)buffer_append_string(to, "  http-request allow if secure !{ so_name -m str successor }"
-                                       " !{ method GET HEAD OPTIONS }\n");
+                                       " !{ method GET HEAD OPTIONS } !grpc\n");
         /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even
          * before it has heard of the name. */
         (void)buffer_printf(to,
@@ -169,14 +172,22 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
                             "  acl known var(txn.route) -m found\n"
                             "  http-request set-var(txn.route) req.fhdr(host),map_str(%s/hosts.map)\n"
                             "  http-request set-var(txn.host) " PLAIN_HOST " if !known || !secure\n"
-                            "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map) if !known\n"
-                            "  http-request return " PAGE_NO_SITE " if !known\n"
-                            "  http-request redirect prefix https://%%[var(txn.host)] code 308 if !secure\n",
+                            "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map) if !known\n",
                             folder, folder);
+        if (buffer_length(&writer->wildcard_map) > 0)
+                (void)buffer_printf(
+                        to,
+                        "  http-request set-var(txn.wildcard) 'var(txn.host),regsub(\"^[-_a-z0-9]+[.]\",*.)' if "
+                        "!known\n"
+                        "  http-request set-var(txn.route) var(txn.wildcard),map_str(%s/wildcards.map) if !known\n",
+                        folder);
+        (void)buffer_append_string(to, "  http-request return " PAGE_NO_SITE " if !known\n"
+                                       "  http-request redirect prefix https://%[var(txn.host)] code 308 if !secure\n");
         if (has_proxies)
                 write_visitor(writer);
         write_headers(writer);
         if (buffer_length(&writer->path_map) > 0)
                 write_path_rules(writer);
-        (void)buffer_append_string(to, "  use_backend %[var(txn.route)]\n");
+        (void)buffer_append_string(to, "  use_backend successor-grpc if !known grpc\n"
+                                       "  use_backend %[var(txn.route)]\n");
 }

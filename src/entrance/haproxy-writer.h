@@ -6,13 +6,26 @@
 
 #define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
 
+/* For HTTP and for TCP ports. The kernel ends idle connections to a dead machine, and task-steer.c the others. Cutting
+ * them when a check fails would also cut requests that are about to try another instance. */
+#define SHARED_DEFAULTS                                                                                                \
+        "  balance roundrobin\n"                                                                                       \
+        "  retries 3\n"                                                                                                \
+        "  option redispatch 1\n"                                                                                      \
+        "  option srvtcpka\n"                                                                                          \
+        "  srvtcpka-idle 20s\n"                                                                                        \
+        "  srvtcpka-intvl 10s\n"                                                                                       \
+        "  srvtcpka-cnt 4\n"                                                                                           \
+        "  timeout connect 1s\n"                                                                                       \
+        "  timeout check 1s\n"
+
 typedef struct Writer {
         const HaproxySite *site;
         const json_t *settings;
         json_t *files;
         json_t *hosts;  /* those that are served → true if requests are routed by their paths */
         json_t *chains; /* the text of a certificate → the number of its file */
-        Buffer main, backends, host_map, path_map, certificates, proxies;
+        Buffer main, backends, ports, host_map, wildcard_map, path_map, certificates, proxies;
 } Writer;
 
 /* The expression for the visitor's address. */
@@ -23,5 +36,8 @@ void haproxy_write_general(Writer *writer);
 void haproxy_write_frontend(Writer *writer, const char *thumbprint);
 
 /* These append to `backends`. -ENOMEM. */
-void haproxy_write_users(Writer *writer, const char *host);
+void haproxy_write_users(Writer *writer);
 int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);
+
+/* Appends to `ports`. -ENOMEM. */
+int haproxy_write_port(Writer *writer, const json_t *route);

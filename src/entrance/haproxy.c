@@ -20,7 +20,9 @@ static void writer_deinit(Writer *writer) {
         json_decref(writer->chains);
         buffer_deinit(&writer->main);
         buffer_deinit(&writer->backends);
+        buffer_deinit(&writer->ports);
         buffer_deinit(&writer->host_map);
+        buffer_deinit(&writer->wildcard_map);
         buffer_deinit(&writer->path_map);
         buffer_deinit(&writer->certificates);
         buffer_deinit(&writer->proxies);
@@ -35,7 +37,9 @@ int haproxy_check_route(const json_t *route, Error *error) {
         const json_t *backend;
         size_t i;
 
-        if (!entrance_host_is_valid(host) || path[0] != '/' || !consists_of(path, ALPHANUMERIC "/_.-~+@:,="))
+        if (json_object_get(route, "redirect") && !entrance_host_is_valid(json_text(route, "redirect")))
+                return error_set(error, -EINVAL, "the redirect of %s does not lead to a host name", host);
+        if (!entrance_host_is_routable(host) || path[0] != '/' || !consists_of(path, ALPHANUMERIC "/_.-~+@:,="))
                 return error_set(error, -EINVAL, "\"%s%s\" is not a host name with a path", host, path);
         json_array_foreach (json_object_get(route, "backends"), i, backend) {
                 const char *address = json_text(backend, "address");
@@ -79,18 +83,19 @@ static int add_hosts(Writer *writer, Error *error) {
 
                 if (haproxy_check_route(route, error) < 0)
                         return -EINVAL;
-                if (!certificate)
+                if (!certificate || entrance_host_port(host) > 0)
                         continue;
                 if (json_object_set_new(writer->hosts, host,
                                         json_boolean(is_known || !str_equals(json_text(route, "path"), "/"))) < 0)
                         return -ENOMEM;
-                if (is_known)
-                        continue;
-                haproxy_write_users(writer, host);
-                if (add_certificate(writer, certificate, host) < 0)
+                if (!is_known && add_certificate(writer, certificate, host) < 0)
                         return -ENOMEM;
         }
         return 0;
+}
+
+static Buffer *map_of(Writer *writer, const char *host) {
+        return entrance_host_is_wildcard(host) ? &writer->wildcard_map : &writer->host_map;
 }
 
 /* The routes are sorted, so that backwards a path comes before those that it begins with. */
@@ -104,6 +109,9 @@ static int add_routes(Writer *writer) {
                 _cleanup_free_ char *name = haproxy_backend_name(route);
 
                 host = json_text(route, "host");
+                if (entrance_host_port(host) > 0 && !json_object_get(writer->site->taken_ports, host) &&
+                    haproxy_write_port(writer, route) < 0)
+                        return -ENOMEM;
                 by_path = json_object_get(writer->hosts, host);
                 if (!by_path)
                         continue;
@@ -112,19 +120,32 @@ static int add_routes(Writer *writer) {
                 if (json_is_true(by_path))
                         (void)buffer_printf(&writer->path_map, "%s%s%s %s\n", host, path, path[1] ? "/" : "", name);
                 else
-                        (void)buffer_printf(&writer->host_map, "%s %s\n", host, name);
+                        (void)buffer_printf(map_of(writer, host), "%s %s\n", host, name);
         }
         json_object_foreach (writer->hosts, host, by_path)
                 if (json_is_true(by_path))
-                        (void)buffer_printf(&writer->host_map, "%s by-path\n", host);
+                        (void)buffer_printf(map_of(writer, host), "%s by-path\n", host);
         return 0;
 }
 
 /* ---- the whole ---- */
 
-static int add_file(Writer *writer, const char *name, Buffer *text) {
-        if (buffer_failed(text) < 0 || json_object_set_new(writer->files, name, json_string(buffer_string(text))) < 0)
+static int add_files(Writer *writer) {
+        const struct {
+                const char *name;
+                Buffer *text;
+        } files[] = {{HAPROXY_MAIN_FILE, &writer->main},       {"hosts.map", &writer->host_map},
+                     {"wildcards.map", &writer->wildcard_map}, {"paths.map", &writer->path_map},
+                     {"proxies.list", &writer->proxies},       {"certificates.list", &writer->certificates}};
+
+        if (buffer_failed(&writer->backends) < 0 || buffer_failed(&writer->ports) < 0)
                 return -ENOMEM;
+        (void)buffer_append(&writer->main, buffer_data(&writer->backends), buffer_length(&writer->backends));
+        (void)buffer_append(&writer->main, buffer_data(&writer->ports), buffer_length(&writer->ports));
+        for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+                if (buffer_failed(files[i].text) < 0 ||
+                    json_object_set_new(writer->files, files[i].name, json_string(buffer_string(files[i].text))) < 0)
+                        return -ENOMEM;
         return 0;
 }
 
@@ -149,13 +170,10 @@ int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
                 return r;
         json_array_foreach (json_object_get(writer.settings, "proxies"), i, range)
                 (void)buffer_printf(&writer.proxies, "%s\n", json_string_value(range));
+        haproxy_write_users(&writer);
         haproxy_write_general(&writer);
         haproxy_write_frontend(&writer, thumbprint);
-        (void)buffer_append(&writer.main, buffer_data(&writer.backends), buffer_length(&writer.backends));
-        r = buffer_failed(&writer.backends) ?: add_file(&writer, HAPROXY_MAIN_FILE, &writer.main)
-                    ?: add_file(&writer, "hosts.map", &writer.host_map) ?: add_file(&writer, "paths.map", &writer.path_map)
-                    ?: add_file(&writer, "certificates.list", &writer.certificates)
-                    ?: add_file(&writer, "proxies.list", &writer.proxies);
+        r = add_files(&writer);
         if (r < 0)
                 return r;
         *ret = take_ptr(writer.files);

@@ -14,6 +14,7 @@
 /* All is borrowed. The paths and the mark are the caller's own, and are not checked. */
 typedef struct HaproxySite {
         const json_t *state, *routes; /* as plan.h has them */
+        const json_t *taken_ports;    /* an object with the hosts of TCP ports that another program has; may be NULL */
         int64_t now;
         const char *home;   /* the folder of what all configurations share */
         const char *folder; /* where the files of this one will lie */

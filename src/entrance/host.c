@@ -26,6 +26,12 @@ uint16_t entrance_host_port(const char *host) {
         return (uint16_t)port;
 }
 
+bool entrance_host_is_routable(const char *host) {
+        if (entrance_host_port(host) > 0)
+                return !str_equals(host, ":80") && !str_equals(host, ":443");
+        return entrance_host_is_valid(host) || entrance_host_is_wildcard(host);
+}
+
 bool entrance_host_is_public(const char *host) {
         /* Those that are reserved for special use, and those that are common in private networks and not delegated. */
         static const char reserved[] = "alt arpa corp example example.com example.net example.org home internal "

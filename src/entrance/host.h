@@ -17,6 +17,9 @@ bool entrance_host_is_wildcard(const char *host);
 /* A route of a TCP port has a host such as ":2222". Returns that port, or 0 for any other text. */
 uint16_t entrance_host_port(const char *host);
 
+/* Whether it is a host, a wildcard, or a TCP port other than 80 and 443. */
+bool entrance_host_is_routable(const char *host);
+
 /* Whether a public CA could issue for it: it is not an address, a single label, or in a reserved domain. */
 bool entrance_host_is_public(const char *host);
 

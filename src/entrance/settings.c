@@ -60,8 +60,13 @@ static int check_limit(const char *host, const json_t *limit, Error *error) {
         json_t *users = json_object_get(limit, "users"), *hash;
         const char *user;
 
-        if (!entrance_host_is_valid(host))
-                return error_set(error, -EINVAL, "\"%s\" is not a host name, such as shop.example.org", host);
+        if (!entrance_host_is_routable(host))
+                return error_set(error, -EINVAL,
+                                 "\"%s\" is not a host name, such as shop.example.org or *.example.org, nor a TCP "
+                                 "port, such as :2222",
+                                 host);
+        if (users && entrance_host_port(host) > 0)
+                return error_set(error, -EINVAL, "a TCP port cannot ask for a password, since that is a part of HTTP");
         if (check_members(limit, "a limit", "ranges users", error) < 0 ||
             check_members(users, "\"users\"", NULL, error) < 0)
                 return -EINVAL;
@@ -95,6 +100,29 @@ static int check_acme(const json_t *acme, Error *error) {
         return 0;
 }
 
+static int check_redirects(const json_t *redirects, Error *error) {
+        const json_t *target;
+        const char *host;
+
+        if (check_members(redirects, "\"redirects\"", NULL, error) < 0)
+                return -EINVAL;
+        json_object_foreach ((json_t *)redirects, host, target) {
+                const char *next = json_as_text(target);
+
+                if (!entrance_host_is_valid(host) && !entrance_host_is_wildcard(host))
+                        return error_set(error, -EINVAL, "\"%s\" is not a host name, such as www.example.org", host);
+                if (!entrance_host_is_valid(next))
+                        return error_set(error, -EINVAL,
+                                         "a redirect leads to a host name, such as example.org, and keeps the path. "
+                                         "\"%s\" is none",
+                                         next);
+                if (json_object_get(redirects, next))
+                        return error_set(error, -EINVAL, "%s cannot lead to %s, which is redirected itself", host,
+                                         next);
+        }
+        return 0;
+}
+
 static bool is_metadata(const char *text) {
         const char *sign = text ? strchr(text, '=') : NULL;
 
@@ -108,7 +136,9 @@ int entrance_settings_check(const json_t *settings, Error *error) {
         const json_t *protocol = json_object_get(settings, "proxyProtocol");
         const char *host;
 
-        if (check_members(settings, "the settings", "format acme limits machines proxies proxyProtocol", error) < 0 ||
+        if (check_members(settings, "the settings",
+                          "format accessLog acme limits machines proxies proxyProtocol redirects", error) < 0 ||
+            check_redirects(json_object_get(settings, "redirects"), error) < 0 ||
             check_members(limits, "\"limits\"", NULL, error) < 0 || check_ranges(proxies, error) < 0)
                 return -EINVAL;
         json_object_foreach (limits, host, limit)
@@ -116,6 +146,8 @@ int entrance_settings_check(const json_t *settings, Error *error) {
                         return -EINVAL;
         if (machines && !is_metadata(json_string_value(machines)))
                 return error_set(error, -EINVAL, "machines are chosen by one pair of metadata, such as entrance=yes");
+        if (json_object_get(settings, "accessLog") && !json_is_boolean(json_object_get(settings, "accessLog")))
+                return error_set(error, -EINVAL, "\"accessLog\" must be true or false");
         if (protocol && !json_is_boolean(protocol))
                 return error_set(error, -EINVAL, "\"proxyProtocol\" must be true or false");
         if (json_is_true(protocol) && json_array_size(proxies) == 0)
@@ -153,4 +185,54 @@ int entrance_settings_patch(json_t *settings, const json_t *patch, Error *error)
         if (!json_is_object(patch))
                 return error_set(error, -EINVAL, "a change of the settings must be a JSON object");
         return merge(settings, patch, 0) ?: entrance_settings_check(settings, error);
+}
+
+/* ---- the two records ---- */
+
+void entrance_settings_select(json_t *settings, SettingsRecord record) {
+        json_t *limits = json_object_get(settings, "limits"), *value;
+        const bool is_later = record == SETTINGS_LATER;
+        const char *name;
+        void *next;
+
+        json_object_foreach_safe(limits, next, name, value) if (entrance_host_is_valid(name) == is_later)(void)
+                json_object_del(limits, name);
+        json_object_foreach_safe(settings, next, name,
+                                 value) if (value == limits ? json_is_object(limits) && json_object_size(limits) == 0
+                                                            : (str_equals(name, "accessLog") ||
+                                                               str_equals(name, "redirects")) != is_later)(void)
+                json_object_del(settings, name);
+}
+
+int entrance_settings_join(json_t *state) {
+        json_auto_t *later = json_incref(json_object_get(state, ENTRANCE_LATER_SETTINGS));
+
+        if (!later)
+                return 0;
+        (void)json_object_del(state, ENTRANCE_LATER_SETTINGS);
+        if (!json_object_get(state, "settings"))
+                return json_object_set(state, "settings", later) < 0 ? -ENOMEM : 0;
+        return json_object_update_recursive(json_object_get(state, "settings"), later) < 0 ? -ENOMEM : 0;
+}
+
+/* ---- redirects ---- */
+
+json_t *entrance_add_redirects(const json_t *routes, const json_t *state) {
+        json_auto_t *all = json_copy((json_t *)routes);
+        const json_t *target;
+        const char *host;
+
+        json_object_foreach (json_object_get(json_object_get(state, "settings"), "redirects"), host, target) {
+                size_t at = 0;
+
+                while (at < json_array_size(all) && strcmp(json_text(json_array_get(all, at), "host"), host) < 0)
+                        at++;
+                if (str_equals(json_text(json_array_get(all, at), "host"), host))
+                        continue;
+                if (json_array_insert_new(all, at,
+                                          json_pack("{ss,ss,ss,sO,s[]}", "host", host, "path", "/", "owner", "",
+                                                    "redirect", target, "backends")) < 0)
+                        return NULL;
+        }
+        return json_incref(all);
 }

@@ -66,6 +66,10 @@ static void test_a_route_that_is_not_one_word_is_refused(void **state) {
                 {"a.test", "/", "${HOME}"},
                 {"A.test", "/", "10.0.0.1"},
                 {"", "/", "10.0.0.1"},
+                {"*.*.test", "/", "10.0.0.1"},
+                {":443", "/", "10.0.0.1"},
+                {":22 ssl", "/", "10.0.0.1"},
+                {":022", "/", "10.0.0.1"},
         };
 
         (void)state;
@@ -93,6 +97,23 @@ static void test_a_thousand_names_add_no_rule(void **state) {
         assert_int_equal(count(json_text(many, "hosts.map"), "\n"), 1000);
         assert_int_equal(count(json_text(many, HAPROXY_MAIN_FILE), "http-request"),
                          count(json_text(one, HAPROXY_MAIN_FILE), "http-request"));
+}
+
+static void test_wildcards_and_ports_have_places_of_their_own(void **state) {
+        json_auto_t *files = NULL;
+        const char *text;
+
+        (void)state;
+        assert_int_equal(configure(json_pack("[ooo]", route("*.test", "/", "10.0.0.1"), route(":2222", "/", "10.0.0.2"),
+                                             route("b.test", "/", "10.0.0.3")),
+                                   &files),
+                         0);
+        text = json_text(files, HAPROXY_MAIN_FILE);
+        assert_string_equal(json_text(files, "wildcards.map"), "*.test _.test:\n");
+        assert_string_equal(json_text(files, "hosts.map"), "b.test b.test:\n");
+        assert_non_null(strstr(text, "if { var(txn.host) -m str a.test } !{ http_auth(a.test) }"));
+        assert_string_equal(strstr(text, "\nlisten "),
+                            "\nlisten :2222\n  bind 0.0.0.0:2222\n  server 10.0.0.2:80 10.0.0.2:80\n");
 }
 
 static void assert_lines(const StringList *lines, const char *expected) {
@@ -161,6 +182,7 @@ int main(void) {
                 cmocka_unit_test(test_longer_paths_come_first_and_each_has_the_limit),
                 cmocka_unit_test(test_a_route_that_is_not_one_word_is_refused),
                 cmocka_unit_test(test_a_thousand_names_add_no_rule),
+                cmocka_unit_test(test_wildcards_and_ports_have_places_of_their_own),
                 cmocka_unit_test(test_steering_adds_before_it_withdraws),
                 cmocka_unit_test(test_a_second_instance_brings_checks_and_each_keeps_its_protocol),
                 cmocka_unit_test(test_only_withdrawn_servers_with_requests_linger),

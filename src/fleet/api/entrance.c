@@ -8,6 +8,7 @@
 #include "entrance/plan.h"
 #include "entrance/settings.h"
 #include "fleet/api/sealed.h"
+#include "fleet/api/volume-waits.h"
 #include "fleet/entrance/certificates.h"
 
 static json_t *read_body(SecretJob *job) {
@@ -53,8 +54,9 @@ static json_t *describe_machine(const FleetApi *api, const PictureUnit *unit, co
                 word = "stopped";
         else if (holder || problem)
                 word = holder ? "displaced" : "failed";
-        return json_pack("{ss,ss,ss,ss,so*}", "id", machine->id, "name", machine->hostname ?: machine->id, "address",
-                         machine->address ?: "", "state", word, "why",
+        return json_pack("{ss,ss,ss,ss,sO*,so*}", "id", machine->id, "name", machine->hostname ?: machine->id,
+                         "address", machine->address ?: "", "state", word, "takenPorts",
+                         is_placed ? json_object_get(report, "takenPorts") : NULL, "why",
                          holder ? json_sprintf("%s has port 80 or 443 there", picture_unit_name(holder))
                                 : json_string(problem));
 }
@@ -85,8 +87,9 @@ static json_t *describe_machines(FleetApi *api, const json_t *reports) {
 
 static void finish_show(FleetApi *api, SecretJob *job) {
         json_auto_t *state = take_ptr(job->json), *none = json_array();
-        const json_t *routes = entrance_routes(api->entrance) ?: none;
-        const bool is_used = json_array_size(routes) > 0;
+        const bool is_used = json_array_size(entrance_routes(api->entrance)) > 0;
+        json_auto_t *routes =
+                is_used ? entrance_add_redirects(entrance_routes(api->entrance), state) : json_incref(none);
 
         if (job->r < 0 && (!is_used || job->config->is_worker))
                 return;
@@ -105,10 +108,52 @@ static int patch_settings(json_t *record, void *patch, Error *error) {
         return entrance_settings_patch(record, patch, error);
 }
 
-static int run_patch(SecretStore *secrets, SecretJob *job) {
-        json_auto_t *patch = read_body(job);
+static int patch_record(SecretStore *secrets, SecretJob *job, const json_t *patch, SettingsRecord record) {
+        json_auto_t *part = json_deep_copy(patch);
 
-        return change_record(secrets, job, "settings", NULL, patch_settings, patch);
+        if (!part)
+                return -ENOMEM;
+        entrance_settings_select(part, record);
+        if (json_object_size(part) == 0)
+                return 0;
+        return change_record(secrets, job, record == SETTINGS_LATER ? ENTRANCE_LATER_SETTINGS : "settings", NULL,
+                             patch_settings, part);
+}
+
+/* Taking something back is always possible. */
+static bool adds_later_settings(const json_t *patch) {
+        json_auto_t *added = json_object();
+
+        (void)entrance_settings_patch(added, patch, NULL);
+        entrance_settings_select(added, SETTINGS_LATER);
+        return json_object_size(added) > 0;
+}
+
+/* The whole patch is tried first, so that a mistake changes neither record. job->words may name an older machine. */
+static int run_patch(SecretStore *secrets, SecretJob *job) {
+        json_auto_t *patch = read_body(job), *state = NULL, *trial = NULL;
+        int r = entrance_fetch_state(secrets, job, &state);
+
+        if (r < 0)
+                return r;
+        trial = json_object_get(state, "settings") ? json_incref(json_object_get(state, "settings")) : json_object();
+        r = entrance_settings_patch(trial, patch, &job->error);
+        if (r < 0)
+                return r;
+        if (job->words.length > 0 && adds_later_settings(patch))
+                return error_set(&job->error, -EINVAL,
+                                 "machine %s runs a release that would ignore this setting. Upgrade all machines first",
+                                 job->words.items[0]);
+        r = patch_record(secrets, job, patch, SETTINGS_FIRST);
+        return r < 0 ? r : patch_record(secrets, job, patch, SETTINGS_LATER);
+}
+
+static const char *find_older_machine(const FleetApi *api) {
+        const RegistryMachine *old = fleet_machine_below(api->registry, APPLICATIONS_ROUTES);
+
+        if (!old)
+                return NULL;
+        return old->record.hostname && *old->record.hostname ? old->record.hostname : old->id;
 }
 
 void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -119,7 +164,7 @@ void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path
         else if (method == HTTP_METHOD_GET)
                 sealed_serve(api, request, &(SealedWork){.run = run_show, .finish = finish_show});
         else if (method == HTTP_METHOD_PATCH)
-                serve_change(api, request, &(SealedWork){.run = run_patch});
+                serve_change(api, request, &(SealedWork){.run = run_patch, .words = {find_older_machine(api)}});
         else
                 fleet_fail(request, 405, "only GET and PATCH supported against this resource");
 }
@@ -182,21 +227,22 @@ static int ask_renewal(json_t *record, void *userdata, Error *error) {
                          host);
 }
 
+/* job->flag: a unit publishes the name. */
 static int run_renew(SecretStore *secrets, SecretJob *job) {
-        const int r = entrance_fetch_state(secrets, job, &job->json)
-                              ?: change_record(secrets, job, "names", job->words.items[0], ask_renewal, job);
+        const char *host = job->words.items[0];
+        int r = entrance_fetch_state(secrets, job, &job->json);
+        const json_t *redirects = json_object_get(json_object_get(job->json, "settings"), "redirects");
 
+        if (r >= 0 && !job->flag && !json_object_get(redirects, host))
+                r = error_set(&job->error, -ENOENT, "that name is not published; see \"faering entrance list\"");
+        else if (r >= 0)
+                r = change_record(secrets, job, "names", host, ask_renewal, job);
         json_decref(take_ptr(job->json));
         return r;
 }
 
-static bool is_published(const FleetApi *api, const char *host) {
-        return api->entrance && json_find(entrance_routes(api->entrance), "host", host);
-}
-
 void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        if (!is_published(api, path))
-                fleet_fail(request, 404, "that name is not published; see \"faering entrance list\"");
-        else
-                serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}});
+        const bool is_published = api->entrance && json_find(entrance_routes(api->entrance), "host", path);
+
+        serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}, .flag = is_published});
 }

@@ -5,6 +5,7 @@
 #include "base/metrics-text.h"
 #include "base/text.h"
 #include "entrance/plan.h"
+#include "entrance/settings.h"
 #include "fleet/api/conditions.h"
 #include "fleet/api/copies.h"
 #include "fleet/api/metrics.h"
@@ -116,13 +117,14 @@ static int write_copies(const Registry *registry, const Picture *picture, Buffer
 static int write_certificates(const Entrance *entrance, Buffer *text) {
         Gauge gauge = {"faering_entrance_certificate_trouble",
                        "1 if the order of the name's certificate has failed, or its own one expires soon."};
-        json_auto_t *summary = NULL;
+        json_auto_t *routes = NULL, *summary = NULL;
         json_t *certificate;
         const char *host;
 
         if (!entrance || !entrance_state(entrance) || !entrance_routes(entrance))
                 return 0;
-        summary = entrance_summarize(entrance_state(entrance), entrance_routes(entrance), time(NULL));
+        routes = entrance_add_redirects(entrance_routes(entrance), entrance_state(entrance));
+        summary = entrance_summarize(entrance_state(entrance), routes, time(NULL));
         json_object_foreach (json_object_get(summary, "certificates"), host, certificate)
                 write_sample(text, &gauge, (const char *[]){"host", host, NULL}, *json_text(certificate, "problem"));
         return summary ? 0 : -ENOMEM;

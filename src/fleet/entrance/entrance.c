@@ -58,7 +58,7 @@ int entrance_check(const Entrance *entrance, Error *error) {
 
 /* ---- the records ---- */
 
-int entrance_fetch_state(SecretStore *secrets, SecretJob *job, json_t **ret) {
+static int fetch_records(SecretStore *secrets, SecretJob *job, json_t **ret) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         int r;
 
@@ -69,6 +69,12 @@ int entrance_fetch_state(SecretStore *secrets, SecretJob *job, json_t **ret) {
                 return r;
         *ret = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
         return *ret ? 0 : error_set(&job->error, -EBADMSG, "a voter's answer about the entrance is not JSON");
+}
+
+int entrance_fetch_state(SecretStore *secrets, SecretJob *job, json_t **ret) {
+        const int r = fetch_records(secrets, job, ret);
+
+        return r < 0 ? r : entrance_settings_join(*ret);
 }
 
 static int run_read(SecretStore *secrets, SecretJob *job) {
@@ -87,6 +93,7 @@ static void on_read(SecretJob *job) {
         json_decref(entrance->state);
         entrance->state = take_ptr(job->json);
         entrance->needs_plan = true;
+        entrance->load.not_before = 0;
         entrance->fetch.not_before =
                 clock_monotonic() + json_object_size(json_object_get(entrance->state, "names")) * READ_USEC_PER_NAME;
 }
@@ -137,11 +144,12 @@ static void make_plan(Entrance *entrance) {
         int64_t seconds;
 
         if (entrance->needs_plan || entrance->plan.next <= wall || wall < entrance->planned) {
+                json_auto_t *routes = entrance_add_redirects(entrance_routes(entrance), entrance->state);
+
                 entrance->planned = wall;
                 entrance_plan_deinit(&entrance->plan);
                 entrance->plan = (EntrancePlan){0};
-                entrance->needs_plan =
-                        entrance_plan(entrance->state, entrance_routes(entrance), wall, &entrance->plan) < 0;
+                entrance->needs_plan = !routes || entrance_plan(entrance->state, routes, wall, &entrance->plan) < 0;
                 entrance->needs_load = true;
         }
         seconds = min_of(entrance->plan.next - wall, (int64_t)WALL_SECONDS_MAX);
@@ -170,8 +178,8 @@ int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
         return *ret ? 0 : -ENOMEM;
 }
 
-static void set_report(Entrance *entrance, const char *problem) {
-        json_auto_t *report = json_pack("{si,ss*}", "format", 1, "problem", problem);
+static void set_report(Entrance *entrance, const char *problem, const json_t *taken_ports) {
+        json_auto_t *report = json_pack("{si,ss*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports);
         _cleanup_free_ char *text = json_dumps(report, JSON_COMPACT);
 
         if (!text || str_equals(text, entrance->report ?: ""))
@@ -207,10 +215,14 @@ static void send_report(Entrance *entrance) {
 
 /* ---- HAProxy ---- */
 
-static void note_load(Entrance *entrance, const char *problem) {
-        entrance->needs_load |= problem != NULL;
-        set_report(entrance, problem || !*entrance->steering_problem.text ? problem : entrance->steering_problem.text);
-        entrance_note(entrance, &entrance->load, "load the entrance's configuration", problem);
+/* A TCP port that another program has is tried again, too. */
+static void note_load(Entrance *entrance, const char *problem, const json_t *taken_ports) {
+        const char *failure = !problem && taken_ports ? "another program has a published TCP port" : problem;
+
+        entrance->needs_load |= failure != NULL;
+        set_report(entrance, problem || !*entrance->steering_problem.text ? problem : entrance->steering_problem.text,
+                   taken_ports);
+        entrance_note(entrance, &entrance->load, "load the entrance's configuration", failure);
 }
 
 static void on_loaded(void *userdata, const json_t *result) {
@@ -218,23 +230,27 @@ static void on_loaded(void *userdata, const json_t *result) {
 
         entrance->loading = NULL;
         entrance->needs_steering = true; /* a new worker has the instances of when the load began */
-        note_load(entrance, json_string_value(json_object_get(result, "problem")));
+        note_load(entrance, json_string_value(json_object_get(result, "problem")),
+                  json_object_get(result, "takenPorts"));
 }
 
 static void load(Entrance *entrance) {
         json_auto_t *input = NULL;
         Error error = ERROR_NONE;
 
-        /* It ends what waits for withdrawn instances, so these must have been withdrawn. */
-        if (!entrance->needs_load || entrance->loading || entrance->steering ||
-            !json_object_get(entrance->state, "authority") || !entrance_may(entrance, &entrance->load))
+        /* A load ends what waits for withdrawn instances, so it lets one steering go first. */
+        if (entrance->steering && !entrance->load_has_waited)
                 return;
-        input = json_pack("{sO,sO}", "state", entrance->state, "routes", entrance_routes(entrance));
+        if (!entrance->needs_load || entrance->loading || !json_object_get(entrance->state, "authority") ||
+            !entrance_may(entrance, &entrance->load))
+                return;
+        input = json_pack("{sO,so}", "state", entrance->state, "routes",
+                          entrance_add_redirects(entrance_routes(entrance), entrance->state));
         entrance->needs_load = entrance->load_has_waited = false;
         entrance->has_files = true;
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
             0)
-                note_load(entrance, error.text);
+                note_load(entrance, error.text, NULL);
 }
 
 static void note_steering(Entrance *entrance, const char *problem) {

@@ -13,6 +13,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "entrance/haproxy.h"
+#include "entrance/host.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"
@@ -46,20 +47,48 @@ static bool ask_mark(char mark[static MARK_SIZE]) {
 
 /* ---- this machine ---- */
 
+static bool is_taken(uint16_t port) {
+        const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
+        const struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+
+        for (int is_six = 0; is_six <= 1; is_six++) {
+                _cleanup_close_ int fd = socket(is_six ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+                if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+                    (is_six ? bind(fd, (const struct sockaddr *)&six, sizeof(six))
+                            : bind(fd, (const struct sockaddr *)&four, sizeof(four))) < 0 &&
+                    errno == EADDRINUSE)
+                        return true;
+        }
+        return false;
+}
+
 static int check_ports(Error *error) {
         static const uint16_t ports[] = {80, 443};
 
-        for (size_t i = 0; i < 2 * ARRAY_SIZE(ports); i++) {
-                const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(ports[i / 2])};
-                const struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(ports[i / 2])};
-                _cleanup_close_ int fd = socket(i % 2 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-                if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
-                    (i % 2 ? bind(fd, (const struct sockaddr *)&six, sizeof(six))
-                           : bind(fd, (const struct sockaddr *)&four, sizeof(four))) < 0 &&
-                    errno == EADDRINUSE)
+        for (size_t i = 0; i < ARRAY_SIZE(ports); i++)
+                if (is_taken(ports[i]))
                         return error_set(error, -EADDRINUSE, "another program has port %u; \"ss -ltnp\" there names it",
-                                         ports[i / 2]);
+                                         ports[i]);
+        return 0;
+}
+
+/* HAProxy would refuse the whole configuration for one TCP port that it cannot get. Fills an object, and an array of numbers. */
+static int find_taken_ports(const json_t *routes, json_t *hosts, json_t *numbers) {
+        _cleanup_buffer_ Buffer own = BUFFER_INIT;
+        const json_t *route;
+        size_t i;
+
+        (void)entrance_task_command(ENTRANCE_STATS_SOCKET, "show backend\n", &own);
+        json_array_foreach (routes, i, route) {
+                const char *host = json_text(route, "host");
+                const uint16_t port = entrance_host_port(host);
+
+                if (port == 0 || slice_find_word(buffer_text(&own), '\n', slice_from(host)) >= 0 || !is_taken(port))
+                        continue;
+                if (json_object_set_new(hosts, host, json_true()) < 0 ||
+                    json_array_append_new(numbers, json_integer(port)) < 0)
+                        return -ENOMEM;
         }
         return 0;
 }
@@ -216,16 +245,20 @@ static int load(HaproxySite site, Error *error) {
 }
 
 int entrance_task_load(const json_t *input, json_t *result, Error *error) {
-        int r = entrance_task_end_stuck(); /* after a reload, they would be out of reach */
+        json_auto_t *taken = json_object(), *numbers = json_array();
+        const HaproxySite site = {.state = json_object_get(input, "state"),
+                                  .routes = json_object_get(input, "routes"),
+                                  .taken_ports = taken,
+                                  .now = time(NULL),
+                                  .home = ENTRANCE_HOME};
+        int r;
 
-        if (r < 0)
-                return r;
-        r = load((HaproxySite){.state = json_object_get(input, "state"),
-                               .routes = json_object_get(input, "routes"),
-                               .now = time(NULL),
-                               .home = ENTRANCE_HOME},
-                 error);
-        (void)result;
+        /* After a reload, stuck requests would be out of reach. */
+        if (entrance_task_end_stuck() < 0 || find_taken_ports(site.routes, taken, numbers) < 0)
+                return -ENOMEM;
+        if (json_array_size(numbers) > 0 && json_object_set(result, "takenPorts", numbers) < 0)
+                return -ENOMEM;
+        r = load(site, error);
         remove_unused();
         return r;
 }
