@@ -7,6 +7,32 @@
 #include "status/amounts.h"
 #include "status/judge.h"
 
+static void judge_ports(Judge *judge, const json_t *machine) {
+        const char *name = json_text(machine, "name");
+        const json_t *port;
+        size_t i;
+
+        json_array_foreach (json_object_get(machine, "takenPorts"), i, port)
+                judge_add_problem(
+                        judge, "entrance", name,
+                        str_printf("%s does not answer at the published port %lld, since another program has it.", name,
+                                   (long long)json_integer_value(port)),
+                        strdup("\"ss -ltnp\" there names the program. Free the port, or publish another one."));
+}
+
+static void judge_redirects(Judge *judge, const json_t *entrance) {
+        const json_t *target;
+        const char *host;
+
+        json_object_foreach (json_object_get(json_object_get(entrance, "settings"), "redirects"), host, target) {
+                const char *owner = json_text(json_find(json_object_get(entrance, "routes"), "host", host), "owner");
+
+                if (*owner)
+                        judge_add_note(judge, "%s is not redirected to %s, since %s publishes it.", host,
+                                       json_as_text(target), owner);
+        }
+}
+
 static void judge_machines(Judge *judge, const json_t *entrance) {
         const char *chosen = json_text(json_object_get(entrance, "settings"), "machines");
         size_t i, working = 0, failed = 0, stopped = 0;
@@ -15,6 +41,7 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
         json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
                 const char *state = json_text(machine, "state"), *name = json_text(machine, "name");
 
+                judge_ports(judge, machine);
                 working += str_equals(state, "serving") || str_equals(state, "starting");
                 stopped += str_equals(state, "stopped");
                 failed += str_equals(state, "failed");
@@ -112,6 +139,7 @@ void judge_entrance(Judge *judge) {
                 return;
         }
         judge_machines(judge, entrance);
+        judge_redirects(judge, entrance);
         if (json_object_size(certificates) == 0) /* only TCP ports are published */
                 return;
         json_object_foreach (certificates, host, certificate) {

@@ -47,29 +47,92 @@ static json_t *list_ranges(char *const *words, size_t count) {
 
 /* ---- settings ---- */
 
+static bool is_switch(const char *value) {
+        return !value || str_equals(value, "on") || str_equals(value, "off");
+}
+
 int entrance_verb_set(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList proxies = {0};
-        _cleanup_free_ char *machines = NULL, *protocol = NULL;
+        _cleanup_free_ char *machines = NULL, *protocol = NULL, *access_log = NULL;
         const Option options[] = {{"machines", 0, OPTION_STRING, "KEY=VALUE|all", NULL,
                                    "run it only on machines with this metadata", &machines, NULL},
                                   {"proxies", 0, OPTION_LIST, "RANGES|none", NULL,
                                    "believe what these say about a visitor's address", &proxies, NULL},
                                   {"proxy-protocol", 0, OPTION_STRING, "on|off", NULL,
                                    "the proxies send the PROXY protocol", &protocol, NULL},
+                                  {"access-log", 0, OPTION_STRING, "on|off", NULL,
+                                   "log every request, and not only errors", &access_log, NULL},
                                   {0}};
-        json_t *chosen = NULL, *trusted = NULL;
+        json_t *chosen = NULL, *trusted = NULL, *logs = NULL;
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (protocol ? !str_equals(protocol, "on") && !str_equals(protocol, "off") : !machines && proxies.length == 0)
-                return fleet_refuse(group, protocol ? "--proxy-protocol must be on or off"
-                                                    : "set needs --machines, --proxies or --proxy-protocol");
+        if (!is_switch(protocol) || !is_switch(access_log))
+                return fleet_refuse(group, "--%s must be on or off",
+                                    is_switch(protocol) ? "access-log" : "proxy-protocol");
+        if (!protocol && !access_log && !machines && proxies.length == 0)
+                return fleet_refuse(group, "set needs --machines, --proxies, --proxy-protocol or --access-log");
         if (machines)
                 chosen = str_equals(machines, "all") ? json_null() : json_string(machines) ?: json_string("");
         if (proxies.length > 0)
                 trusted = list_ranges(proxies.items, proxies.length) ?: json_false();
-        return patch(group, json_pack("{so*,so*,so*}", "machines", chosen, "proxies", trusted, "proxyProtocol",
-                                      protocol ? json_boolean(str_equals(protocol, "on")) : NULL));
+        if (access_log)
+                logs = str_equals(access_log, "on") ? json_true() : json_null();
+        return patch(group, json_pack("{so*,so*,so*,so*}", "machines", chosen, "proxies", trusted, "accessLog", logs,
+                                      "proxyProtocol", protocol ? json_boolean(str_equals(protocol, "on")) : NULL));
+}
+
+/* ---- redirects ---- */
+
+/* The first route of that name, or else of the wildcard that serves it. Borrowed; may be NULL. */
+static const json_t *find_route(const json_t *entrance, const char *host) {
+        const json_t *routes = json_object_get(entrance, "routes"), *own = json_find(routes, "host", host), *route;
+        size_t i;
+
+        json_array_foreach (own ? NULL : routes, i, route)
+                if (entrance_host_matches(json_text(route, "host"), host))
+                        return route;
+        return own;
+}
+
+static int remove_redirect(FleetGroup *group, const json_t *entrance, const char *host) {
+        if (!json_object_get(json_object_get(json_object_get(entrance, "settings"), "redirects"), host))
+                return fleet_fail(group, "this command has not redirected %s; see \"faering entrance list\"", host);
+        return patch(group, json_pack("{s{sn}}", "redirects", host));
+}
+
+int entrance_verb_redirect(void *group, VerbCall *call) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const json_t *route, *next;
+        const char *host, *target;
+        int code;
+
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        host = entrance_normalize_host(call->arguments.items[0]);
+        target = entrance_normalize_host(call->arguments.items[1]);
+        code = entrance_request_state(group, &answer);
+        if (code != 0)
+                return code;
+        if (str_equals(target, "none"))
+                return remove_redirect(group, answer.json, host);
+        route = json_find(json_object_get(answer.json, "routes"), "host", host);
+        if (*json_text(route, "owner"))
+                return fleet_fail(group, "%s is published by %s. Take it back there first", host,
+                                  json_text(route, "owner"));
+        next = find_route(answer.json, target);
+        if (next ? json_object_get(next, "redirect") != NULL : entrance_host_matches(host, target))
+                return fleet_fail(group, "%s cannot lead to %s, which is redirected itself", host, target);
+        code = patch(group, json_pack("{s{ss}}", "redirects", host, target));
+        if (code != 0)
+                return code;
+        if (json_array_size(json_object_get(answer.json, "routes")) == 0)
+                fleet_complain(
+                        group,
+                        "nothing is published, so the entrance does not run; the redirect applies as soon as it does");
+        else if (!next)
+                fleet_complain(group, "%s is not published here, so another server must answer for it", target);
+        return entrance_ask_terms(group, &(StringList){.items = call->arguments.items, .length = 1}, false);
 }
 
 /* ---- limits ---- */
@@ -78,8 +141,11 @@ int entrance_verb_set(void *group, VerbCall *call) {
 static void warn_if_unpublished(FleetGroup *group, const char *host) {
         json_auto_t *entrance = entrance_read(&group->client);
 
-        if (entrance && !entrance_certificate(entrance, host))
+        if (entrance && !find_route(entrance, host))
                 fleet_complain(group, "%s is not published; the limit applies as soon as it is", host);
+        if (entrance_host_is_wildcard(host))
+                fleet_complain(group, "the limit of %s does not hold for a name below it that is published itself",
+                               host);
 }
 
 int entrance_verb_limit(void *group, VerbCall *call) {

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/listing.h"
+#include "entrance/host.h"
 
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret) {
         return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);
@@ -28,7 +29,10 @@ static void write_route(const Cell *cell) {
 }
 
 static void write_count(const Cell *cell) {
-        (void)buffer_append_u64(cell->text, json_array_size(cell->value));
+        if (json_object_get(cell->row, "redirect"))
+                (void)buffer_printf(cell->text, "to %s", json_text(cell->row, "redirect"));
+        else
+                (void)buffer_append_u64(cell->text, json_array_size(cell->value));
 }
 
 static void write_limits(const Cell *cell) {
@@ -43,7 +47,10 @@ static void write_limits(const Cell *cell) {
 }
 
 static void write_certificate(const Cell *cell) {
-        entrance_describe_certificate(cell->value, cell->text);
+        if (entrance_host_port(json_text(cell->row, "host")) > 0)
+                cell_put(cell, "-");
+        else
+                entrance_describe_certificate(cell->value, cell->text);
 }
 
 int entrance_verb_list(void *group, VerbCall *call) {
@@ -86,6 +93,18 @@ int entrance_verb_list(void *group, VerbCall *call) {
         return CLI_OK;
 }
 
+static void print_redirects(const json_t *entrance) {
+        const json_t *target;
+        const char *host;
+
+        json_object_foreach (json_object_get(json_object_get(entrance, "settings"), "redirects"), host, target) {
+                const char *owner = json_text(json_find(json_object_get(entrance, "routes"), "host", host), "owner");
+
+                printf("Redirect:         %s to %s%s%s\n", host, json_as_text(target),
+                       *owner ? ", not in force while it is published by " : "", owner);
+        }
+}
+
 static void print_settings(const json_t *settings) {
         _cleanup_buffer_ Buffer proxies = BUFFER_INIT;
         const char *server = json_text(json_object_get(settings, "acme"), "server"), *host;
@@ -96,6 +115,8 @@ static void print_settings(const json_t *settings) {
         printf("Trusted proxies:  %s%s\n",
                json_object_get(settings, "proxies") ? join(json_object_get(settings, "proxies"), &proxies) : "none",
                json_flag(settings, "proxyProtocol") ? ", with the PROXY protocol" : "");
+        if (json_flag(settings, "accessLog"))
+                printf("Access log:       on\n");
         json_object_foreach (json_object_get(settings, "limits"), host, limit) {
                 _cleanup_buffer_ Buffer ranges = BUFFER_INIT, users = BUFFER_INIT;
 
@@ -108,8 +129,12 @@ static void print_settings(const json_t *settings) {
 
 static void write_state(const Cell *cell) {
         const char *why = json_text(cell->row, "why");
+        const json_t *port;
+        size_t i;
 
         (void)buffer_printf(cell->text, "%s%s%s", json_text(cell->row, "state"), *why ? ": " : "", why);
+        json_array_foreach (json_object_get(cell->row, "takenPorts"), i, port)
+                (void)buffer_printf(cell->text, "; another program has port %lld", (long long)json_integer_value(port));
 }
 
 static void print_machines(const json_t *machines) {
@@ -140,6 +165,7 @@ int entrance_verb_show(void *group, VerbCall *call) {
         if (as_json)
                 return cli_print_json(answer.json, JSON_COMPACT);
         print_settings(json_object_get(answer.json, "settings"));
+        print_redirects(answer.json);
         json_object_foreach (json_object_get(answer.json, "own"), name, own) {
                 _cleanup_buffer_ Buffer names = BUFFER_INIT, day = BUFFER_INIT;
 

@@ -4,7 +4,7 @@
 const Verb entrance_verbs[] = {
         {"list", "", "list the published names, their instances and their certificates", entrance_verb_list, "list", 0},
         {"show", "", "show the entrance's machines, settings and own certificates", entrance_verb_show, "show", 0},
-        {"set", "", "choose its machines, or trust load balancers in front of it", entrance_verb_set,
+        {"set", "", "choose its machines, trust load balancers, or log all requests", entrance_verb_set,
          "set --machines entrance=yes", 0},
         {"acme", "[URL|none]", "order certificates from an ACME server (default: Let's Encrypt)", entrance_verb_acme,
          "acme https://ca.example.org/directory --root root.pem", 0},
@@ -16,6 +16,8 @@ const Verb entrance_verbs[] = {
          "remove-cert '*.example.org'", 0},
         {"local-ca", "", "print the local CA's certificate, for browsers to trust", entrance_verb_local_ca,
          "local-ca > faering.crt", 0},
+        {"redirect", "HOST TARGET|none", "send the visitors of one name to another", entrance_verb_redirect,
+         "redirect www.example.org example.org", 0},
         {"limit", "HOST RANGE...|none", "open a name only to these addresses", entrance_verb_limit,
          "limit admin.example.org 192.0.2.0/24", 0},
         {"password", "HOST USER", "make a name ask for a password, and set this user's", entrance_verb_password,

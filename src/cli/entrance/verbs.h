@@ -18,5 +18,6 @@ VerbRun entrance_verb_acme;
 VerbRun entrance_verb_renew;
 VerbRun entrance_verb_add_cert;
 VerbRun entrance_verb_remove_cert;
+VerbRun entrance_verb_redirect;
 VerbRun entrance_verb_limit;
 VerbRun entrance_verb_password;
