@@ -129,6 +129,7 @@ int haproxy_write_backend(Writer *writer, const json_t *route, const char *name)
         if (write_limit(writer, host, "ranges", write_address_rules) < 0 ||
             write_limit(writer, host, "users", write_password_rules) < 0)
                 return -ENOMEM;
+        (void)buffer_append_string(to, "  http-after-response set-var(txn.rate) be_sess_rate if { status ge 502 }\n");
         if (json_flag(route, "hsts"))
                 (void)buffer_printf(to,
                                     "  http-after-response add-header strict-transport-security max-age=%d"
@@ -164,6 +165,7 @@ int haproxy_write_port(Writer *writer, const json_t *route) {
         if (json_flag(writer->settings, "proxyProtocol"))
                 (void)buffer_printf(to, "  tcp-request connection expect-proxy layer4 if { src -f %s/proxies.list }\n",
                                     writer->site->folder);
+        haproxy_write_log(writer, false, to);
         write_ranges(to, ranges, host, "src");
         if (ranges)
                 write_name(to, "  tcp-request session reject if !admitted-", host, "\n");

@@ -48,6 +48,7 @@ void haproxy_write_general(Writer *writer) {
                             "  timeout tunnel 24h\n"
                             "  http-error " PAGE_NO_INSTANCE "\n"
                             "\nbackend successor\n"
+                            "  timeout server 11m\n" /* the second pass gives up first, and logs why */
                             "  option http-server-close\n"
                             "  server next unix@/successor.sock send-proxy-v2\n"
                             "\nbackend successor-grpc\n"
@@ -147,6 +148,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         Buffer *to = &writer->main;
 
         write_listeners(writer);
+        haproxy_write_log(writer, true, to);
         if (has_proxies)
                 write_proxies(writer);
         /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of

@@ -35,6 +35,10 @@ const char *haproxy_visitor(const Writer *writer);
 void haproxy_write_general(Writer *writer);
 void haproxy_write_frontend(Writer *writer, const char *thumbprint);
 
+/* The first appends a section to `main`, and the second some lines of a frontend or of a TCP port to `to`. */
+void haproxy_write_ring(Writer *writer);
+void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to);
+
 /* These append to `backends`. -ENOMEM. */
 void haproxy_write_users(Writer *writer);
 int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);

@@ -172,6 +172,7 @@ int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
                 (void)buffer_printf(&writer.proxies, "%s\n", json_string_value(range));
         haproxy_write_users(&writer);
         haproxy_write_general(&writer);
+        haproxy_write_ring(&writer);
         haproxy_write_frontend(&writer, thumbprint);
         r = add_files(&writer);
         if (r < 0)

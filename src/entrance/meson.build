@@ -1,9 +1,12 @@
 entrance_sources = files(
   'acme-failure.c',
+  'faults.c',
   'haproxy-backend.c',
   'haproxy-frontend.c',
+  'haproxy-log.c',
   'haproxy.c',
   'host.c',
+  'log.c',
   'plan.c',
   'settings.c',
   'steer.c',
@@ -13,5 +16,6 @@ libentrance = static_library('entrance', entrance_sources, include_directories: 
                              dependencies: entrance_dependencies)
 entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
 
-unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['haproxy', 'plan', 'settings']}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['faults', 'haproxy', 'log', 'plan', 'settings']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]
+fuzzers += [{'name': 'entrance-record', 'dependencies': [entrance_dep]}]
