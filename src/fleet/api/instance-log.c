@@ -85,6 +85,8 @@ static int add_sources(InstanceLog *log, Error *error) {
         _cleanup_free_ char *folder = strchr(log->unit, '@') ? engine_files_path(KEPT_LOGS_FOLDER) : NULL;
         int r;
 
+        if (log->folder && log->n_sources == 0)
+                return add_source(log, 0, strdup(log->folder), true);
         if (!folder)
                 return 0;
         r = add_kept(log, folder);
@@ -141,7 +143,7 @@ void instance_log_close(InstanceLog *log) {
 bool instance_log_covers(const InstanceLog *log, WallUsec at) {
         for (size_t i = log->n_sources; i-- > 0;)
                 if (log->sources[i].created <= at)
-                        return log->sources[i].has_log;
+                        return log->sources[i].has_log && !log->folder;
         return false;
 }
 
@@ -187,10 +189,14 @@ static void on_entry(void *userdata, Slice line) {
                 return;
         log->last = min_of(entry.at, log->until);
         if (log->sources[log->at].created <= log->until)
-                give_gap(log, missing, "the container's log has a limited size (max-size and max-file of \"logging\")");
+                give_gap(log, missing,
+                         log->folder ? "the log has a limited size"
+                                     : "the container's log has a limited size (max-size and max-file of \"logging\")");
         if (entry.at > log->until)
                 return;
-        give_gap(log, entry.lost, "the container's log could not be written, as when the disk is full");
+        give_gap(log, entry.lost,
+                 log->folder ? "the log could not be written, as when the disk is full"
+                             : "the container's log could not be written, as when the disk is full");
         (void)buffer_append(&log->pieces[entry.is_error], entry.text.data, entry.text.length);
         if (entry.text.length < LOG_PIECE_MAX || entry.text.data[entry.text.length - 1] == '\n' ||
             buffer_length(&log->pieces[entry.is_error]) >= JOINED_MAX)

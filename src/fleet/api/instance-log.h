@@ -11,7 +11,8 @@ typedef struct InstanceSource InstanceSource;
 
 /* The owner sets the first group of members, and zeroes the rest. */
 typedef struct InstanceLog {
-        const char *unit; /* borrowed */
+        const char *unit;   /* borrowed */
+        const char *folder; /* borrowed; may be NULL. The log that fleet writes for the unit, which has no containers */
         WallUsec since, until;
         /* Gets each line, without a pid. One of SUPERVISOR_STREAM_GAP says how many are missing at its place. */
         void (*line)(void *userdata, const SupervisorLogLine *line);

@@ -14,6 +14,8 @@
 #include <inttypes.h>
 
 #include "base/app-labels.h"
+#include "entrance/log.h"
+#include "entrance/settings.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/instance-log.h"
 
@@ -34,7 +36,7 @@ typedef struct Runner {
 typedef struct LogAnswer {
         FleetApi *api;
         HttpRequest *request; /* NULL: it is over */
-        char *unit;
+        char *unit, *folder;
         LogQuery query;
         WallUsec began;
         SupervisorLog *log;
@@ -58,6 +60,7 @@ static void on_closed(uv_handle_t *handle) {
         buffer_deinit(&answer->runners);
         buffer_deinit(&answer->output);
         free(answer->unit);
+        free(answer->folder);
         free(answer);
 }
 
@@ -336,7 +339,11 @@ static int open_sources(LogAnswer *answer, Error *error) {
 
         if (query->is_span) /* an older daemon ignores the span, also if it only passes the request on */
                 (void)buffer_append_string(&answer->output, "{\"span\":true}\n");
+        if (str_equals(answer->unit, ENTRANCE_UNIT) &&
+            !(answer->folder = str_printf("%s/" ENTRANCE_LOG_FOLDER, answer->api->state_dir)))
+                return -ENOMEM;
         answer->containers = (InstanceLog){.unit = answer->unit,
+                                           .folder = answer->folder,
                                            .since = query->since,
                                            .until = query->until,
                                            .line = on_container_line,

@@ -179,7 +179,8 @@ int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
 }
 
 static void set_report(Entrance *entrance, const char *problem, const json_t *taken_ports) {
-        json_auto_t *report = json_pack("{si,ss*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports);
+        json_auto_t *report = json_pack("{si,ss*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
+                                        "errors", entrance->errors);
         _cleanup_free_ char *text = json_dumps(report, JSON_COMPACT);
 
         if (!text || str_equals(text, entrance->report ?: ""))
@@ -301,9 +302,29 @@ static void restart_if_unreachable(Entrance *entrance) {
         (void)kill(entrance->pid, SIGTERM);
 }
 
+static void keep_log(Entrance *entrance) {
+        Error error = ERROR_NONE;
+        json_t *errors;
+
+        if (entrance->logbook && !logbook_is_reachable())
+                entrance->logbook = logbook_free(entrance->logbook);
+        if (!entrance->logbook && entrance_may(entrance, &entrance->logging)) {
+                entrance->has_files = true;
+                entrance_note(entrance, &entrance->logging, "keep the entrance's log",
+                              logbook_new(&entrance->config, &entrance->logbook, &error) < 0 ? error.text : NULL);
+        }
+        errors = entrance->logbook ? logbook_run(entrance->logbook, entrance->now, &entrance->next) : NULL;
+        if (errors == entrance->errors || json_equal(errors, entrance->errors))
+                return;
+        json_decref(entrance->errors);
+        entrance->errors = json_incref(errors);
+        entrance->needs_load = true; /* which reports them */
+}
+
 /* No key stays on a machine that no longer runs the entrance. */
 static void clear(Entrance *entrance) {
         entrance->loading = entrance_task_cancel(entrance->loading);
+        entrance->logbook = logbook_free(entrance->logbook);
         entrance->has_files = false;
         entrance->load = (Attempt){0};
         (void)file_remove_tree(ENTRANCE_HOME, NULL);
@@ -337,6 +358,8 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
                         entrance_lead_unit(entrance, false);
                 return;
         }
+        if (is_placed)
+                keep_log(entrance);
         if (entrance->pid > 0) {
                 restart_if_unreachable(entrance);
                 steer(entrance);
@@ -371,6 +394,7 @@ const json_t *entrance_state(const Entrance *entrance) {
 }
 
 void entrance_routes_changed(Entrance *entrance) {
+        logbook_routes_changed(entrance->logbook);
         entrance->needs_plan = entrance->needs_steering = true;
         entrance->load.not_before = entrance->steer.not_before = 0;
         entrance->config.wake(entrance->config.userdata);
@@ -394,6 +418,7 @@ void entrance_close(Entrance *entrance) {
                 return;
         entrance->closed = true;
         unfollow(entrance);
+        entrance->logbook = logbook_free(entrance->logbook);
         entrance->report_call = store_call_cancel(entrance->report_call);
         entrance->loading = entrance_task_cancel(entrance->loading);
         entrance->steering = entrance_task_cancel(entrance->steering);
@@ -406,6 +431,7 @@ Entrance *entrance_free(Entrance *entrance) {
                 return NULL;
         entrance_plan_deinit(&entrance->plan);
         json_decref(entrance->order);
+        json_decref(entrance->errors);
         free(entrance->report);
         free(entrance);
         return NULL;

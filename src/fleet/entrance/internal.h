@@ -2,6 +2,7 @@
 /* What entrance.c, lead.c and lead-unit.c share. */
 #include "entrance/plan.h"
 #include "fleet/entrance/entrance.h"
+#include "fleet/entrance/logbook.h"
 #include "fleet/entrance/task.h"
 #include "fleet/unit/unit.h"
 
@@ -38,6 +39,9 @@ struct Entrance {
         char *report;           /* what the store should have; NULL: nothing */
         bool needs_report;
         StoreCall *report_call;
+        Logbook *logbook;
+        Attempt logging;
+        json_t *errors; /* the reason for each name whose visitors keep getting them; NULL: there is none */
 
         /* leading */
         bool writes_unit;

@@ -1,0 +1,271 @@
+/* The log has the format of a container's, so that fleet/api/log-answer.c serves it as a part of the unit's log. */
+#include "fleet/entrance/logbook.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include "base/json.h"
+#include "base/text.h"
+#include "containers/shim/log-file.h"
+#include "containers/shim/protocol.h"
+#include "entrance/faults.h"
+#include "entrance/haproxy.h"
+#include "fleet/entrance/task.h"
+#include "os/file.h"
+
+#define JAIL ENTRANCE_HOME "/" HAPROXY_JAIL
+#define PERIOD (5 * USEC_PER_SEC)
+
+enum { PART_BYTES = 4 << 20, PARTS = 4, PIECE_BYTES = 65536 };
+enum { ERRORS_MAX = 500, REQUESTS_MAX = 5000 }; /* lines in a period */
+
+/* During a reload, two workers are connected for a moment. */
+typedef enum Slot { SLOT_LISTENER, SLOT_LATE, SLOT_WORKER, SLOT_OTHER_WORKER, SLOTS } Slot;
+
+typedef struct Source {
+        uv_poll_t poll;
+        Logbook *logbook;
+        Slot slot;
+        int fd;
+        size_t length; /* of a line's beginning in `text` */
+        char text[PIECE_BYTES];
+} Source;
+
+struct Logbook {
+        const EntranceConfig *config;
+        Source *sources[SLOTS];
+        Slot newest; /* of the two workers */
+        LogFile file;
+        json_t *routes; /* by their backends' names, and by their hosts. NULL: not made yet */
+        Usec period_end;
+        uint64_t errors, requests, dropped; /* in this period */
+        EntranceFaults faults;
+        json_t *findings;
+        Usec judge_at;
+};
+
+/* ---- records ---- */
+
+static const json_t *find_route(Logbook *logbook, const char *name) {
+        json_t *route;
+        size_t i;
+
+        if (!logbook->routes && (logbook->routes = json_object()))
+                json_array_foreach (logbook->config->routes(logbook->config->userdata), i, route) {
+                        _cleanup_free_ char *backend = haproxy_backend_name(route);
+
+                        (void)json_object_set(logbook->routes, backend, route);
+                        (void)json_object_set(logbook->routes, json_text(route, "host"), route);
+                }
+        return json_object_get(logbook->routes, name);
+}
+
+/* A request that could not be read has no backend, and only the name from its handshake. */
+static bool is_for_published_name(Logbook *logbook, const EntranceRecord *record) {
+        _cleanup_free_ char *wildcard = str_printf("*%s", record->host + strcspn(record->host, "."));
+
+        return *record->server || find_route(logbook, record->backend) || find_route(logbook, record->host) ||
+               find_route(logbook, wildcard);
+}
+
+static void end_period(Logbook *logbook, Usec now) {
+        char line[128];
+
+        (void)snprintf(line, sizeof(line), "%ju lines are missing here, because they were too many at once\n",
+                       (uintmax_t)logbook->dropped);
+        if (logbook->dropped > 0)
+                (void)log_file_write(&logbook->file, 1, slice_from(line), clock_wall());
+        logbook->errors = logbook->requests = logbook->dropped = 0;
+        logbook->period_end = now + PERIOD;
+}
+
+static void drop(Logbook *logbook, uint64_t count) {
+        if (logbook->dropped == 0)
+                logbook->config->wake(logbook->config->userdata);
+        logbook->dropped += count;
+}
+
+static void take_line(Logbook *logbook, char *line, Usec now) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        EntranceRecord record;
+        const json_t *route;
+        const char *reason;
+        char *rest;
+        const uint64_t count = strtoull(line, &rest, 10);
+
+        if (now >= logbook->period_end)
+                end_period(logbook, now);
+        if (str_starts_with(rest, " event")) /* "12 events dropped": the ring was full */
+                drop(logbook, count);
+        if (!entrance_record_parse(line, &record) || entrance_record_is_first_pass(&record))
+                return;
+        route = find_route(logbook, record.backend);
+        reason = is_for_published_name(logbook, &record) ? entrance_record_reason(&record) : NULL;
+        if (entrance_faults_add(&logbook->faults, &record, route, now)) {
+                logbook->judge_at = 0;
+                logbook->config->wake(logbook->config->userdata);
+        }
+        if (!reason && !record.logs_access)
+                return;
+        if (reason ? ++logbook->errors > ERRORS_MAX : ++logbook->requests > REQUESTS_MAX) {
+                drop(logbook, 1);
+                return;
+        }
+        entrance_record_format(&record, route, reason, &text);
+        /* The file counts what it cannot take, and its readers say so. */
+        (void)log_file_write(&logbook->file, reason != NULL, buffer_slice(&text), (WallUsec)record.time);
+}
+
+/* ---- sockets ---- */
+
+static void on_closed(uv_handle_t *handle) {
+        free(handle->data);
+}
+
+static void close_source(Logbook *logbook, Slot slot) {
+        Source *source = take_ptr(logbook->sources[slot]);
+
+        if (!source)
+                return;
+        uv_close((uv_handle_t *)&source->poll, on_closed);
+        cleanup_close(&source->fd);
+}
+
+/* Takes `fd`. */
+static int add_source(Logbook *logbook, Slot slot, int fd, uv_poll_cb on_ready) {
+        Source *source = calloc(1, sizeof(*source));
+
+        if (!source || uv_poll_init(logbook->config->loop, &source->poll, fd) < 0) {
+                free(source);
+                cleanup_close(&fd);
+                return -ENOMEM;
+        }
+        close_source(logbook, slot);
+        source->poll.data = logbook->sources[slot] = source;
+        source->logbook = logbook;
+        source->slot = slot;
+        source->fd = fd;
+        return uv_poll_start(&source->poll, UV_READABLE, on_ready);
+}
+
+static void on_readable(uv_poll_t *poll, int status, _unused_ int events) {
+        Source *source = poll->data;
+        const ssize_t got = read(source->fd, source->text + source->length, sizeof(source->text) - source->length);
+        const Usec now = clock_monotonic();
+        char *line = source->text, *end;
+
+        source->length += (size_t)max_of(got, (ssize_t)0);
+        for (; (end = memchr(line, '\n', source->length)); line = end + 1) {
+                *end = '\0';
+                source->length -= (size_t)(end + 1 - line);
+                take_line(source->logbook, line, now);
+        }
+        memmove(source->text, line, source->length);
+        if (status < 0 || got == 0)
+                close_source(source->logbook, source->slot);
+}
+
+static void on_connection(uv_poll_t *poll, _unused_ int status, _unused_ int events) {
+        const Source *listener = poll->data;
+        Logbook *logbook = listener->logbook;
+        const int fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+        if (fd < 0)
+                return;
+        logbook->newest = logbook->newest == SLOT_WORKER ? SLOT_OTHER_WORKER : SLOT_WORKER;
+        (void)add_source(logbook, logbook->newest, fd, on_readable); /* HAProxy connects again */
+}
+
+/* The kernel throws away the datagrams of the current worker, whose records come from its ring. */
+static int open_socket(Logbook *logbook, Slot slot, const char *path, Error *error) {
+        static struct sock_filter only_late[] = {BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0),
+                                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ENTRANCE_RECORD_LATE, 0, 1),
+                                                 BPF_STMT(BPF_RET | BPF_K, UINT32_MAX), BPF_STMT(BPF_RET | BPF_K, 0)};
+        const struct sock_fprog filter = {ARRAY_SIZE(only_late), only_late};
+        _cleanup_close_ int fd = socket(AF_UNIX, (slot == SLOT_LATE ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+        TEXT_COPY(address.sun_path, path);
+        (void)unlink(path);
+        if (fd < 0 ||
+            (slot == SLOT_LATE && setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) < 0) ||
+            bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            fchmodat(AT_FDCWD, path, 0666, AT_SYMLINK_NOFOLLOW) < 0 || (slot == SLOT_LISTENER && listen(fd, SLOTS) < 0))
+                return error_set_errno(error, -errno, "cannot make %s", path);
+        return add_source(logbook, slot, take_fd(fd), slot == SLOT_LATE ? on_readable : on_connection);
+}
+
+bool logbook_is_reachable(void) {
+        return access(JAIL "/" ENTRANCE_LOG_SOCKET, F_OK) == 0 && access(JAIL "/" ENTRANCE_LATE_SOCKET, F_OK) == 0;
+}
+
+/* ---- the whole ---- */
+
+static int open_all(Logbook *logbook, const char *folder, Error *error) {
+        if (file_make_folder(folder, 0700, error) < 0 || file_make_folder(ENTRANCE_HOME, 0700, error) < 0 ||
+            file_make_folder(JAIL, 0500, error) < 0)
+                return -EIO;
+        logbook->file.directory = open(folder, O_DIRECTORY | O_CLOEXEC);
+        if (logbook->file.directory < 0)
+                return error_set_errno(error, -errno, "cannot open %s", folder);
+        /* On a full disk, each line tries to open the file again. */
+        (void)log_file_open(&logbook->file, logbook->file.directory, SHIM_LOG, PART_BYTES, PARTS, NULL);
+        return open_socket(logbook, SLOT_LISTENER, JAIL "/" ENTRANCE_LOG_SOCKET, error)
+                       ?: open_socket(logbook, SLOT_LATE, JAIL "/" ENTRANCE_LATE_SOCKET, error);
+}
+
+int logbook_new(const EntranceConfig *config, Logbook **ret, Error *error) {
+        _cleanup_free_ char *folder =
+                str_printf("%s/" ENTRANCE_LOG_FOLDER, secret_service_config(config->sealing)->state_dir);
+        Logbook *logbook = folder ? malloc(sizeof(*logbook)) : NULL;
+        int r;
+
+        if (!logbook)
+                return error_set(error, -ENOMEM, "out of memory");
+        *logbook = (Logbook){.config = config, .file.directory = -1};
+        r = open_all(logbook, folder, error);
+        *ret = r < 0 ? logbook_free(logbook) : logbook;
+        return r;
+}
+
+Logbook *logbook_free(Logbook *logbook) {
+        if (!logbook)
+                return NULL;
+        for (Slot slot = 0; slot < SLOTS; slot++)
+                close_source(logbook, slot);
+        if (logbook->file.directory >= 0) {
+                end_period(logbook, 0);
+                log_file_close(&logbook->file, 0);
+                cleanup_close(&logbook->file.directory);
+        }
+        entrance_faults_deinit(&logbook->faults);
+        json_decref(logbook->routes);
+        json_decref(logbook->findings);
+        free(logbook);
+        return NULL;
+}
+
+void logbook_routes_changed(Logbook *logbook) {
+        if (!logbook)
+                return;
+        json_decref(take_ptr(logbook->routes));
+        logbook->judge_at = 0;
+}
+
+json_t *logbook_run(Logbook *logbook, Usec now, Usec *next) {
+        if (now >= logbook->period_end)
+                end_period(logbook, now);
+        if (now >= logbook->judge_at) {
+                logbook->judge_at = USEC_INFINITY;
+                json_decref(logbook->findings);
+                logbook->findings = entrance_faults_judge(
+                        &logbook->faults, logbook->config->routes(logbook->config->userdata), now, &logbook->judge_at);
+        }
+        if (logbook->dropped > 0)
+                *next = min_of(*next, logbook->period_end);
+        *next = min_of(*next, logbook->judge_at);
+        return logbook->findings;
+}
