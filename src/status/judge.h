@@ -49,5 +49,8 @@ void judge_network(Judge *judge);
 /* Adds those about the entrance and its certificates. */
 void judge_entrance(Judge *judge);
 
+/* Adds those of names whose visitors keep getting errors, unless a problem of their units says why. */
+void judge_entrance_errors(Judge *judge);
+
 /* The report's "volumes". NULL without memory. */
 json_t *judge_list_volumes(const Judge *judge);

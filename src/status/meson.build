@@ -2,6 +2,7 @@ status_sources = files(
   'backup-record.c',
   'daemons.c',
   'data.c',
+  'entrance-errors.c',
   'entrance.c',
   'facts.c',
   'images.c',

@@ -434,6 +434,23 @@ static void test_another_writer_is_named_and_silence_is_not_taken_for_none(void 
                            "another unit.");
 }
 
+static void test_errors_of_a_name_are_reported_once(void **state) {
+        json_auto_t *facts = healthy(1);
+        json_t *machine = json_pack("{ss,s{ss}}", "state", "serving", "errors", "*.a.test", "it fails");
+        json_auto_t *report = NULL;
+
+        (void)state;
+        set(facts, "entrance",
+            json_pack("{s[Oo],s[{ss,s[{ss}]}]}", "machines", machine, machine, "routes", "host", "*.a.test", "backends",
+                      "unit", "a.service"));
+        report = expect(facts, "entrance(*.a.test)");
+        assert_string_equal(json_text(json_array_get(json_object_get(report, "problems"), 0), "next"),
+                            "\"faering entrance logs '*.a.test'\" shows them.");
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{ss,ss}", "unit", "a.service", "condition", "unhealthy"));
+        expect_only(facts, "unhealthy(a.service)");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
@@ -453,6 +470,7 @@ int main(void) {
                 cmocka_unit_test(test_a_transfer_is_a_problem_only_while_it_is_stuck),
                 cmocka_unit_test(test_an_image_is_a_problem_once_a_machine_has_failed_to_fetch_it),
                 cmocka_unit_test(test_another_writer_is_named_and_silence_is_not_taken_for_none),
+                cmocka_unit_test(test_errors_of_a_name_are_reported_once),
                 cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
         };
 
