@@ -4,6 +4,8 @@
 const Verb entrance_verbs[] = {
         {"list", "", "list the published names, their instances and their certificates", entrance_verb_list, "list", 0},
         {"show", "", "show the entrance's machines, settings and own certificates", entrance_verb_show, "show", 0},
+        {"logs", "[HOST]", "show the errors that visitors have got, and the access log", entrance_verb_logs,
+         "logs shop.example.org -f", 0},
         {"set", "", "choose its machines, trust load balancers, or log all requests", entrance_verb_set,
          "set --machines entrance=yes", 0},
         {"acme", "[URL|none]", "order certificates from an ACME server (default: Let's Encrypt)", entrance_verb_acme,

@@ -12,6 +12,7 @@ const char *entrance_normalize_host(char *host);
 VerbRun entrance_verb_list;
 VerbRun entrance_verb_show;
 VerbRun entrance_verb_local_ca;
+VerbRun entrance_verb_logs;
 
 VerbRun entrance_verb_set;
 VerbRun entrance_verb_acme;
