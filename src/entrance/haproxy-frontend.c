@@ -185,11 +185,12 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
                         folder);
         (void)buffer_append_string(to, "  http-request return " PAGE_NO_SITE " if !known\n"
                                        "  http-request redirect prefix https://%[var(txn.host)] code 308 if !secure\n");
+        if (buffer_length(&writer->path_map) > 0)
+                write_path_rules(writer);
+        haproxy_write_probing(writer);
         if (has_proxies)
                 write_visitor(writer);
         write_headers(writer);
-        if (buffer_length(&writer->path_map) > 0)
-                write_path_rules(writer);
         (void)buffer_append_string(to, "  use_backend successor-grpc if !known grpc\n"
                                        "  use_backend %[var(txn.route)]\n");
 }

@@ -39,6 +39,9 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint);
 void haproxy_write_ring(Writer *writer);
 void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to);
 
+/* Appends rules to `main`. They need the route, and the request's headers as they came. */
+void haproxy_write_probing(Writer *writer);
+
 /* These append to `backends`. -ENOMEM. */
 void haproxy_write_users(Writer *writer);
 int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);
