@@ -113,8 +113,10 @@ const char *entrance_record_reason(const EntranceRecord *record) {
                 return "the headers of the request or of its answer are too large";
         if (cause == 's')
                 return "the instance has been silent for too long";
-        if (cause == 'S' && (phase == 'H' || record->status == 0))
+        if (cause == 'S' && phase == 'H' && record->milliseconds < STALLED_MSEC && !strstr(record->server, "-h"))
                 return "the instance has closed the connection without an answer" OTHER_PROTOCOL;
+        if (cause == 'S' && (phase == 'H' || record->status == 0))
+                return "the connection to the instance has ended without an answer";
         if (cause == 'S' && record->status < 400) /* a service may refuse an upload, and close at once */
                 return "the instance's answer has broken off";
         return cause == '-' && record->status >= 500 ? "the service itself has answered with this status" : NULL;

@@ -113,7 +113,12 @@ static void test_wildcards_and_ports_have_places_of_their_own(void **state) {
         assert_string_equal(json_text(files, "hosts.map"), "b.test b.test:\n");
         assert_non_null(strstr(text, "if { var(txn.host) -m str a.test } !{ http_auth(a.test) }"));
         assert_string_equal(strstr(text, "\nlisten "),
-                            "\nlisten :2222\n  bind 0.0.0.0:2222\n  server 10.0.0.2:80 10.0.0.2:80\n");
+                            "\nlisten :2222\n  bind 0.0.0.0:2222\n"
+                            "  log ring@log len 3072 local0\n"
+                            "  log unix@/late.sock len 3072 format raw local0\n"
+                            "  log-format '%[stopping]e %[date(0,us)] %ts %b %s %Tt %B %ci - %[be_sess_rate]'\n"
+                            "  option dontlog-normal\n"
+                            "  server 10.0.0.2:80 10.0.0.2:80\n");
 }
 
 static void assert_lines(const StringList *lines, const char *expected) {

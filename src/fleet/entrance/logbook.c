@@ -20,7 +20,7 @@
 #define PERIOD (5 * USEC_PER_SEC)
 
 enum { PART_BYTES = 4 << 20, PARTS = 4, PIECE_BYTES = 65536 };
-enum { ERRORS_MAX = 500, REQUESTS_MAX = 5000 }; /* lines in a period */
+enum { ERRORS_MAX = 500, REQUESTS_MAX = 5000 }; /* lines of one route in a period, so that its flood hides no other */
 
 /* During a reload, two workers are connected for a moment. */
 typedef enum Slot { SLOT_LISTENER, SLOT_LATE, SLOT_WORKER, SLOT_OTHER_WORKER, SLOTS } Slot;
@@ -41,7 +41,8 @@ struct Logbook {
         LogFile file;
         json_t *routes; /* by their backends' names, and by their hosts. NULL: not made yet */
         Usec period_end;
-        uint64_t errors, requests, dropped; /* in this period */
+        json_t *errors, *requests; /* the number of each backend's lines in this period */
+        uint64_t dropped;
         EntranceFaults faults;
         json_t *findings;
         Usec judge_at;
@@ -78,7 +79,9 @@ static void end_period(Logbook *logbook, Usec now) {
                        (uintmax_t)logbook->dropped);
         if (logbook->dropped > 0)
                 (void)log_file_write(&logbook->file, 1, slice_from(line), clock_wall());
-        logbook->errors = logbook->requests = logbook->dropped = 0;
+        (void)json_object_clear(logbook->errors);
+        (void)json_object_clear(logbook->requests);
+        logbook->dropped = 0;
         logbook->period_end = now + PERIOD;
 }
 
@@ -86,6 +89,12 @@ static void drop(Logbook *logbook, uint64_t count) {
         if (logbook->dropped == 0)
                 logbook->config->wake(logbook->config->userdata);
         logbook->dropped += count;
+}
+
+static bool has_room(json_t *counts, const char *backend, json_int_t most) {
+        const json_int_t count = json_int(counts, backend);
+
+        return count < most && json_object_set_new(counts, backend, json_integer(count + 1)) == 0;
 }
 
 static void take_line(Logbook *logbook, char *line, Usec now) {
@@ -110,7 +119,8 @@ static void take_line(Logbook *logbook, char *line, Usec now) {
         }
         if (!reason && !record.logs_access)
                 return;
-        if (reason ? ++logbook->errors > ERRORS_MAX : ++logbook->requests > REQUESTS_MAX) {
+        if (!has_room(reason ? logbook->errors : logbook->requests, record.backend,
+                      reason ? ERRORS_MAX : REQUESTS_MAX)) {
                 drop(logbook, 1);
                 return;
         }
@@ -225,7 +235,8 @@ int logbook_new(const EntranceConfig *config, Logbook **ret, Error *error) {
 
         if (!logbook)
                 return error_set(error, -ENOMEM, "out of memory");
-        *logbook = (Logbook){.config = config, .file.directory = -1};
+        *logbook =
+                (Logbook){.config = config, .errors = json_object(), .requests = json_object(), .file.directory = -1};
         r = open_all(logbook, folder, error);
         *ret = r < 0 ? logbook_free(logbook) : logbook;
         return r;
@@ -243,6 +254,8 @@ Logbook *logbook_free(Logbook *logbook) {
         }
         entrance_faults_deinit(&logbook->faults);
         json_decref(logbook->routes);
+        json_decref(logbook->errors);
+        json_decref(logbook->requests);
         json_decref(logbook->findings);
         free(logbook);
         return NULL;
