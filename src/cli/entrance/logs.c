@@ -5,6 +5,7 @@
 #include "cli/fleet/journal.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
+#include "fleetclient/names.h"
 
 #define NOT_GIVEN UINT64_MAX
 
@@ -21,6 +22,23 @@ static int select_host(const char *host, LogFilter *filter) {
         return buffer_string(&pattern) ? log_filter_set_pattern(filter, text_of(&pattern), NULL) : -ENOMEM;
 }
 
+/* The journal asks only the machines that are registered. 0 or the exit code. */
+static int name_absent_machines(FleetGroup *group, bool *ret_found) {
+        _cleanup_json_answer_ JsonAnswer overview = {0};
+        const int code = fleet_request_own(group, "GET", "/faering/v1/overview", NULL, "current", &overview);
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (json_object_get(overview.json, "machines"), i, machine) {
+                if (json_flag(machine, "present"))
+                        continue;
+                fleet_complain(group, "%s is away, so its lines are missing",
+                               fleet_machine_label(json_text(machine, "id")).text);
+                *ret_found = true;
+        }
+        return code;
+}
+
 int entrance_verb_logs(void *group, VerbCall *call) {
         _cleanup_(log_filter_deinit) LogFilter filter = LOG_FILTER_INIT;
         Journal journal = {.group = group, .lines = NOT_GIVEN, .retries = true};
@@ -35,7 +53,9 @@ int entrance_verb_logs(void *group, VerbCall *call) {
                 {0},
         };
         char unit[] = ENTRANCE_UNIT, *units[] = {unit, NULL};
+        bool is_incomplete = false;
         const char *host;
+        int code;
 
         if (!verb_read(call, options))
                 return call->exit_code;
@@ -48,5 +68,9 @@ int entrance_verb_logs(void *group, VerbCall *call) {
                 journal.lines = LINES_DEFAULT;
         if (host || filter.has_since)
                 journal.filter = &filter;
-        return journal_print(&journal, &(StringList){.items = units, .length = 1});
+        code = name_absent_machines(group, &is_incomplete);
+        if (code != 0)
+                return code;
+        code = journal_print(&journal, &(StringList){.items = units, .length = 1});
+        return is_incomplete ? CLI_FAILED : code;
 }
