@@ -21,6 +21,9 @@ typedef struct ComposeRequest {
         const char *name;                      /* --name; NULL: as Compose chooses */
         StringList files, env_files, profiles; /* -f, --env-file, --profile; borrowed. "-" is read as /dev/stdin */
         char *const *environment;              /* like environ */
+        /* Gives the value of a variable that is interpolated and set nowhere, or NULL. It is borrowed. May be NULL. */
+        const char *(*supply)(void *userdata, Slice name);
+        void *userdata;
 } ComposeRequest;
 
 typedef struct ComposePlaces ComposePlaces;

@@ -26,6 +26,13 @@ static const char *look_up(const Lookup *lookup, Slice name) {
         return NULL;
 }
 
+static const char *find_value(const Substitution *s, Slice name) {
+        const ComposeRequest *request = s->loader->request;
+        const char *value = look_up(s->lookup, name);
+
+        return value || !request->supply ? value : request->supply(request->userdata, name);
+}
+
 static Slice name_at(const char *at, const char *end) {
         Slice name = {at, 0};
 
@@ -53,7 +60,7 @@ static const char *find_closing_brace(const char *at, const char *end) {
 
 /* In "PA$SWORD" the name is a part of the password. So a name is shown only if it stands in braces in a Compose file. */
 static void append_variable(Substitution *s, Slice name, bool braced) {
-        const char *value = look_up(s->lookup, name);
+        const char *value = find_value(s, name);
         const Slice key = s->lookup->key;
 
         if (value)
@@ -84,7 +91,7 @@ static const char *substitute_braced(Substitution *s, const char *at, const char
                             "write \"$$\" for a dollar sign");
                 return end;
         }
-        value = look_up(s->lookup, name);
+        value = find_value(s, name);
         set = value && (!colon || value[0]);
         if (sign == close)
                 append_variable(s, name, true);

@@ -31,8 +31,8 @@ int main(int argc, char **argv) {
                         return 2;
         if (!getcwd(directory, sizeof(directory)))
                 return 2;
-        if (compose_load(&(ComposeRequest){directory, name, files, env_files, profiles, environ}, &disk, &project,
-                         &error) < 0) {
+        if (compose_load(&(ComposeRequest){directory, name, files, env_files, profiles, environ, NULL, NULL}, &disk,
+                         &project, &error) < 0) {
                 (void)fprintf(stderr, "%s\n", error.text);
                 return 1;
         }

@@ -90,6 +90,20 @@ static void describe_names(const App *app, const Service *service) {
         }
 }
 
+static bool has_host_name(const Service *service) {
+        for (size_t i = 0; service && i < service->publish.keys.length; i++)
+                if (!app_publish_is_tcp(service->publish.keys.items[i]))
+                        return true;
+        return false;
+}
+
+/* Only a service in the host's network is published without the cluster network. */
+static void describe_proxies(const App *app, const Service *service) {
+        if (has_host_name(service) && !has_host_name(version_service(app->state.current, service->name)))
+                printf("If %s has a setting for trusted proxies, give it %s.\n", service->name,
+                       service->n_cluster > 0 ? "${FAERING_PROXIES} in the file" : "the machines' addresses");
+}
+
 static void describe_replaced(const Service *service) {
         const StringList *ports = &service->replaced;
 
@@ -110,6 +124,7 @@ void app_describe_published(const App *app, const Version *version) {
                 const char *port = app_port_of_entrance(service, &names);
 
                 describe_names(app, service);
+                describe_proxies(app, service);
                 describe_replaced(service);
                 if (port && app_replicas(app, service) > 0)
                         ui_complain(app->ui,

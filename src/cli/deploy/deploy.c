@@ -18,12 +18,14 @@
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
 #include "cli/deploy/only.h"
+#include "cli/deploy/proxies.h"
 #include "cli/fleet/dry-run.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 
 typedef struct Deploy {
         ComposeRequest request;
+        DeployProxies proxies;
         char *name;
         StringList scale;
         StringList wishes[PUBLISH_WISHES]; /* as they were given */
@@ -496,12 +498,17 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return fleet_refuse(group, "--only cannot be combined with %s: that concerns the whole application",
                                     find_general_option(&deploy));
         deploy.request.name = deploy.name;
+        deploy.request.supply = deploy_proxies_supply;
+        deploy.request.userdata = &deploy.proxies;
+        deploy.proxies.group = deploy.print ? NULL : group;
         code = read_names(group, &deploy);
         if (code != 0)
                 return code;
         code = read_copy_options(group, &deploy) ?: project_read(&group->ui, &deploy.request, &deploy.project);
         if (code != 0)
                 return code;
+        if (deploy.proxies.code != 0)
+                return deploy.proxies.code;
         if (project_is_empty(&group->ui, &deploy.project) && !deploy.print)
                 return CLI_FAILED;
         if (deploy.print)

@@ -1,4 +1,5 @@
 cli_sources += files(
   'deploy.c',
   'only.c',
+  'proxies.c',
 )
