@@ -43,10 +43,13 @@ def older_programs(folder: Path) -> Path:
     return folder / "programs"
 
 
-def upgrade_programs(machines: Machines) -> None:
-    """Machines with older_programs() get those of this build. The daemons are killed, since a stop would end the units."""
-    newer = machines.directory.with_name("newer")
+def upgrade_programs(machines: Machines, names: list[str] | None = None, source: str = "newer") -> None:
+    """Machines with older_programs() get those of this build, or from the source "programs" those of 0.3.0 again.
+    The daemons are killed, since a stop would end the units."""
+    newer = machines.directory.with_name(source)
     for name, machine in machines.status().items():
+        if names and name not in names:
+            continue
         for program in (path for path in newer.glob("usr/**/faering*") if path.is_file() and not path.is_symlink()):
             place = Path(f"/proc/{machine['pid']}/root") / program.relative_to(newer)
             place.unlink()
