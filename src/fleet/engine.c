@@ -228,8 +228,7 @@ static void engine_ask_lease(Engine *engine) {
                 engine->lease_next = engine->now + engine->config.lease_ttl;
                 engine->lease_sent = engine->now;
                 engine->lease_asking = lease_is_outdated(engine) &&
-                                       registry_seize_lease(engine->registry, engine->config.machine, registry_leader(engine->registry),
-                                                            engine->config.lease_ttl, on_seized, engine) >= 0;
+                                       registry_seize_lease(engine->registry, engine->config.machine, engine->config.lease_ttl, on_seized, engine) >= 0;
                 return;
         }
         if (!engine->lease_index)

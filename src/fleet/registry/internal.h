@@ -41,7 +41,7 @@ struct Registry {
         uint64_t loads; /* see registry_loads() */
         StoreCall *checking;   /* of the epoch; NULL: it is not read */
         bool unchecked;        /* the store was away since the epoch was last read */
-        char *leader;
+        char *leader, *lease;  /* the lease's machine, and its whole value */
         uint64_t life;       /* see registry_set_life(); 0: not set */
         Usec patience;       /* see registry_set_patience(); 0: not set */
         size_t split;        /* units with more than one placement */

@@ -319,6 +319,8 @@ static int mirror_lease(Registry *registry, const char *value, bool quiet) {
                 return r;
         free(registry->leader);
         registry->leader = machine;
+        free(registry->lease);
+        registry->lease = strdup(value); /* without memory, it cannot be seized */
         mirror_tell(registry, quiet, REGISTRY_LEASE, machine);
         return 0;
 }
@@ -444,8 +446,8 @@ static void states_gone(Registry *registry, const char *id, const char *unit, bo
 }
 
 static void lease_gone(Registry *registry, bool quiet) {
-        free(registry->leader);
-        registry->leader = NULL;
+        free(take_ptr(registry->leader));
+        free(take_ptr(registry->lease));
         mirror_tell(registry, quiet, REGISTRY_LEASE, NULL);
 }
 
@@ -520,6 +522,6 @@ void mirror_clear(Registry *registry) {
         map_deinit(&registry->units);
         mirror_clear_texts(registry);
         registry->split = 0;
-        free(registry->leader);
-        registry->leader = NULL;
+        free(take_ptr(registry->leader));
+        free(take_ptr(registry->lease));
 }

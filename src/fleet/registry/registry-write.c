@@ -282,12 +282,11 @@ int registry_lease(Registry *registry, const char *machine, bool renews, bool sh
         return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
 }
 
-int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata) {
+int registry_seize_lease(Registry *registry, const char *machine, Usec ttl, RegistryDone done, void *userdata) {
         StoreRequest request = {.verb = STORE_SET, .has_ttl = true, .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)};
         _cleanup_free_ char *ours = own_lease(registry, machine);
-        _cleanup_buffer_ Buffer theirs = BUFFER_INIT;
 
-        if (!(request.value = ours) || lease_write(from, &theirs) < 0 || !(request.prev_value = buffer_string(&theirs)))
+        if (!(request.value = ours) || !(request.prev_value = registry->lease))
                 return -ENOMEM;
         return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
 }

@@ -248,8 +248,8 @@ int registry_set_metadata(Registry *registry, const char *id, const char *key, c
  * `renews` it if it still has this daemon's value. So a renewal works whether or not the one before it was taken. The mirrors see a
  * lease that is taken, and a renewal only if it is `shown`. */
 int registry_lease(Registry *registry, const char *machine, bool renews, bool shown, Usec ttl, RegistryDone done, void *userdata);
-/* Takes the lease from the machine that has it. The reply's prev_node tells for how long that one may still believe to lead. */
-int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata);
+/* Takes the lease from registry_leader(). The reply's prev_node tells for how long that one may still believe to lead. */
+int registry_seize_lease(Registry *registry, const char *machine, Usec ttl, RegistryDone done, void *userdata);
 int registry_release_lease(Registry *registry, const char *machine, RegistryDone done, void *userdata);
 /* A random number that the lease's value has as "Life" from now on. It tells this daemon from an earlier one on its machine, and from
  * one on a copy of the machine. */
