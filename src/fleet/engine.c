@@ -113,16 +113,16 @@ static bool lease_is_free(const Engine *engine) {
 }
 
 /* An older engine gives volumes no homes, and would move their units to machines where they can only wait. It would also
- * split groups, leave trials without a verdict, and place units where their paths are missing. */
+ * split groups, leave trials without a verdict, place units where their paths are missing, and stop those with newer routes. */
 static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
 
-        if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_PATHS || str_equals(leader, engine->config.machine) ||
+        if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_ROUTES || str_equals(leader, engine->config.machine) ||
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
         if (machine->record.applications >= APPLICATIONS_KEYS)
-                return engine->cluster->picture.with_paths > 0;
+                return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0;
         return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));
 }
 

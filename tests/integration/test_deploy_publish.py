@@ -71,6 +71,11 @@ def wait_for_answer(machines, url, beginning, at="m1"):
     wait_for(f"{url} on {at} answers \"{beginning}\"", lambda: visit(machines, url, at=at).startswith(beginning))
 
 
+def leads(machines, name):
+    lease = machines.sh(name, "etcdctl --endpoints unix:///run/faering/store/client.sock get /_coreos.com/fleet/lease/engine-leader || true")
+    return machines.sh(name, "cat /etc/machine-id").strip() in lease
+
+
 def check_forms(machines, at="m1"):
     for url, answer in (("https://shop.test/x", "80 1.1 /x "), ("https://any.shop.test/x", "81 2.0 /x "), ("https://shop.test/api/x?y", "83 1.1 /x?y "),
                         ("http://tcp.test:2222/x", "80 1.1 /x 10.210."), ("http://tcp.test:2223/x", "2223 1.1 /x ")):
@@ -179,6 +184,10 @@ def test_after_a_fall_back_only_the_services_with_new_forms_wait(tmp_path, image
         check_forms(two)
         starts = plain.starts(), moved.starts()
 
+        leader, other = sorted(two.names, key=lambda name: not leads(two, name))
+        upgrade_programs(two, names=[leader], source="programs")
+        wait_for("the newer engine leads", lambda: leads(two, other), seconds=90)
+        wait_for_answer(two, "https://any.shop.test/", "81 ", other)
         upgrade_programs(two, source="programs")
         wait_for("the service waits", lambda: shop.states() == {"web.1": "waiting"} and "is invalid" in shop.ps()["web.1"]["why"])
         for name in two.names:

@@ -182,6 +182,7 @@ typedef struct Picture {
         Map teams;               /* word of Together= → PictureTeam */
         size_t with_keys;        /* units that use a key of application-keys.h */
         size_t with_paths;        /* units with NeedsPath= */
+        size_t with_routes;       /* units that need APPLICATIONS_ROUTES */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;
