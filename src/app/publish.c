@@ -438,14 +438,14 @@ static bool takes_port(const char *name, const UnitPort *port) {
 }
 
 const char *app_port_of_entrance(const Service *service, const Pairs *names) {
-        for (size_t i = 0; names->keys.length > 0 && i < service->ports.length; i++) {
+        for (size_t i = 0; i < service->ports.length; i++) {
                 UnitPort port;
 
                 if (unit_port_parse(service->ports.items[i], &port, NULL) < 0)
                         continue;
                 if (takes_port(":80", &port) || takes_port(":443", &port))
                         return service->ports.items[i];
-                for (size_t k = 0; k < names->keys.length; k++)
+                for (size_t k = 0; names && k < names->keys.length; k++)
                         if (takes_port(names->keys.items[k], &port))
                                 return service->ports.items[i];
         }

@@ -46,5 +46,5 @@ int app_publish_list(const Version *version, Pairs *names);
 /* Appends the arguments for --publish that match the service's labels for Traefik. `service` is from Compose's model. -ENOMEM. */
 int app_publish_suggest(const char *name, const json_t *service, json_t *arguments);
 
-/* The first of the service's Port= that the entrance needs while the keys of `names` are published, or NULL. Borrowed. */
+/* The first of the service's Port= that is 80, 443 or a TCP port among the keys of `names`, which may be NULL. Borrowed, or NULL. */
 const char *app_port_of_entrance(const Service *service, const Pairs *names);

@@ -182,23 +182,17 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         const Service *service =
                 version_service(forecast->version, instance_service_of(app->name, json_text(row, "unit"), NULL).text);
         const unsigned replicas = app_replicas(app, service);
-        _cleanup_pairs_ Pairs names = {0};
-        const char *port;
 
-        for (size_t i = 0; i < json_array_size(app->routes); i++)
-                (void)pairs_set(&names, json_text(json_array_get(app->routes, i), "host"), "");
-        port = app_port_of_entrance(service, &names);
         ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service->name, app->name,
                     json_text(row, "why"));
         app_explain_paths(app, service);
         if (service->is_apart)
                 explain_apart(app, forecast->version, service);
-        if (port)
+        if (app_port_of_entrance(service, NULL) && json_array_size(app->routes) > 0)
                 ui_complain(app->ui,
-                            "%s wants the port %s, and the entrance has 80 and 443 and all published TCP ports on its "
-                            "machines. --publish %s:PORT=NAME serves it through the entrance instead; or give it "
-                            "another port",
-                            service->name, port, service->name);
+                            "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
+                            "%s:PORT=HOST serves it through the entrance instead; or give it another port",
+                            service->name, app_port_of_entrance(service, NULL), service->name);
         else if (replicas > 1 && service->ports.length > 0)
                 ui_complain(app->ui,
                             "each of the %u instances of %s needs a machine of its own, because it publishes the port "

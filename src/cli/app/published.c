@@ -116,12 +116,18 @@ static void describe_replaced(const Service *service) {
 }
 
 void app_describe_published(const App *app, const Version *version) {
-        _cleanup_pairs_ Pairs names = {0}, before = {0};
+        _cleanup_pairs_ Pairs names = {0}, before = {0}, taken = {0};
+        const json_t *route;
+        size_t at;
 
         (void)app_publish_list(version, &names);
+        (void)app_publish_list(version, &taken);
+        json_array_foreach (app->routes, at, route)
+                if (!str_equals(json_text(route, "owner"), app->name))
+                        (void)pairs_set(&taken, json_text(route, "host"), "");
         (void)app_publish_list(app->state.current, &before);
         version_foreach (version, service) {
-                const char *port = app_port_of_entrance(service, &names);
+                const char *port = taken.keys.length > 0 ? app_port_of_entrance(service, &taken) : NULL;
 
                 describe_names(app, service);
                 describe_proxies(app, service);
