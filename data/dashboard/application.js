@@ -67,7 +67,7 @@ function serviceBlock(application, service, rows) {
 function publishedCard(application, rows) {
   const certificates = new Map(rows.flatMap(row => row.published).map(one => [one.url, one]));
   const names = application.services.flatMap(service => [
-    ...Object.entries(service.publish ?? {}).map(([name, port]) => [name, `${service.name}:${port} ${service.publishOptions?.[name] ?? ''}`.trim()]),
+    ...Object.entries(service.publish ?? {}).map(([name, number]) => [name, `${service.name}:${number} ${service.publishOptions?.[name] ?? ''}`.trim()]),
     ...Object.entries(service.redirects ?? {}).map(([name, host]) => [name, `redirects to ${host}`]),
   ]).map(([name, target]) => ({name, target, ...certificates.get(`https://${name}`)}));
   return names.length > 0 && card('Published names', table(names, row => row.name, {
