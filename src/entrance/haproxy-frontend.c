@@ -124,6 +124,14 @@ static void write_headers(Writer *writer) {
                             haproxy_visitor(writer), haproxy_visitor(writer));
 }
 
+/* HAProxy passes these headers of a single connection on. After an upgrade to h2c, which 2.6 allows, a visitor would talk to the service past all rules. */
+static void write_connection_headers(Writer *writer) {
+        (void)buffer_append_string(&writer->main,
+                                   "  http-request del-header upgrade if { req.fhdr(upgrade) -i -m sub h2 }\n"
+                                   "  http-response del-header upgrade unless { status 101 426 }\n"
+                                   "  http-response del-header keep-alive\n");
+}
+
 /* The instance gets the path as it came. One with dot segments could lead it out of what was published. */
 static void write_path_rules(Writer *writer) {
         (void)buffer_printf(
@@ -141,6 +149,25 @@ static void write_path_rules(Writer *writer) {
                 writer->site->folder);
 }
 
+/* Some requests pass through HAProxy twice. No other request ends the frontend's rules without a route. */
+static void write_second_pass(Buffer *to) {
+        /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
+         * date by then, so it hands the request to the new worker. */
+        (void)buffer_append_string(to, "  default_backend successor\n"
+                                       "  acl grpc req.hdr(content-type) -m str application/grpc\n"
+                                       "  acl grpc req.hdr(content-type) -m beg application/grpc+\n"
+                                       "  http-request allow if { stopping } secure\n");
+        /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
+         * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
+         * section 9.2.1) takes the same hop, which has a connection for each request. gRPC needs HTTP/2 all the way.
+         * HAProxy 2.6 loses an answer that comes while it still sends, so a small body goes in one piece with its head. */
+        (void)buffer_append_string(to, "  acl safe method GET HEAD OPTIONS\n"
+                                       "  acl handed so_name -m str successor\n"
+                                       "  http-request wait-for-body time 10m if !safe secure !handed !grpc"
+                                       " { req.hdr_val(content-length) 1:32768 } !{ req.fhdr(expect) -m found }\n"
+                                       "  http-request allow if !safe secure !handed !grpc\n");
+}
+
 void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         const bool has_proxies = buffer_length(&writer->proxies) > 0;
         const char *folder = writer->site->folder;
@@ -149,17 +176,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         write_listeners(writer);
         if (has_proxies)
                 write_proxies(writer);
-        /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
-         * date by then, so it hands the request to the new worker. No other request ends these rules without a route. */
-        (void)buffer_append_string(to, "  default_backend successor\n"
-                                       "  acl grpc req.hdr(content-type) -m beg application/grpc\n"
-                                       "  http-request allow if { stopping } secure\n");
-        /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
-         * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
-         * section 9.2.1) takes the same hop, which has a connection for each request. gRPC needs
-         * HTTP/2 all the way. */
-        (void)buffer_append_string(to, "  http-request allow if secure !{ so_name -m str successor }"
-                                       " !{ method GET HEAD OPTIONS } !grpc\n");
+        write_second_pass(to);
         /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even
          * before it has heard of the name. */
         (void)buffer_printf(to,
@@ -186,6 +203,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         if (has_proxies)
                 write_visitor(writer);
         write_headers(writer);
+        write_connection_headers(writer);
         if (buffer_length(&writer->path_map) > 0)
                 write_path_rules(writer);
         (void)buffer_append_string(to, "  use_backend successor-grpc if !known grpc\n"
