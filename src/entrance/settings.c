@@ -197,10 +197,11 @@ void entrance_settings_select(json_t *settings, SettingsRecord record) {
 
         json_object_foreach_safe(limits, next, name, value) if (entrance_host_is_valid(name) == is_later)(void)
                 json_object_del(limits, name);
-        json_object_foreach_safe(settings, next, name,
-                                 value) if (value == limits ? json_is_object(limits) && json_object_size(limits) == 0
-                                                            : (str_equals(name, "accessLog") ||
-                                                               str_equals(name, "redirects")) != is_later)(void)
+        json_object_foreach_safe(
+                settings, next, name,
+                value) if (str_equals(name, "limits")
+                                   ? json_is_object(limits) && json_object_size(limits) == 0
+                                   : (str_equals(name, "accessLog") || str_equals(name, "redirects")) != is_later)(void)
                 json_object_del(settings, name);
 }
 

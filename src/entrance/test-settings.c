@@ -36,6 +36,14 @@ static void test_no_setting_can_become_configuration(void **state) {
                 {"{\"acme\":{\"server\":\"none\",\"email\":\"a\\\"@b\"}}", "e-mail"},
                 {"{\"acme\":{\"server\":\"none\",\"root\":\"x\"}}", "PEM"},
                 {"{\"limits\":{\"a b\":{\"ranges\":[\"::1\"]}}}", "not a host name"},
+                {"{\"limits\":{\":443\":{\"ranges\":[\"::1\"]}}}", "not a host name"},
+                {"{\"limits\":{\":22\":{\"users\":{\"ann\":\"$6$s$h\"}}}}", "cannot ask for a password"},
+                {"{\"redirects\":{\":22\":\"a\"}}", "not a host name"},
+                {"{\"redirects\":{\"a\":\"b/%[src]\"}}", "leads to a host name"},
+                {"{\"redirects\":{\"a\":\"*.b\"}}", "leads to a host name"},
+                {"{\"redirects\":{\"a\":\"a\"}}", "redirected itself"},
+                {"{\"redirects\":{\"a\":\"b\",\"b\":\"a\"}}", "redirected itself"},
+                {"{\"accessLog\":\"on\"}", "true or false"},
                 {"{\"limits\":{\"a\":{\"range\":[\"::1\"]}}}", "unknown member"},
                 {"{\"limits\":{\"a\":{\"users\":{\"a #\":\"$6$s$h\"}}}}", "a user's name"},
                 {"{\"limits\":{\"a\":{\"users\":{\"ann\":\"secret\"}}}}", "must be hashed"},
@@ -61,6 +69,45 @@ static void test_a_patch_keeps_the_rest_and_drops_what_is_empty(void **state) {
         assert_int_equal(json_object_size(json_object_get(json_object_get(settings, "limits"), "a")), 2);
         assert_int_equal(patch(settings, "{\"limits\":{\"a\":{\"ranges\":[],\"users\":{\"ann\":null}}}}", NULL), 0);
         assert_int_equal(json_object_size(settings), 0);
+}
+
+static void assert_json(const json_t *json, const char *expected) {
+        json_auto_t *wanted = json_loads(expected, 0, NULL);
+        _cleanup_free_ char *text = json_dumps(json, 0);
+
+        if (!json_equal(json, wanted))
+                fail_msg("%s is not %s", text, expected);
+}
+
+static void test_later_settings_have_a_record_of_their_own(void **state) {
+        static const char whole[] = "{\"machines\":\"a=b\",\"accessLog\":true,\"redirects\":{\"a\":\"b\"},"
+                                    "\"limits\":{\"a\":1,\"*.a\":2,\":22\":3}}";
+        json_auto_t *first = json_loads(whole, 0, NULL), *later = json_deep_copy(first), *records = NULL;
+        json_auto_t *removal = json_loads("{\"limits\":null,\"machines\":null}", 0, NULL);
+
+        (void)state;
+        entrance_settings_select(first, SETTINGS_FIRST);
+        entrance_settings_select(later, SETTINGS_LATER);
+        assert_json(first, "{\"machines\":\"a=b\",\"limits\":{\"a\":1}}");
+        records = json_pack("{sO,sO}", "settings", first, ENTRANCE_LATER_SETTINGS, later);
+        assert_int_equal(entrance_settings_join(records), 0);
+        assert_int_equal(json_object_size(records), 1);
+        assert_json(json_object_get(records, "settings"), whole);
+        entrance_settings_select(removal, SETTINGS_LATER);
+        assert_json(removal, "{\"limits\":null}");
+}
+
+static void test_a_published_name_wins_over_a_redirect(void **state) {
+        json_auto_t *routes = json_loads("[{\"host\":\"a\"},{\"host\":\"c\"}]", 0, NULL);
+        json_auto_t *records = json_loads("{\"settings\":{\"redirects\":{\"c\":\"a\",\"b\":\"a\"}}}", 0, NULL);
+        json_auto_t *all = entrance_add_redirects(routes, records);
+
+        (void)state;
+        assert_int_equal(json_array_size(routes), 2);
+        assert_json(
+                all,
+                "[{\"host\":\"a\"},{\"host\":\"b\",\"path\":\"/\",\"owner\":\"\",\"redirect\":\"a\",\"backends\":[]},"
+                "{\"host\":\"c\"}]");
 }
 
 static void test_which_hosts_are_public_and_covered(void **state) {
@@ -108,6 +155,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_no_setting_can_become_configuration),
                 cmocka_unit_test(test_a_patch_keeps_the_rest_and_drops_what_is_empty),
+                cmocka_unit_test(test_later_settings_have_a_record_of_their_own),
+                cmocka_unit_test(test_a_published_name_wins_over_a_redirect),
                 cmocka_unit_test(test_which_hosts_are_public_and_covered),
                 cmocka_unit_test(test_a_failure_is_put_into_words),
         };

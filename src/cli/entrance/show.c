@@ -28,6 +28,11 @@ static void write_route(const Cell *cell) {
         (void)buffer_printf(cell->text, "%s%s", json_text(cell->row, "host"), str_equals(path, "/") ? "" : path);
 }
 
+/* A redirect of the settings has none. */
+static void write_owner(const Cell *cell) {
+        cell_put(cell, *json_as_text(cell->value) ? json_as_text(cell->value) : "-");
+}
+
 static void write_count(const Cell *cell) {
         if (json_object_get(cell->row, "redirect"))
                 (void)buffer_printf(cell->text, "to %s", json_text(cell->row, "redirect"));
@@ -56,7 +61,7 @@ static void write_certificate(const Cell *cell) {
 int entrance_verb_list(void *group, VerbCall *call) {
         static const Column columns[] = {
                 {"NAME", .write = write_route},
-                {"OWNER", .key = "owner"},
+                {"OWNER", .key = "owner", .write = write_owner},
                 {"INSTANCES", .key = "backends", .write = write_count},
                 {"LIMITS", .key = "host", .write = write_limits},
                 {"CERTIFICATE", .key = "certificate", .write = write_certificate},
