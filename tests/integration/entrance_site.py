@@ -136,9 +136,14 @@ def avoid(address: str, host: str, seconds: str) -> None:
     print(json.dumps({"seconds": max(late), "lost": len(lost), "sent": len(visitors)}))
 
 
-def serve(_: str, port: str) -> None:
+def serve(_: str, port: str, certificate: str = "") -> None:
     ThreadingHTTPServer.request_queue_size = 128
-    ThreadingHTTPServer(("", int(port)), Site).serve_forever()
+    server = ThreadingHTTPServer(("", int(port)), Site)
+    if certificate:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(certificate)
+        server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+    server.serve_forever()
 
 
 if __name__ == "__main__":
