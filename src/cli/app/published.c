@@ -157,8 +157,11 @@ void app_suggest_published(const AppDraft *draft) {
                 printf("The file has labels for Traefik. The entrance can serve these names instead, but applies no "
                        "middleware, such "
                        "as a log-in:\n");
-        for (size_t i = 0; i < json_array_size(arguments); i++)
-                printf("  --publish %s\n", shell_word(json_item(arguments, i)).text);
+        for (size_t i = 0; i < json_array_size(arguments); i++) {
+                const char *argument = json_item(arguments, i); /* its other characters mean nothing to a shell */
+
+                printf("  --publish %s\n", strpbrk(argument, " *") ? shell_word(argument).text : argument);
+        }
 }
 
 int app_ask_terms(App *app, const Version *version, bool yes) {
