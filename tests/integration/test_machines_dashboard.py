@@ -98,7 +98,8 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
     }, volumes={"rows": {}})
     for environment in ({"PASSWORD": PASSWORDS[0]}, {"PASSWORD": PASSWORDS[1]}, {"PASSWORD": PASSWORDS[1], "THEME": "dark"}):
         shop.services["web"]["environment"] = environment
-        shop.deploy("--scale", "web=2", "--publish", "web:80=shop.localhost", "--copy-every", "1h")
+        shop.deploy("--scale", "web=2", "--publish", "web:80=shop.localhost", "--copy-every", "1h",
+                    "--publish", "web:80=:2222", "--publish", "web:80=*.shop.localhost hsts", "--redirect", "old.localhost=shop.localhost")
     page.sees("shop running 4 of 4 3 ", "tr")
     page.sees("If m2 is lost shop-db@1.service would not move. You could recover shop_rows")
     page.use("shop")
@@ -106,7 +107,9 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
     page.sees("shop-report@1.service scheduled")
     page.sees(r"^shop-web@2.service running .* CPU [\d.]+% Memory [\d.]+ [KM]iB", ".instances li")
     page.sees("starts after db is healthy.*shop.localhost web:80 local CA.*shop_rows ready m2 (just now|\\d+ min ago) on m[13]")
-    assert page.evaluate("[...document.querySelectorAll('.outside')].map(a => a.href)") == ["http://10.66.0.12:8080/", "https://shop.localhost/"]
+    assert page.evaluate("[...document.querySelectorAll('.outside')].map(a => a.href)") == ["http://10.66.0.12:8080/", "https://shop.localhost/",
+                                                                                        "https://old.localhost/"]
+    page.sees(r"\*.shop.localhost web:80 hsts local CA.*TCP port 2222 web:80.*old.localhost redirects to shop.localhost local CA")
     assert "PASSWORD" not in page.sees("web variable THEME", "dl")
     page.evaluate("document.querySelector('select').focus()")
     page.press("ArrowDown")
