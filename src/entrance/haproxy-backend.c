@@ -114,7 +114,7 @@ static void write_stripping(Buffer *to, const char *path) {
 static int write_servers(const Writer *writer, const json_t *route, Buffer *to) {
         _cleanup_string_list_ StringList servers = {0};
 
-        if (!writer->site->omits_servers && haproxy_list_servers(route, &servers) < 0)
+        if (!writer->site->is_outline && haproxy_list_servers(route, &servers) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < servers.length; i++)
                 (void)buffer_printf(to, "  server %s\n", servers.items[i]);

@@ -63,7 +63,7 @@ static int add_certificate(Writer *writer, const json_t *certificate, const char
             json_object_set_new(writer->chains, chain, json_integer((json_int_t)json_object_size(writer->chains))) < 0)
                 return -ENOMEM;
         (void)snprintf(file, sizeof(file), "%u.pem", json_count(writer->chains, chain));
-        if (!number &&
+        if (!number && !writer->site->is_outline &&
             json_object_set_new(writer->files, file, json_sprintf("%s%s", chain, json_text(certificate, "key"))) < 0)
                 return -ENOMEM;
         return buffer_printf(&writer->certificates, "%s/%s %s\n", writer->site->folder, file, host);

@@ -21,7 +21,7 @@ typedef struct HaproxySite {
         const char *mark;   /* what "show info" gives as the description */
         unsigned uid, gid;  /* of the workers */
         bool has_ipv6;
-        bool omits_servers; /* for the mark: instances change without a reload */
+        bool is_outline; /* for the mark: no instances, and no files of certificates */
 } HaproxySite;
 
 /* *ret is an object with the content of each file, by its name. A host is left out until it has a certificate, so the

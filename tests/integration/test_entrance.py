@@ -217,12 +217,12 @@ def test_one_machine_orders_for_all_and_a_renewal_loses_no_request(entrance: Ent
     assert "terms" in pebble.choose()
     pebble.follow(Pebble.DELIVERED)
     entrance.wait(SHOP, "--cacert", Pebble.ROOT, through=ALL)
-    (first,) = {entrance.serial("shop.test", machine) for machine in ALL}
+    (first,), worker = {entrance.serial("shop.test", machine) for machine in ALL}, entrance.worker()
     with entrance.load("shop.test", 300) as result, entrance.background("faering", "entrance", "renew", "shop.test") as renewal:
         pebble.follow(Pebble.DELIVERED, 2)
         assert "Pebble" in renewal.communicate()[0] and renewal.returncode == 0
         wait_for("the new one is served", lambda: entrance.serial("shop.test") != first)
-    assert result["lost"] == []
+    assert result["lost"] == [] and entrance.worker() == worker
 
 
 @pytest.mark.variant

@@ -188,6 +188,19 @@ def test_instances_come_and_go_without_a_reload(entrance: Entrance) -> None:
     entrance.sh("faering fleet destroy pool@11 pool@12 pool@13 pool@")
 
 
+def test_a_certificate_is_replaced_without_a_reload(entrance: Entrance) -> None:
+    entrance.wait("https://pool.test/", status=404)
+    worker = entrance.worker()
+    for key in ("rsa:2048", "ec -pkeyopt ec_paramgen_curve:P-256"):
+        entrance.sh(f"cd /root; openssl req -x509 -newkey {key} -nodes -subj /CN=shop.test -addext subjectAltName=DNS:shop.test -keyout own.key -out own.pem; "
+                    "faering entrance add-cert own.pem own.key")
+        entrance.wait("https://shop.test/", "--cacert", "/root/own.pem")
+    entrance.sh("faering entrance remove-cert shop.test")
+    for host in ("shop.test", "own.wild.test"):
+        entrance.wait(f"https://{host}/", *TRUSTING)
+    assert entrance.worker() == worker
+
+
 def test_a_websocket_outlasts_any_number_of_reloads(entrance: Entrance) -> None:
     with entrance.visitor("hold", M1, "shop.test") as process:
         assert process.stdout.readline() == "101 200\n"

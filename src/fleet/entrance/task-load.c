@@ -1,7 +1,8 @@
 /*
  * Makes HAProxy run the configuration that the routes lead to. Each configuration has a folder that is named by its digest,
  * and a link points at the one in force; the unit waits for that link. HAProxy tells the digest that it runs, so a task
- * that was cut short is simply done again. The digest leaves out the instances, which task-steer.c changes.
+ * that was cut short is simply done again. The digest leaves out the instances and what the certificates
+ * contain, since these change without a reload.
  */
 #include <errno.h>
 #include <netinet/in.h>
@@ -11,6 +12,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "base/text.h"
 #include "entrance/haproxy.h"
 #include "entrance/host.h"
@@ -121,7 +123,7 @@ static int make_mark(HaproxySite site, char mark[static MARK_SIZE], Error *error
         int r;
 
         site.folder = site.mark = "";
-        site.omits_servers = true;
+        site.is_outline = true;
         r = haproxy_configure(&site, &files, error);
         if (r < 0)
                 return r;
@@ -132,33 +134,51 @@ static int make_mark(HaproxySite site, char mark[static MARK_SIZE], Error *error
         return 0;
 }
 
-static int write_files(const HaproxySite *site, Error *error) {
+static int commit_certificate(const char *path, const char *text, Error *error) {
+        _cleanup_secret_ Buffer line = BUFFER_INIT, answer = BUFFER_INIT;
+
+        if (buffer_printf(&line, "set ssl cert %s <<\n%s\n", path, text) < 0)
+                return -ENOMEM;
+        (void)entrance_task_command(ENTRANCE_STATS_SOCKET, text_of(&line), &answer);
+        buffer_clear(&line);
+        if (buffer_printf(&line, "commit ssl cert %s\n", path) < 0)
+                return -ENOMEM;
+        (void)entrance_task_command(ENTRANCE_STATS_SOCKET, text_of(&line), &answer);
+        if (!strstr(text_of(&answer), "\nSuccess!"))
+                return error_set(error, -EIO, "HAProxy has not taken a new certificate: %.*s",
+                                 (int)strcspn(text_of(&answer), "\n"), text_of(&answer));
+        return 0;
+}
+
+/* Writes the files that differ. If HAProxy already runs this configuration, those are what the digest leaves out: it has
+ * them when it starts again, even while fleet is away. A certificate's file then changes only after HAProxy has taken it. */
+static int write_files(const HaproxySite *site, bool is_running, Error *error) {
         json_auto_t *files = NULL;
         const json_t *content;
         const char *name;
-        int r = haproxy_configure(site, &files, error) ?: file_make_folder(site->folder, 0700, error);
+        int r = haproxy_configure(site, &files, error);
 
+        if (r < 0)
+                return r;
+        r = file_make_folder(site->folder, 0700, error);
         if (r < 0)
                 return r;
         json_object_foreach (files, name, content) {
                 _cleanup_free_ char *path = str_printf("%s/%s", site->folder, name);
+                const char *text = json_string_value(content);
+                _cleanup_secret_ Buffer present = BUFFER_INIT;
 
-                r = path ? file_replace(path, 0600, slice_from(json_string_value(content)), false, error) : -ENOMEM;
+                if (!path)
+                        return -ENOMEM;
+                if (file_read(path, strlen(text), &present, NULL) >= 0 && str_equals(text_of(&present), text))
+                        continue;
+                if (is_running && str_ends_with(name, ".pem") && commit_certificate(path, text, error) < 0)
+                        return -EIO;
+                r = file_replace(path, 0600, slice_from(text), false, error);
                 if (r < 0)
                         return r;
         }
         return 0;
-}
-
-/* A HAProxy that starts again, perhaps while fleet is away, then has the present instances. */
-static int write_instances(const HaproxySite *site, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/" HAPROXY_MAIN_FILE, site->folder);
-        json_auto_t *files = NULL;
-        const int r = path ? haproxy_configure(site, &files, error) : -ENOMEM;
-
-        if (r < 0)
-                return r;
-        return file_replace(path, 0600, slice_from(json_text(files, HAPROXY_MAIN_FILE)), false, error);
 }
 
 static int check_files(const char *folder, Error *error) {
@@ -234,11 +254,13 @@ static int load(HaproxySite site, Error *error) {
         (void)snprintf(folder, sizeof(folder), ENTRANCE_HOME "/%s", mark);
         site.folder = folder;
         site.mark = mark;
-        if (str_equals(running, mark) && str_equals(before, mark) && access(CURRENT "/" HAPROXY_MAIN_FILE, F_OK) == 0)
-                return write_instances(&site, error);
+        if (str_equals(running, mark)) {
+                r = write_files(&site, true, error);
+                return r < 0 || str_equals(before, mark) ? r : point_at(mark, error);
+        }
         if (!runs && !*before && check_ports(error) < 0)
                 return -EADDRINUSE;
-        r = write_files(&site, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, json_array_size(site.routes), error);
+        r = write_files(&site, false, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, json_array_size(site.routes), error);
         if (r < 0)
                 (void)point_at(r == -EADDRINUSE ? "" : before, NULL);
         return r;

@@ -32,7 +32,7 @@ EntranceTask *entrance_task_cancel(EntranceTask *task);
 /* The main function of the task's process. */
 int entrance_task_main(const char *name);
 
-/* "load" gets "state" and "routes". It reloads HAProxy unless that runs what they lead to, apart from the instances. It
+/* "load" gets "state" and "routes". It reloads HAProxy unless that runs what they lead to, or can take it at run time. It
  * gives "takenPorts" if it had to leave out TCP ports. */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
 
