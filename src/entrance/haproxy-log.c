@@ -27,7 +27,7 @@ void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to) {
                             "  log unix@/" ENTRANCE_LATE_SOCKET " len " RECORD_MAX " format raw local0\n"
                             "  log-format '%%[stopping]%c %%[date(0,us)] %%ts %%b %%s %%Tt %%B %%ci %s'\n",
                             logs_access ? 'a' : 'e',
-                            is_http ? "%ST %[var(txn.rate)] %[var(txn.visitor)] %[ssl_fc_sni,hex] "
+                            is_http ? "%ST %[var(txn.rate)] %U %[var(txn.visitor)] %[ssl_fc_sni,hex] "
                                       "%[capture.req.hdr(0),hex] %[capture.req.hdr(1),hex] %HM %HPO"
                                     : "- %[be_sess_rate]");
         if (!logs_access)
@@ -40,16 +40,16 @@ void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to) {
 
 /* When a service closes without an answer, HAProxy 2.6 resets the request and logs nothing, unless it is the first of an
  * HTTP/1.1 connection. So safe requests take the hop of the unsafe ones, too, until ten of them have been answered in
- * a second. That covers all requests of a quiet or a failing route, and costs a busy one next to nothing. */
+ * a second. That covers all requests of a quiet or a failing route, and costs a busy one next to nothing.
+ * HTTP/1.1 would refuse a URL that is not ASCII. */
 void haproxy_write_probing(Writer *writer) {
         (void)buffer_append_string(&writer->main,
                                    ".if !version_atleast(3.0)\n"
                                    "  stick-table type string len 300 size 100k expire 5s store conn_rate(1s)\n"
-                                   "  acl second_pass so_name -m str successor\n"
                                    "  acl answers var(txn.route),table_conn_rate ge 10\n"
-                                   "  http-request set-var(txn.route) str(successor) if !answers !second_pass !grpc"
-                                   " { var(txn.route),nbsrv gt 0 }\n"
+                                   "  http-request set-var(txn.route) str(successor) if !answers !handed !grpc"
+                                   " { var(txn.route),nbsrv gt 0 } !{ url -m reg '[^!-~]' }\n"
                                    "  http-request allow if { var(txn.route) -m str successor }\n"
-                                   "  http-response track-sc1 var(txn.route) if second_pass\n"
+                                   "  http-response track-sc1 var(txn.route) if handed\n"
                                    ".endif\n");
 }

@@ -8,8 +8,9 @@
 #define OTHER_PROTOCOL ". If it speaks HTTPS or only HTTP/2 on this port, add https or h2c to " WORDS
 
 enum {
-        SHOWN_MAX = 256,    /* bytes of each text */
-        STALLED_MSEC = 5000 /* a service may give up an upload that stands still for so long */
+        SHOWN_MAX = 256,     /* bytes of each text */
+        STALLED_MSEC = 5000, /* a service may give up an upload that stands still for so long */
+        LARGE_BYTES = 32768, /* and it may close early to refuse one of this size */
 };
 
 static const char *next_text(char **rest) {
@@ -59,6 +60,7 @@ bool entrance_record_parse(char *line, EntranceRecord *ret) {
                 return false;
         record.status = next_number(&line);
         record.rate = next_number(&line);
+        record.uploaded = next_number(&line);
         record.visitor = next_text(&line);
         server_name = next_hex(&line);
         host = next_hex(&line);
@@ -123,11 +125,12 @@ const char *entrance_record_reason(const EntranceRecord *record) {
 }
 
 bool entrance_record_is_fault(const EntranceRecord *record) {
-        const bool may_have_stalled = record->milliseconds >= STALLED_MSEC && !str_equals(record->method, "GET");
+        const bool is_odd_upload = (record->milliseconds >= STALLED_MSEC || record->uploaded >= LARGE_BYTES) &&
+                                   !str_equals(record->method, "GET");
 
         if (!strchr("SsP", record->ending[0]) || !entrance_record_reason(record))
                 return false;
-        return record->ending[1] == 'C' || (record->status >= 502 && record->status <= 504 && !may_have_stalled);
+        return record->ending[1] == 'C' || (record->status >= 502 && record->status <= 504 && !is_odd_upload);
 }
 
 /* Adds the text and what follows it. Only a text in quotes keeps its blanks. */

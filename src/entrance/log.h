@@ -18,8 +18,8 @@ enum { ENTRANCE_RECORD_LATE = '1' };
 /* Its texts are borrowed from the line, and "-" has become "". */
 typedef struct EntranceRecord {
         bool logs_access;
-        uint64_t time, status, rate, milliseconds, bytes; /* `rate`: the route's requests in that second */
-        const char *ending;                               /* HAProxy's two letters for who has ended it, and when */
+        uint64_t time, status, rate, milliseconds, bytes, uploaded; /* `rate`: the route's requests in that second */
+        const char *ending; /* HAProxy's two letters for who has ended it, and when */
         const char *backend, *server, *visitor, *host, *agent, *method, *path;
 } EntranceRecord;
 

@@ -26,10 +26,10 @@ static void assert_shown(const char *record_text, const char *expected) {
 
 static void test_a_line_has_all_that_is_known(void **state) {
         (void)state;
-        assert_shown("0a 17 -- a.test: " SERVER "-checked 12 345 10.9.9.9 200 1 192.0.2.7 - 412E746573742E3A343433 "
+        assert_shown("0a 17 -- a.test: " SERVER "-checked 12 345 10.9.9.9 200 1 9 192.0.2.7 - 412E746573742E3A343433 "
                      "612062 GET /x",
                      "a.test 192.0.2.7 GET /x 200 a.service " SERVER " 12ms 345B \"a b\"\n");
-        assert_shown("0e 17 PR entrance <NOSRV> 1 0 ::1 400 - - " HOST " - - <BADREQ> <BADREQ>",
+        assert_shown("0e 17 PR entrance <NOSRV> 1 0 ::1 400 - 0 - " HOST " - - <BADREQ> <BADREQ>",
                      "a.test ::1 - - 400 - - 1ms 0B \"-\" error: the request is malformed, or its headers are too "
                      "large\n");
         assert_shown("1e 17 SC :2222 10.0.0.2:22-proxy 3001 0 192.0.2.7 - 1",
@@ -39,12 +39,12 @@ static void test_a_line_has_all_that_is_known(void **state) {
 
 static void test_a_visitor_forges_nothing(void **state) {
         (void)state;
-        assert_shown("0a 17 LR entrance <NOSRV> 1 2 ::1 404 - - - 6120620A 1B5B324A225CC29B G\aT /a \"b\r",
+        assert_shown("0a 17 LR entrance <NOSRV> 1 2 ::1 404 - 9 - - 6120620A 1B5B324A225CC29B G\aT /a \"b\r",
                      "a\\x20b\\x0a ::1 G\\x07T /a\\x20\\x22b\\x0d 404 - - 1ms 2B \"\\x1b[2J\\x22\\x5c\\xc2\\x9b\"\n");
 }
 
 static void test_long_texts_are_cut(void **state) {
-        _cleanup_free_ char *line = str_printf("0a 17 -- b s 1 2 ::1 200 - - - " HOST " - GET /%01000d", 0);
+        _cleanup_free_ char *line = str_printf("0a 17 -- b s 1 2 ::1 200 - 9 - - " HOST " - GET /%01000d", 0);
         _cleanup_free_ char *expected = str_printf("a.test ::1 GET /%0255d... 200 - s 1ms 2B \"-\"\n", 0);
 
         (void)state;
@@ -117,6 +117,15 @@ static void test_reasons_and_faults(void **state) {
         }
 }
 
+static void test_a_refused_upload_is_no_fault(void **state) {
+        EntranceRecord record = {.ending = "SH", .backend = "b", .server = SERVER, .method = "POST", .status = 502};
+
+        (void)state;
+        assert_true(entrance_record_is_fault(&record));
+        record.uploaded = 100000;
+        assert_false(entrance_record_is_fault(&record));
+}
+
 static void test_the_first_pass_counts_only_without_a_second(void **state) {
         (void)state;
         assert_true(entrance_record_is_first_pass(
@@ -133,6 +142,7 @@ int main(void) {
                 cmocka_unit_test(test_long_texts_are_cut),
                 cmocka_unit_test(test_other_lines_are_not_records),
                 cmocka_unit_test(test_reasons_and_faults),
+                cmocka_unit_test(test_a_refused_upload_is_no_fault),
                 cmocka_unit_test(test_the_first_pass_counts_only_without_a_second),
         };
 
