@@ -173,7 +173,21 @@ static bool is_misplaced(void *userdata, const char *unit) {
         return cluster_is_misplaced(&server->cluster, server->settings->machine.id, unit);
 }
 
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced};
+static uint16_t find_entrance_port(void *userdata, const UnitPort *wanted) {
+        const FleetServer *server = userdata;
+
+        return server->entrance ? entrance_find_port(server->entrance, wanted) : 0;
+}
+
+static void on_ports_changed(void *userdata) {
+        FleetServer *server = userdata;
+
+        agent_touch_all(server->agent);
+        on_wake(server);
+}
+
+static const AgentEvents agent_events = {
+        .note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced, .find_entrance_port = find_entrance_port};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 static void on_routes_changed(void *userdata) {
@@ -514,7 +528,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
-                                                          supervisor, current_routes, runs_entrance, on_wake, server});
+                                                          supervisor, current_routes, runs_entrance, on_wake, on_ports_changed, server});
         if (!server->entrance)
                 return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){

@@ -157,11 +157,26 @@ static bool must_wait(AgentUnit *unit, const UnitText *text) {
         return agent_paths_hold(agent, requirements, &progress) && wait_for(unit, unit->name, progress);
 }
 
+/* A change that gives a published TCP port back to a unit reaches the unit before HAProxy has closed the port. */
+static bool must_wait_for_port(AgentUnit *unit, const UnitRequirements *requirements) {
+        const Agent *agent = unit->agent;
+
+        for (size_t i = 0; agent->events->find_entrance_port && i < requirements->n_ports; i++) {
+                const uint16_t port = agent->events->find_entrance_port(agent->userdata, &requirements->ports[i]);
+
+                if (port > 0)
+                        return wait_for(
+                                unit, unit->name,
+                                str_printf(PROGRESS_WAITING "the entrance to give up the published port %u", port));
+        }
+        return false;
+}
+
 /* The network comes last: its document must know what the unit has waited for. */
 static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
         char *progress;
 
-        if (must_wait(unit, text)) {
+        if (must_wait(unit, text) || must_wait_for_port(unit, &text->requirements)) {
                 unit->network.ticket = 0;
                 return true;
         }

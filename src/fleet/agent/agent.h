@@ -28,6 +28,8 @@ typedef struct AgentEvents {
         const char *(*lingers)(void *userdata, const char *unit);
         /* May be NULL. Whether the unit's present text forbids this machine, so that the engine will take it away. */
         bool (*is_misplaced)(void *userdata, const char *unit);
+        /* May be NULL. One of these ports that the entrance has on this machine, or 0. Touch all units when that changes. */
+        uint16_t (*find_entrance_port)(void *userdata, const UnitPort *wanted);
 } AgentEvents;
 
 /* Failures of one unit that are remembered; MoveAfterFailures= counts no further. */

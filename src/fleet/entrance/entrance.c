@@ -225,10 +225,33 @@ static void note_load(Entrance *entrance, const char *problem, const json_t *tak
         entrance_note(entrance, &entrance->load, "load the entrance's configuration", failure);
 }
 
+static void set_ports(Entrance *entrance, json_t *ports) {
+        if (ports == entrance->ports || json_equal(ports, entrance->ports))
+                return;
+        json_decref(entrance->ports);
+        entrance->ports = json_incref(ports);
+        entrance->config.ports_changed(entrance->config.userdata);
+}
+
+uint16_t entrance_find_port(const Entrance *entrance, const UnitPort *wanted) {
+        const json_t *item;
+        size_t i;
+
+        json_array_foreach (entrance->ports, i, item) {
+                const uint16_t port = (uint16_t)json_integer_value(item);
+
+                if (unit_ports_collide(wanted, &(UnitPort){.first = port, .last = port, .protocol = PORT_TCP}))
+                        return port;
+        }
+        return 0;
+}
+
 static void on_loaded(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
 
         entrance->loading = NULL;
+        if (entrance->pid > 0 && !json_object_get(result, "problem"))
+                set_ports(entrance, json_object_get(result, "ports"));
         entrance->needs_steering = true; /* a new worker has the instances of when the load began */
         note_load(entrance, json_string_value(json_object_get(result, "problem")),
                   json_object_get(result, "takenPorts"));
@@ -327,6 +350,8 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
                 unit = (SupervisorState){0};
         entrance->needs_load |= unit.main_pid != entrance->pid;
         entrance->pid = unit.main_pid;
+        if (entrance->pid == 0)
+                set_ports(entrance, NULL);
         is_placed = entrance->config.is_placed(entrance->config.userdata, entrance->pid > 0);
         if (entrance->has_files && !is_placed && entrance->pid == 0)
                 clear(entrance);
@@ -406,6 +431,7 @@ Entrance *entrance_free(Entrance *entrance) {
                 return NULL;
         entrance_plan_deinit(&entrance->plan);
         json_decref(entrance->order);
+        json_decref(entrance->ports);
         free(entrance->report);
         free(entrance);
         return NULL;

@@ -5,6 +5,7 @@
  * is published, nothing here touches the store.
  */
 #include "fleet/secrets/service/service.h"
+#include "fleet/unit/port.h"
 #include "supervisor/supervisor.h"
 
 typedef struct Entrance Entrance;
@@ -19,6 +20,7 @@ typedef struct EntranceConfig {
         const json_t *(*routes)(void *userdata);         /* NULL: they are not known yet */
         bool (*is_placed)(void *userdata, bool is_here); /* as cluster_runs_global(), of the entrance's unit */
         void (*wake)(void *userdata);                    /* call entrance_run() soon */
+        void (*ports_changed)(void *userdata);           /* entrance_find_port() may give another answer */
         void *userdata;
 } EntranceConfig;
 
@@ -39,6 +41,9 @@ const json_t *entrance_routes(const Entrance *entrance);
 
 /* Borrowed. NULL unless this machine runs the entrance or leads. */
 const json_t *entrance_state(const Entrance *entrance);
+
+/* A published TCP port among the wanted ones at which this machine's HAProxy still listens, or 0. */
+uint16_t entrance_find_port(const Entrance *entrance, const UnitPort *wanted);
 
 /* Says what keeps the entrance from running on any machine, as far as this one can tell. */
 int entrance_check(const Entrance *entrance, Error *error);

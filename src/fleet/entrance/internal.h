@@ -31,6 +31,7 @@ struct Entrance {
         /* this machine's HAProxy */
         bool needs_load, load_has_waited, needs_steering, has_files;
         pid_t pid, listening_pid; /* of its master; of the last one whose socket was seen */
+        json_t *ports;            /* the published TCP ports that it has; may be NULL */
         EntranceTask *loading, *steering;
         Attempt restart; /* its pause runs while the master's socket is missing */
         Attempt load, steer, reporting;

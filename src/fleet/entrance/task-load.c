@@ -75,21 +75,27 @@ static int check_ports(Error *error) {
         return 0;
 }
 
-/* HAProxy would refuse the whole configuration for one TCP port that it cannot get. Fills an object, and an array of numbers. */
-static int find_taken_ports(const json_t *routes, json_t *hosts, json_t *numbers) {
+/* HAProxy would refuse the whole configuration for one TCP port that it cannot get. Fills `taken`, and the result's arrays. */
+static int sort_ports(const json_t *routes, json_t *taken, json_t *result) {
         _cleanup_buffer_ Buffer own = BUFFER_INIT;
         const json_t *route;
         size_t i;
 
         (void)entrance_task_command(ENTRANCE_STATS_SOCKET, "show backend\n", &own);
         json_array_foreach (routes, i, route) {
-                const char *host = json_text(route, "host");
+                const char *host = json_text(route, "host"), *list = "ports";
                 const uint16_t port = entrance_host_port(host);
 
-                if (port == 0 || slice_find_word(buffer_text(&own), '\n', slice_from(host)) >= 0 || !is_taken(port))
+                if (port == 0)
                         continue;
-                if (json_object_set_new(hosts, host, json_true()) < 0 ||
-                    json_array_append_new(numbers, json_integer(port)) < 0)
+                if (slice_find_word(buffer_text(&own), '\n', slice_from(host)) < 0 && is_taken(port)) {
+                        list = "takenPorts";
+                        if (json_object_set_new(taken, host, json_true()) < 0)
+                                return -ENOMEM;
+                }
+                if (!json_object_get(result, list) && json_object_set_new(result, list, json_array()) < 0)
+                        return -ENOMEM;
+                if (json_array_append_new(json_object_get(result, list), json_integer(port)) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -267,7 +273,7 @@ static int load(HaproxySite site, Error *error) {
 }
 
 int entrance_task_load(const json_t *input, json_t *result, Error *error) {
-        json_auto_t *taken = json_object(), *numbers = json_array();
+        json_auto_t *taken = json_object();
         const HaproxySite site = {.state = json_object_get(input, "state"),
                                   .routes = json_object_get(input, "routes"),
                                   .taken_ports = taken,
@@ -276,9 +282,7 @@ int entrance_task_load(const json_t *input, json_t *result, Error *error) {
         int r;
 
         /* After a reload, stuck requests would be out of reach. */
-        if (entrance_task_end_stuck() < 0 || find_taken_ports(site.routes, taken, numbers) < 0)
-                return -ENOMEM;
-        if (json_array_size(numbers) > 0 && json_object_set(result, "takenPorts", numbers) < 0)
+        if (entrance_task_end_stuck() < 0 || sort_ports(site.routes, taken, result) < 0)
                 return -ENOMEM;
         r = load(site, error);
         remove_unused();
