@@ -33,9 +33,10 @@ def serve_tcp(port: str, *_: str) -> None:
     socketserver.ThreadingTCPServer(("", int(port)), Counter).serve_forever()
 
 
-def visit_tcp(address: str, port: str) -> None:
-    """Prints the greeting. At the end of its input, it sends that, and prints the rest."""
+def visit_tcp(address: str, port: str, visitor: str = "") -> None:
+    """Prints the greeting. At the end of its input, it sends that, and prints the rest. With `visitor`, it is a proxy for that address."""
     with socket.create_connection((address, int(port)), 20) as connection, connection.makefile() as lines:
+        connection.sendall(f"PROXY TCP4 {visitor} {address} 1234 {port}\r\n".encode() if visitor else b"")
         print(lines.readline().strip(), flush=True)
         connection.sendall(sys.stdin.buffer.read())
         connection.shutdown(socket.SHUT_WR)

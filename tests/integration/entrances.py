@@ -42,9 +42,9 @@ class Entrance:
         assert done.returncode != 0, done
         return done.stderr
 
-    def start(self, name: str, text: str) -> None:
+    def start(self, name: str, text: str, option: str = "") -> None:
         self.machines.write("m1", f"/root/{name}.service", text)
-        self.sh(f"faering fleet start /root/{name}.service")
+        self.sh(f"faering fleet start {option} /root/{name}.service")
 
     def state(self) -> dict:
         return json.loads(self.sh("faering entrance show --json"))

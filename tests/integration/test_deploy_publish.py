@@ -35,6 +35,8 @@ frontend mirror
 """
 FORMS = ["--publish", "web:80=shop.test", "--publish", "web:81=*.shop.test h2c", "--publish", "web:83=shop.test/api hsts strip-prefix https",
          "--publish", "web:80=:2222", "--publish", "web:82=:2223 proxy-protocol", "--redirect", "www.shop.test=shop.test"]
+SETTINGS = """faering entrance redirect set.test shop.test; faering entrance set --access-log on
+    faering entrance limit '*.closed.test' 192.0.2.1; faering entrance limit :2299 192.0.2.1"""
 
 
 @pytest.fixture(scope="module", name="image")
@@ -86,6 +88,12 @@ def check_forms(machines, at="m1"):
     assert visit(machines, "https://www.shop.test/a?b", "-o", "/dev/null", "-w", "%{redirect_url}", at=at) == "https://shop.test/a?b"
 
 
+def check_settings(machines, at="m1"):
+    shown = " ".join(machines.sh(at, "faering entrance show").split())
+    assert [line for line in ("Access log: on", "*.closed.test: 192.0.2.1", ":2299: 192.0.2.1") if line not in shown] == []
+    wait_for("the redirect is served", lambda: visit(machines, "https://set.test/", "-o", "/dev/null", "-w", "%{redirect_url}", at=at) == "https://shop.test/")
+
+
 def test_each_form_is_served_remembered_shown_and_rolled_back(three):
     with Application(three, "shop", {"web": mirror(ports=["2222:80"])}) as app, Application(three, "rival", {"web": service()}) as rival:
         app.deploy()
@@ -111,6 +119,16 @@ def test_each_form_is_served_remembered_shown_and_rolled_back(three):
         wait_for("the port is closed", lambda: visit(three, "http://tcp.test:2223/") == "")
         app.app("rollback", "--yes")
         check_forms(three)
+
+
+def test_a_port_passes_between_a_service_and_the_entrance(three):
+    with Application(three, "git", {"web": mirror(ports=["2225:80"])}) as app:
+        app.deploy()
+        for _ in range(4):
+            app.deploy("--publish", "web:80=:2225")
+            wait_for_answer(three, "http://tcp.test:2225/", "80 1.1 / 10.210.", "m2")
+            app.app("rollback", "--yes")
+            assert app.states() == {"web.1": "running"}
 
 
 def test_the_plan_warns_of_ports_that_others_have(three):
@@ -156,6 +174,7 @@ def test_a_restored_cluster_serves_each_form(tmp_path, image):
         old, new = (HostMachines([host]) for host in hosts)
         old.sh("m1", "faering cluster init")
         Application(load(old, image), "shop", {"web": mirror()}).deploy(*FORMS)
+        old.sh("m1", SETTINGS)
         old.sh("m1", "echo a long passphrase >/root/passphrase; faering backup --passphrase-file /root/passphrase /root/backup")
         hosts[1].path("/root/backup").write_bytes(hosts[0].path("/root/backup").read_bytes())
         tag = old.sh("m1", "docker inspect -f '{{.Config.Image}}' shop.web.1").strip()
@@ -163,6 +182,7 @@ def test_a_restored_cluster_serves_each_form(tmp_path, image):
         new.sh("m2", "echo a long passphrase >/root/passphrase; faering restore --passphrase-file /root/passphrase /root/backup")
         load(new, image, "m2").sh("m2", f"docker tag mirror {tag}")  # a backup has no images
         check_forms(new, "m2")
+        check_settings(new, "m2")
         new.hosts["m1"] = new.hosts["m2"]  # Application deploys on m1
         assert "1 service, unchanged" in Application(new, "shop", {"web": mirror()}).deploy()
 
@@ -177,11 +197,13 @@ def test_after_a_fall_back_only_the_services_with_new_forms_wait(tmp_path, image
         for options in (["--publish", "web:80=:2222"], ["--publish", "web:80=shop.test", "--redirect", "www.shop.test=shop.test"]):
             done = shop.try_deploy(*options)
             assert done.returncode == 1 and "machine m2 runs a release that does not know that" in done.stderr, done.stderr
+        assert "machine m2 runs a release that would ignore" in two.run("m1", "sh", "-ec", SETTINGS).stderr
         upgrade_programs(two, names=["m2"])
         assert "1 service, unchanged" in plain.deploy()
         moved.deploy("--publish", "web:80=moved.test", "--redirect", "old.test=moved.test")
         shop.deploy(*FORMS)
         check_forms(two)
+        two.sh("m1", SETTINGS)
         starts = plain.starts(), moved.starts()
 
         leader, other = sorted(two.names, key=lambda name: not leads(two, name))
@@ -195,10 +217,13 @@ def test_after_a_fall_back_only_the_services_with_new_forms_wait(tmp_path, image
             wait_for_answer(two, "https://moved.test/", "80 ", name)
         assert len(json.loads(two.sh("m1", "faering app list --json"))) == 3 and "1 service, unchanged" in plain.deploy()
         assert (plain.starts(), moved.starts()) == starts
+        two.sh("m1", "faering files replace-key; faering entrance limit moved.test 192.0.2.1")
+        wait_for_answer(two, "https://moved.test/", "This site is not open")
         assert "old.test is no longer published" in moved.deploy()
         done = shop.try_deploy()
         assert done.returncode == 1 and "Publish=*.shop.test" in done.stderr, done.stderr
 
         upgrade_programs(two)
         check_forms(two)
+        check_settings(two)
         assert "1 service, unchanged" in shop.deploy()

@@ -85,7 +85,12 @@ def test_guessing_is_slowed_down_for_each_visitor(entrance: Entrance) -> None:
     assert statuses(1, "-u", "ann:right") == [429] and statuses(1, "-u", "ann:right", sender="m3") == [200]
     assert entrance.curl("https://open.wild.test/", "-u", "ann:all", sender="m2")[0] == 200
     wait_for("the visitor may try again", lambda: statuses(1, "-u", "ann:right") == [200], seconds=150)
-    entrance.sh("faering entrance password shop.test ann --remove; faering fleet destroy wild part")
+    entrance.sh(f"faering entrance set --proxies {M2}")
+    wait_for("the proxy is believed", lambda: entrance.get("https://shop.test/", "-u", "ann:right", "-H", "X-Forwarded-For: 2001:db8::1", sender="m2"),
+             lambda got: got["headers"]["x-real-ip"] != M2)
+    guesses = [statuses(1, "-u", "ann:wrong", "-H", f"X-Forwarded-For: 2001:db8::{number}")[0] for number in range(11)]
+    assert guesses == [401] * 10 + [429] and statuses(1, "-u", "ann:right", "-H", "X-Forwarded-For: 2001:db8:0:1::1") == [200]
+    entrance.sh("faering entrance set --proxies none; faering entrance password shop.test ann --remove; faering fleet destroy wild part")
 
 
 def test_a_redirect_keeps_the_path_and_has_a_certificate(entrance: Entrance) -> None:
@@ -150,6 +155,11 @@ def test_a_tcp_port_is_passed_on_and_can_be_limited(entrance: Entrance) -> None:
         wait_for("others are turned away", lambda: greeting(entrance, 2222) == "")
         assert greeting(entrance, 2222, "m3") == f"hello {M1}"
         assert process.communicate("still open\n")[0] == "['still', 'open', 'bye']\n"
+    entrance.sh(f"faering entrance set --proxies {M2} --proxy-protocol on")
+    for claimed, expected in ((address_of("m3"), f"hello {M1}"), ("198.51.100.8", "")):
+        wait_for("the limit goes by a proxy's word", lambda claimed=claimed: entrance.machines.sh(
+            "m2", f"python3 {PEERS} visit_tcp {M1} 2222 {claimed} </dev/null 2>/dev/null | head -1").strip(), expected.__eq__)
+    entrance.sh("faering entrance set --proxies none --proxy-protocol off")
     assert "cannot ask for a password" in entrance.refused("echo a | faering entrance password :2222 ann --password-stdin")
     assert ":2222 git.service 1 addresses -" in " ".join(entrance.sh("faering entrance list").split())
     entrance.sh("faering fleet destroy git mqtt; faering entrance limit :2222 none")
@@ -165,7 +175,11 @@ def test_a_taken_tcp_port_is_reported_and_holds_nothing_else_back(entrance: Entr
     entrance.sh("faering fleet destroy foreign")
     wait_for("the port is served", lambda: greeting(entrance, 2200))
     wait_for("all is well", lambda: problems(entrance) == "")
+    entrance.start("heir", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineName=m1\nPort=2200\n", "--no-block")
+    wait_for("a unit waits for the port", lambda: "give up the published port 2200" in problems(entrance))
     entrance.sh("faering fleet destroy late")
+    wait_for("it starts", lambda: entrance.sh("pgrep -fx '/bin/sleep 1000'"))
+    entrance.sh("faering fleet destroy heir")
     entrance.wait("http://late.test/", status=404)
 
 
