@@ -1,5 +1,6 @@
 entrance_sources = files(
   'acme-failure.c',
+  'domain.c',
   'haproxy-backend.c',
   'haproxy-frontend.c',
   'haproxy.c',
@@ -15,3 +16,5 @@ entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance
 
 unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['haproxy', 'plan', 'settings']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure']}]
+fuzzers += [{'name': 'entrance-orders', 'dependencies': [entrance_dep]}]
