@@ -16,7 +16,7 @@
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY };
 
 typedef struct Fixture {
-        json_t *state, *routes;
+        json_t *state, *routes, *order;
         json_t *record, *acme; /* within the state */
         EntrancePlan plan;
 } Fixture;
@@ -33,6 +33,7 @@ static int set_up(void **state) {
         f->acme = json_pack("{ss}", "server", "https://ca.test/dir");
         f->state = json_pack("{s{so},s{so},s{}}", "settings", "acme", f->acme, "names", HOST, f->record, "own");
         f->routes = json_pack("[{ss},{ss}]", "host", HOST, "host", HOST);
+        f->order = entrance_describe_order(f->state, HOST);
         *state = f;
         return 0;
 }
@@ -42,6 +43,7 @@ static int tear_down(void **state) {
 
         json_decref(f->state);
         json_decref(f->routes);
+        json_decref(f->order);
         entrance_plan_deinit(&f->plan);
         free(f);
         return 0;
@@ -58,7 +60,7 @@ static const EntrancePlan *plan_at(Fixture *f, int64_t now) {
 static void succeed(Fixture *f) {
         json_auto_t *issued = certificate(HOST, 90);
 
-        assert_int_equal(entrance_note_success(f->record, f->acme, issued), 0);
+        assert_int_equal(entrance_note_success(f->record, f->order, issued, NOW), 0);
 }
 
 static void test_certificates_are_renewed_after_two_thirds(void **state) {
@@ -83,15 +85,15 @@ static void test_failures_pause_until_something_changes(void **state) {
         for (unsigned i = 0; i < 40; i++) {
                 assert_non_null(plan_at(f, now)->order);
                 in_first_hour += now < NOW + HOUR;
-                assert_int_equal(entrance_note_failure(f->record, f->acme, "no", now), 0);
+                assert_int_equal(entrance_note_failure(f->record, f->order, "no", now), 0);
                 assert_null(plan_at(f, now)->order);
                 assert_true(f->plan.next - now < 5L * HOUR);
                 now = f->plan.next;
         }
         assert_int_equal(in_first_hour, 5);
-        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, NOW), 0);
+        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, false, NOW, NULL), 0);
         assert_non_null(plan_at(f, NOW)->order);
-        assert_int_equal(entrance_note_failure(f->record, f->acme, "no", NOW), 0);
+        assert_int_equal(entrance_note_failure(f->record, f->order, "no", NOW), 0);
         assert_null(plan_at(f, NOW)->order);
         json_object_set_new(f->acme, "email", json_string("ann@example.org"));
         assert_non_null(plan_at(f, NOW)->order);
@@ -103,7 +105,7 @@ static void test_an_order_that_a_person_waits_for_comes_first(void **state) {
         succeed(f);
         json_array_insert_new(f->routes, 0, json_pack("{ss}", "host", "new.test"));
         assert_string_equal(plan_at(f, NOW)->order, "new.test");
-        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, NOW), 0);
+        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, false, NOW, NULL), 0);
         assert_string_equal(plan_at(f, NOW)->order, HOST);
 }
 
@@ -116,7 +118,7 @@ static void test_the_server_decides_what_is_ordered(void **state) {
         json_object_set_new(f->acme, "server", json_string(ENTRANCE_ACME_DEFAULT));
         assert_null(plan_at(f, NOW)->order);
         json_object_set_new(f->acme, "server", json_string(ENTRANCE_ACME_NONE));
-        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, NOW), -ENOENT);
+        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, false, NOW, NULL), -EINVAL);
         assert_string_equal(entrance_choose(f->state, HOST, NOW).source, "acme");
 }
 
@@ -158,7 +160,7 @@ static void test_what_a_clock_has_dated_ahead_is_made_again(void **state) {
         summary = entrance_summarize(f->state, f->routes, NOW - DAY);
         assert_int_equal(json_int(json_object_get(json_object_get(summary, "certificates"), HOST), "begins"), NOW);
 
-        assert_int_equal(entrance_note_failure(f->record, f->acme, "why", NOW), 0);
+        assert_int_equal(entrance_note_failure(f->record, f->order, "why", NOW), 0);
         assert_null(plan_at(f, NOW)->order);
         assert_non_null(plan_at(f, NOW - DAY)->order);
 }

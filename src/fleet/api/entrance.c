@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "entrance/host.h"
+#include "entrance/domain.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"
 #include "fleet/api/sealed.h"
@@ -135,15 +135,23 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
 }
 
 static int run_add(SecretStore *secrets, SecretJob *job) {
-        json_auto_t *body = read_body(job), *certificate = NULL;
+        json_auto_t *body = read_body(job), *certificate = NULL, *state = NULL;
         const char *chain, *key, *name;
-        int r;
+        int forces = false, r;
 
-        if (json_unpack(body, "{ss,ss!}", "chain", &chain, "key", &key) < 0)
+        if (json_unpack(body, "{ss,ss,s?b!}", "chain", &chain, "key", &key, "replaceTrusted", &forces) < 0)
                 return error_set(&job->error, -EINVAL, "a certificate is an object with \"chain\" and \"key\"");
-        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error);
+        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error)
+                    ?: secret_store_read_entrance(secrets, &state, &job->error);
         if (r < 0)
                 return r;
+        name = forces ? NULL : entrance_find_displaced(state, certificate, time(NULL));
+        if (name)
+                return error_set(
+                        &job->error, -EBUSY,
+                        "%s has a certificate that browsers trust, and this chain leads to none of their roots. "
+                        "Add the issuers that it lacks, or give --replace-trusted",
+                        name);
         name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
         job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
                               json_object_get(certificate, "until"));
@@ -171,21 +179,19 @@ void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, con
 
 static int ask_renewal(json_t *record, void *userdata, Error *error) {
         const SecretJob *job = userdata;
-        const char *host = job->words.items[0];
-        const int r = entrance_note_renewal(record, job->json, host, time(NULL));
 
-        if (r != -ENOENT)
-                return r;
-        return error_set(error, -EINVAL,
-                         "nothing is ordered for %s: it has an own certificate, its name is not public, or no ACME "
-                         "server is set (\"faering entrance acme\")",
-                         host);
+        return entrance_note_renewal(record, job->json, job->words.items[0], job->flag, time(NULL), error);
 }
 
 static int run_renew(SecretStore *secrets, SecretJob *job) {
-        const int r = entrance_fetch_state(secrets, job, &job->json)
-                              ?: change_record(secrets, job, "names", job->words.items[0], ask_renewal, job);
+        json_auto_t *body = read_body(job);
+        int r = entrance_fetch_state(secrets, job, &job->json);
 
+        if (r < 0)
+                return r;
+        job->flag = json_flag(body, "replaceTrusted");
+        r = change_record(secrets, job, "names", entrance_domain_subject(job->json, job->words.items[0]).name,
+                          ask_renewal, job);
         json_decref(take_ptr(job->json));
         return r;
 }

@@ -19,6 +19,8 @@ CLEANUP_DEFINE(BIGNUM, BN_free)
 CLEANUP_DEFINE(GENERAL_NAMES, GENERAL_NAMES_free)
 CLEANUP_DEFINE(X509_EXTENSION, X509_EXTENSION_free)
 CLEANUP_DEFINE(X509_REQ, X509_REQ_free)
+CLEANUP_DEFINE(X509_STORE, X509_STORE_free)
+CLEANUP_DEFINE(X509_STORE_CTX, X509_STORE_CTX_free)
 
 #define UNKNOWN_HOST "entrance.invalid"
 
@@ -148,11 +150,36 @@ static int import(Slice chain, Slice key, int64_t now, json_t **ret, Error *erro
         return describe(first, &clean, secret, ret);
 }
 
+int certificate_judge(json_t *certificate) {
+        _cleanup_(BIO_free_allp) BIO *input = pem_open(slice_from(json_text(certificate, "chain")));
+        _cleanup_(X509_STORE_freep) X509_STORE *roots = X509_STORE_new();
+        _cleanup_(X509_STORE_CTX_freep) X509_STORE_CTX *context = X509_STORE_CTX_new();
+        STACK_OF(X509) *chain = sk_X509_new_null();
+        bool is_ready = input && roots && context && chain && X509_STORE_set_default_paths(roots) == 1,
+             is_trusted = false;
+
+        for (X509 *next; is_ready && (next = pem_next_certificate(input));)
+                is_ready = sk_X509_push(chain, next) > 0;
+        if (is_ready && X509_STORE_CTX_init(context, roots, sk_X509_value(chain, 0), chain) == 1) {
+                X509_STORE_CTX_set_flags(context, X509_V_FLAG_NO_CHECK_TIME); /* the plan looks after the dates */
+                is_trusted = X509_verify_cert(context) == 1;
+        }
+        sk_X509_pop_free(chain, X509_free);
+        ERR_clear_error();
+        return is_ready && json_object_set_new(certificate, "trusted", json_boolean(is_trusted)) == 0 ? 0 : -ENOMEM;
+}
+
 int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *error) {
-        const int r = import(chain, key, now, ret, error);
+        json_auto_t *certificate = NULL;
+        const int r = import(chain, key, now, &certificate, error);
 
         ERR_clear_error();
-        return r;
+        if (r < 0)
+                return r;
+        if (certificate_judge(certificate) < 0)
+                return -ENOMEM;
+        *ret = take_ptr(certificate);
+        return 0;
 }
 
 /* ---- signing ---- */
@@ -287,8 +314,17 @@ int certificate_make_authority(json_t *record, int64_t now, Error *error) {
                        : 0;
 }
 
-static bool request_name(X509_REQ *request, const char *host) {
-        _cleanup_free_ char *name = str_printf("DNS:%s", host);
+int certificate_write_account(const char *account, Buffer *to, Error *error) {
+        _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = pem_read_key(slice_from(account), NULL);
+        _cleanup_(BIO_free_allp) BIO *memory = BIO_new(BIO_s_mem());
+
+        if (!key || !memory || PEM_write_bio_PrivateKey_traditional(memory, key, NULL, NULL, 0, NULL, NULL) != 1)
+                return pem_fail(error, -EIO, "cannot write the key of the ACME account");
+        return pem_take_text(memory, to);
+}
+
+static bool request_names(X509_REQ *request, const char *host, const char *second) {
+        _cleanup_free_ char *name = str_printf("DNS:%s%s%s", host, *second ? ",DNS:" : "", second);
         _cleanup_(X509_EXTENSION_freep) X509_EXTENSION *extension =
                 name ? X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, name) : NULL;
         STACK_OF(X509_EXTENSION) *list = sk_X509_EXTENSION_new_null();
@@ -299,13 +335,14 @@ static bool request_name(X509_REQ *request, const char *host) {
         return is_done && (strlen(host) > COMMON_NAME_MAX || add_name(X509_REQ_get_subject_name(request), "CN", host));
 }
 
-int certificate_make_request(const char *host, Buffer *key, Buffer *request, Error *error) {
+int certificate_make_request(const json_t *names, Buffer *key, Buffer *request, Error *error) {
         _cleanup_(EVP_PKEY_freep) EVP_PKEY *pair = EVP_EC_gen("P-256");
         _cleanup_(BIO_free_allp) BIO *memory = BIO_new(BIO_s_mem());
         _cleanup_(X509_REQ_freep) X509_REQ *made = X509_REQ_new();
 
-        if (!pair || !memory || !made || !request_name(made, host) || X509_REQ_set_pubkey(made, pair) != 1 ||
-            X509_REQ_sign(made, pair, EVP_sha256()) <= 0 || PEM_write_bio_X509_REQ(memory, made) != 1)
+        if (!pair || !memory || !made || !request_names(made, json_item(names, 0), json_item(names, 1)) ||
+            X509_REQ_set_pubkey(made, pair) != 1 || X509_REQ_sign(made, pair, EVP_sha256()) <= 0 ||
+            PEM_write_bio_X509_REQ(memory, made) != 1)
                 return pem_fail(error, -EIO, "cannot make a certificate request");
         return pem_write_key(pair, key) ?: pem_take_text(memory, request);
 }

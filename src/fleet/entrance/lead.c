@@ -43,7 +43,16 @@ static int forget(json_t *record, void *userdata, Error *error) {
         return json_object_clear(record);
 }
 
-/* job->json has "authority" unless there is none yet, and the hosts of "sign" and "drop". */
+/* A record is an own certificate, or has an ordered one. It may also be gone. */
+static int judge(json_t *record, void *userdata, Error *error) {
+        json_t *certificate = json_object_get(record, "acme") ?: record;
+
+        (void)userdata;
+        (void)error;
+        return json_object_get(certificate, "chain") ? certificate_judge(certificate) : 0;
+}
+
+/* job->json has "authority" unless there is none yet, and the lists "sign", "drop" and "judge" of the plan. */
 static int run_tend(SecretStore *secrets, SecretJob *job) {
         const json_t *authority = json_object_get(job->json, "authority"), *item;
         Error *error = &job->error;
@@ -68,15 +77,25 @@ static int run_tend(SecretStore *secrets, SecretJob *job) {
                 if (r < 0)
                         return r;
         }
+        json_array_foreach (json_object_get(job->json, "judge"), i, item) {
+                const int r = secret_store_change_entrance(secrets, json_string_value(item), NULL, judge, NULL, error);
+
+                if (r < 0)
+                        return r;
+        }
         return 0;
 }
 
 static int note_order(json_t *record, void *order, Error *error) {
-        const json_t *acme = json_object_get(order, "acme"), *certificate = json_object_get(order, "certificate");
+        const json_t *certificate = json_object_get(order, "certificate");
+        const AcmeWait wait = {json_int(order, "wait"), json_flag(order, "all")};
+        const int64_t now = time(NULL);
 
         (void)error;
-        return certificate ? entrance_note_success(record, acme, certificate)
-                           : entrance_note_failure(record, acme, json_text(order, "problem"), time(NULL));
+        if (certificate)
+                return entrance_note_success(record, order, certificate, now);
+        return entrance_note_failure(record, order, json_text(order, "problem"), now)
+                       ?: entrance_note_wait(record, order, wait, now);
 }
 
 static int run_store_order(SecretStore *secrets, SecretJob *job) {
@@ -143,17 +162,19 @@ static void on_reports_read(SecretJob *job) {
                 entrance->config.wake(entrance->config.userdata);
                 return;
         }
-        if (r >= 0 && !machines_are_ready(entrance, job->json, addresses)) {
+        order = entrance_describe_order(entrance->state, entrance->plan.order);
+        if (r >= 0 && !json_object_get(order, "dns") && !machines_are_ready(entrance, job->json, addresses)) {
                 entrance_note(entrance, &entrance->lead, "", NULL);
                 entrance->lead.not_before =
                         clock_monotonic() +
                         (++entrance->waits < WAITS_MAX ? WAIT_MSEC * USEC_PER_MSEC : secret_service_pause(WAITS_MAX));
                 return;
         }
-        order = json_pack("{ss,sO,sO,sO}", "host", entrance->plan.order, "acme",
-                          json_object_get(json_object_get(entrance->state, "settings"), "acme"), "account",
-                          json_object_get(json_object_get(entrance->state, "authority"), "account"), "addresses",
-                          addresses);
+        if (json_object_update_new(order,
+                                   json_pack("{sO,sO}", "account",
+                                             json_object_get(json_object_get(entrance->state, "authority"), "account"),
+                                             "addresses", addresses)) < 0)
+                r = error_set(&error, -ENOMEM, "out of memory");
         r = r
                     ?: entrance_task_start(entrance->config.loop, "order", order, on_ordered, entrance,
                                            &entrance->ordering, &error);
@@ -182,11 +203,13 @@ void entrance_lead_certificates(Entrance *entrance) {
                         entrance_submit(entrance, run_store_order, on_tended, json_deep_copy(entrance->order));
         else if (plan->redates)
                 entrance->tending = entrance_submit(entrance, run_redate, on_tended, NULL);
-        else if (authority ? plan->sign.length + plan->drop.length > 0 : json_array_size(entrance_routes(entrance)) > 0)
+        else if (authority ? plan->sign.length + plan->drop.length + plan->judge.length > 0
+                           : json_array_size(entrance_routes(entrance)) > 0)
                 entrance->tending =
                         entrance_submit(entrance, run_tend, on_tended,
-                                        json_pack("{so*,so,so}", "authority", json_deep_copy(authority), "sign",
-                                                  list_some(&plan->sign), "drop", list_some(&plan->drop)));
+                                        json_pack("{so*,so,so,so}", "authority", json_deep_copy(authority), "sign",
+                                                  list_some(&plan->sign), "drop", list_some(&plan->drop), "judge",
+                                                  list_some(&plan->judge)));
         else if (plan->order && !entrance->order)
                 entrance->tending = entrance_submit(entrance, run_read_reports, on_reports_read, NULL);
 }

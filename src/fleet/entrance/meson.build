@@ -3,6 +3,7 @@ fleet_entrance_sources = files(
   'entrance.c',
   'lead-unit.c',
   'lead.c',
+  'lego.c',
   'task-acme.c',
   'task-load.c',
   'task.c',

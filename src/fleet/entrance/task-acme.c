@@ -1,6 +1,6 @@
 /*
- * Orders one certificate with dehydrated, in a folder that lasts only as long. Its files for challenges are not used:
- * every HAProxy can answer by itself.
+ * Orders one certificate, in a folder that lasts only as long. dehydrated does that by HTTP, and lego.c by DNS.
+ * dehydrated's files for challenges are not used: every HAProxy can answer by itself.
  */
 #include <errno.h>
 
@@ -10,11 +10,12 @@
 #include "base/text.h"
 #include "entrance/acme-failure.h"
 #include "fleet/entrance/certificates.h"
+#include "fleet/entrance/lego.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
-#define FOLDER "/run/faering/entrance-order"
+#define FOLDER ENTRANCE_ORDER_FOLDER
 
 enum { RUN_SECONDS = 180, NONCE_ATTEMPTS = 8 };
 
@@ -30,8 +31,7 @@ static int write_settings(const json_t *acme, Error *error) {
         (void)buffer_append_string(&text, "\nCONTACT_EMAIL=");
         (void)shell_quote(slice_from(json_text(acme, "email")), &text);
         (void)buffer_append_byte(&text, '\n');
-        return buffer_failed(&text) ?: file_replace(FOLDER "/config", 0600, buffer_slice(&text), false, error)
-                       ?: file_replace(FOLDER "/root.pem", 0600, slice_from(root), false, error);
+        return buffer_failed(&text) ?: file_replace(FOLDER "/config", 0600, buffer_slice(&text), false, error);
 }
 
 /* Of fleet's variables, only those that name a proxy are passed on. */
@@ -46,20 +46,19 @@ static int make_environment(StringList *to) {
 }
 
 /* `output` gets its standard output, and `log` its errors. */
-static int run_dehydrated(const char *verb, const char *argument, Buffer *output, Buffer *log, Error *error) {
-        _cleanup_string_list_ StringList environment = {0};
-        int r = make_environment(&environment);
+static int run_dehydrated(const StringList *environment, const char *verb, const char *argument, Buffer *output,
+                          Buffer *log, Error *error) {
         const RunProgram program = {.argv = (const char *const[]){"/bin/sh", "-c", "exec \"$0\" \"$@\" 2>log",
                                                                   "dehydrated", "--config", "./config", "--privkey",
                                                                   "account.pem", "--no-lock", verb, argument, NULL},
-                                    .environment = (const char *const *)environment.items,
+                                    .environment = (const char *const *)environment->items,
                                     .directory = FOLDER,
                                     .out = -1,
                                     .seconds = RUN_SECONDS};
 
-        if (r < 0)
-                return r;
         for (unsigned attempt = 1;; attempt++) {
+                int r;
+
                 buffer_clear(output);
                 buffer_clear(log);
                 r = run_program_with(&program, output, error);
@@ -68,7 +67,8 @@ static int run_dehydrated(const char *verb, const char *argument, Buffer *output
                 if (r != -EIO)
                         return r;
                 (void)file_read(FOLDER "/log", FILE_SMALL_MAX, log, NULL);
-                if (attempt == NONCE_ATTEMPTS || !acme_failure_is_passing(text_of(log)))
+                if (attempt == NONCE_ATTEMPTS || !acme_failure_is_passing(text_of(log)) ||
+                    acme_find_wait(text_of(log), time(NULL)).seconds > 0)
                         return r;
         }
 }
@@ -85,32 +85,58 @@ static int explain(const json_t *input, const char *log, Error *error) {
         return error_set(error, -EREMOTEIO, "%s", text_of(&reason));
 }
 
-static int order(const json_t *input, json_t **ret, Error *error) {
-        _cleanup_secret_ Buffer key = BUFFER_INIT, request = BUFFER_INIT, chain = BUFFER_INIT, log = BUFFER_INIT;
+static int order_by_http(const json_t *input, const StringList *environment, Buffer *chain, Buffer *log, Error *error) {
         int r;
 
         if (!run_program_is_there("dehydrated"))
                 return error_set(error, -ENOENT, "dehydrated is not installed on the voter that orders certificates");
-        r = file_remove_tree(FOLDER, error) ?: file_make_folder(FOLDER, 0700, error)
-                    ?: write_settings(json_object_get(input, "acme"), error)
-                    ?: file_replace(FOLDER "/account.pem", 0600, slice_from(json_text(input, "account")), false, error)
-                    ?: certificate_make_request(json_text(input, "host"), &key, &request, error)
-                    ?: file_replace(FOLDER "/request.pem", 0600, buffer_slice(&request), false, error);
+        r = write_settings(json_object_get(input, "acme"), error)
+                    ?: file_replace(FOLDER "/account.pem", 0600, slice_from(json_text(input, "account")), false, error);
         if (r < 0)
                 return r;
         /* For a key that it knows, the server only names the account. */
-        r = run_dehydrated("--register", "--accept-terms", &chain, &log, error)
-                    ?: run_dehydrated("--signcsr", FOLDER "/request.pem", &chain, &log, error);
+        r = run_dehydrated(environment, "--register", "--accept-terms", chain, log, error)
+                    ?: run_dehydrated(environment, "--signcsr", FOLDER "/request.pem", chain, log, error);
+        return r == -EIO ? explain(input, text_of(log), error) : r;
+}
+
+static int order(const json_t *input, Buffer *log, json_t **ret, Error *error) {
+        _cleanup_secret_ Buffer key = BUFFER_INIT, request = BUFFER_INIT, chain = BUFFER_INIT;
+        _cleanup_string_list_ StringList environment = {0};
+        const Slice root = slice_from(json_text(json_object_get(input, "acme"), "root"));
+        const json_t *names = json_object_get(input, "names");
+        int r = make_environment(&environment) ?: file_remove_tree(FOLDER, error) ?: file_make_folder(FOLDER, 0700, error)
+                    ?: file_replace(FOLDER "/root.pem", 0600, root, false, error)
+                    ?: certificate_make_request(names, &key, &request, error)
+                    ?: file_replace(FOLDER "/request.pem", 0600, buffer_slice(&request), false, error);
+
         if (r < 0)
-                return r == -EIO ? explain(input, text_of(&log), error) : r;
+                return r;
+        r = (json_object_get(input, "dns") ? lego_order : order_by_http)(input, &environment, &chain, log, error);
+        if (r < 0)
+                return r;
         r = certificate_import(buffer_text(&chain), buffer_text(&key), time(NULL), ret, error);
-        return r < 0 ? error_prefix(error, r, "the CA's answer cannot be used") : 0;
+        if (r < 0)
+                return error_prefix(error, r, "the CA's answer cannot be used");
+        /* Otherwise the same order would be due again at once. */
+        for (size_t i = 0; json_object_get(input, "dns") && i < json_array_size(names); i++)
+                if (!json_has_text(json_object_get(*ret, "names"), json_item(names, i)))
+                        return error_set(error, -EBADMSG, "the CA's certificate lacks the name %s",
+                                         json_item(names, i));
+        return 0;
 }
 
 int entrance_task_acme(const json_t *input, json_t *result, Error *error) {
-        json_t *certificate = NULL;
-        const int r = order(input, &certificate, error);
+        _cleanup_secret_ Buffer log = BUFFER_INIT;
+        json_auto_t *certificate = NULL;
+        const int r = order(input, &log, &certificate, error);
+        const AcmeWait wait = acme_find_wait(text_of(&log), time(NULL));
 
         (void)file_remove_tree(FOLDER, NULL);
-        return r < 0 ? r : json_object_set_new(result, "certificate", certificate) < 0 ? -ENOMEM : 0;
+        if (r >= 0)
+                return json_object_set(result, "certificate", certificate) < 0 ? -ENOMEM : 0;
+        return json_object_update_new(
+                       result, json_pack("{sI,sb}", "wait", (json_int_t)wait.seconds, "all", wait.is_for_all)) < 0
+                       ? -ENOMEM
+                       : r;
 }

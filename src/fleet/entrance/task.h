@@ -36,5 +36,5 @@ int entrance_task_load(const json_t *input, json_t *result, Error *error);
  * certificate, and with many of them would come too late for an instance that is about to stop. */
 int entrance_task_steer(const json_t *input, json_t *result, Error *error);
 
-/* "order" gets "host", "acme", "account" and "addresses", and gives "certificate". */
+/* "order" gets entrance_describe_order(), "account" and "addresses". It gives "certificate", or an AcmeWait as "wait" and "all". */
 int entrance_task_acme(const json_t *input, json_t *result, Error *error);

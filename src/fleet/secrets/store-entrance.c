@@ -31,7 +31,7 @@ int secret_store_read_entrance(SecretStore *secrets, json_t **ret, Error *error)
         const StoreRequest request = {
                 .verb = STORE_GET, .key = SECRET_STORE_ENTRANCE, .recursive = true, .quorum = true};
         _cleanup_store_reply_ StoreReply reply = {0};
-        json_auto_t *state = json_pack("{s{},s{}}", "names", "own");
+        json_auto_t *state = json_pack("{s{},s{},s{}}", "names", "own", "domains");
         int r = state ? secret_store_ask(secrets, &request, &reply, error) : -ENOMEM;
         const StoreNode *node;
         StoreNodeWalk walk;
@@ -59,12 +59,15 @@ int secret_store_share_entrance(SecretStore *secrets, Buffer *to, Error *error) 
         _cleanup_free_ char *text = NULL;
         json_auto_t *state = NULL;
         const int r = secret_store_read_entrance(secrets, &state, error);
-        json_t *authority = json_object_get(state, "authority");
+        json_t *authority = json_object_get(state, "authority"), *domain;
+        const char *name;
 
         if (r < 0)
                 return r;
         (void)json_object_del(json_object_get(authority, "ca"), "key");
         (void)json_object_del(authority, "account");
+        json_object_foreach (json_object_get(state, "domains"), name, domain)
+                (void)json_object_del(domain, "variables");
         text = json_dumps(state, JSON_COMPACT);
         return text ? buffer_append_string(to, text) : -ENOMEM;
 }
