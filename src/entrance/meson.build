@@ -16,5 +16,5 @@ entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance
 
 unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['haproxy', 'plan', 'settings']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]
-unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure']}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'orders']}]
 fuzzers += [{'name': 'entrance-orders', 'dependencies': [entrance_dep]}]
