@@ -251,6 +251,7 @@ static const Route routes[] = {
         {"/faering/v1", "engine", .handle = fleet_engine_tunnel_handle, .judges = true},
         {"/faering/v1", "entrance", .handle = fleet_entrance_handle},
         {"/faering/v1", "entrance-certificates", .handle = fleet_entrance_certificates_handle},
+        {"/faering/v1", "entrance-domains", .handle = fleet_entrance_domains_handle},
         {"/faering/v1", "entrance-orders", .handle = fleet_entrance_orders_handle, .only = "POST"},
         {"/faering/v1", "image-holders", .handle = fleet_image_holders_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "image-servers", .handle = fleet_image_servers_handle},
