@@ -13,6 +13,10 @@
 
 enum { PEM_MAX = 28 << 10, RENEW_SECONDS = 600, POLL_USEC = 250000 }; /* two such files fit into a request */
 
+#define REPLACE_OPTION(target)                                                                                         \
+        {"replace-trusted", 0,   OPTION_SWITCH, NULL, NULL, "use it even if browsers trust only the present one",      \
+         &(target),         NULL}
+
 static int read_pem(const char *path, Buffer *to, Error *error) {
         _cleanup_secret_ Buffer raw = BUFFER_INIT;
         int r = file_read(path, PEM_MAX, &raw, error);
@@ -81,6 +85,9 @@ static int await_order(FleetGroup *group, const char *host) {
                 if (str_equals(json_text(certificate, "order"), "failed"))
                         return fleet_fail(group, "the order for %s has failed: %s", host,
                                           json_text(certificate, "problem"));
+                if (!*json_text(certificate, "order") && json_flag(certificate, "held"))
+                        return fleet_fail(group, "%s: %s. Choose another CA, or give --replace-trusted", host,
+                                          json_text(certificate, "problem"));
                 if (!*json_text(certificate, "order")) {
                         entrance_describe_certificate(certificate, &text);
                         printf("%s: %s\n", host, text_of(&text));
@@ -98,12 +105,16 @@ static int await_order(FleetGroup *group, const char *host) {
 }
 
 int entrance_verb_renew(void *group, VerbCall *call) {
+        json_auto_t *body = NULL;
+        bool forces = false;
+        const Option options[] = {REPLACE_OPTION(forces), {0}};
         const char *host;
 
-        if (!verb_read(call, NULL))
+        if (!verb_read(call, options))
                 return call->exit_code;
         host = entrance_normalize_host(call->arguments.items[0]);
-        return files_request(group, &(FilesRequest){"POST", "entrance-orders", host, NULL}, NULL)
+        body = forces ? json_pack("{sb}", "replaceTrusted", true) : NULL;
+        return files_request(group, &(FilesRequest){"POST", "entrance-orders", host, body}, NULL)
                        ?: await_order(group, host);
 }
 
@@ -114,14 +125,17 @@ int entrance_verb_add_cert(void *group, VerbCall *call) {
         Error error = ERROR_NONE;
         json_auto_t *body = NULL;
         const json_t *name;
+        bool forces = false;
+        const Option options[] = {REPLACE_OPTION(forces), {0}};
         size_t i;
 
-        if (!verb_read(call, NULL))
+        if (!verb_read(call, options))
                 return call->exit_code;
         if (read_pem(call->arguments.items[0], &chain, &error) < 0 ||
             read_pem(call->arguments.items[call->arguments.length - 1], &key, &error) < 0)
                 return fleet_fail(group, "%s", error.text);
-        body = json_pack("{ss,ss}", "chain", text_of(&chain), "key", text_of(&key));
+        body = json_pack("{ss,ss,so*}", "chain", text_of(&chain), "key", text_of(&key), "replaceTrusted",
+                         forces ? json_true() : NULL);
         code = files_request(group, &(FilesRequest){"POST", "entrance-certificates", NULL, body}, &answer);
         if (code != 0)
                 return code;

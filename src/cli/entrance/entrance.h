@@ -8,6 +8,24 @@
 extern const Verb entrance_verbs[];
 int entrance_group_main(const char *program, int argc, char **argv);
 
+/* ---- change.c ---- */
+
+/* Changes a name in place, as Publish= does it. */
+const char *entrance_normalize_host(char *host);
+
+/* ---- dns.c ---- */
+
+/* The arguments of "faering entrance dns". The last three may be NULL; `resolvers` has commas between them. */
+typedef struct EntranceDns {
+        const char *domain, *provider, *env_file, *image, *resolvers;
+} EntranceDns;
+
+/* Reads the file, and returns the domain's checked setting, which the caller releases. `error` has no variable's value. */
+int entrance_dns_read(const Ui *ui, const EntranceDns *dns, json_t **ret, Error *error);
+
+/* Stores that setting, and asks about the CA's terms if nobody has yet. 0, or the exit code after it has said why. */
+int entrance_dns_set(FleetGroup *group, const char *domain, const json_t *setting, bool yes);
+
 /* ---- terms.c ---- */
 
 /* Says on standard error what ordering from this ACME server means. */

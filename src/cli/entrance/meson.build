@@ -1,6 +1,7 @@
 cli_sources += files(
   'certificates.c',
   'change.c',
+  'dns.c',
   'show.c',
   'terms.c',
   'verbs.c',

@@ -129,7 +129,7 @@ int entrance_verb_show(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         int code;
-        const json_t *own;
+        const json_t *own, *domain;
         const char *name;
 
         if (!verb_read(call, options))
@@ -140,6 +140,8 @@ int entrance_verb_show(void *group, VerbCall *call) {
         if (as_json)
                 return cli_print_json(answer.json, JSON_COMPACT);
         print_settings(json_object_get(answer.json, "settings"));
+        json_object_foreach (json_object_get(answer.json, "domains"), name, domain)
+                printf("Ordered by DNS:   %s, through %s\n", name, json_text(domain, "provider"));
         json_object_foreach (json_object_get(answer.json, "own"), name, own) {
                 _cleanup_buffer_ Buffer names = BUFFER_INIT, day = BUFFER_INIT;
 

@@ -8,6 +8,8 @@ const Verb entrance_verbs[] = {
          "set --machines entrance=yes", 0},
         {"acme", "[URL|none]", "order certificates from an ACME server (default: Let's Encrypt)", entrance_verb_acme,
          "acme https://ca.example.org/directory --root root.pem", 0},
+        {"dns", "DOMAIN PROVIDER|none", "order a domain's certificates by DNS, with wildcards and without port 80",
+         entrance_verb_dns, "dns example.org cloudflare --env-file dns.env", 0},
         {"renew", "HOST", "order a name's certificate now, and wait for it", entrance_verb_renew,
          "renew shop.example.org", 0},
         {"add-cert", "CHAIN [KEY]", "use an own certificate for all names that it covers", entrance_verb_add_cert,

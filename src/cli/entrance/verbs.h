@@ -6,15 +6,13 @@
 /* Like entrance_read(), but it says why it fails. 0 or the exit code. */
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret);
 
-/* Changes a name in place, as Publish= does it. */
-const char *entrance_normalize_host(char *host);
-
 VerbRun entrance_verb_list;
 VerbRun entrance_verb_show;
 VerbRun entrance_verb_local_ca;
 
 VerbRun entrance_verb_set;
 VerbRun entrance_verb_acme;
+VerbRun entrance_verb_dns;
 VerbRun entrance_verb_renew;
 VerbRun entrance_verb_add_cert;
 VerbRun entrance_verb_remove_cert;
