@@ -39,4 +39,6 @@ void entrance_describe_certificate(const json_t *certificate, Buffer *to) {
                 (void)buffer_append_string(to, "; ordering");
         else if (str_equals(order, "failed"))
                 (void)buffer_append_string(to, "; the order failed");
+        else if (json_flag(certificate, "held"))
+                (void)buffer_append_string(to, "; a distrusted one is held back");
 }

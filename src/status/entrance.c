@@ -75,16 +75,27 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                                "add-cert\"."));
                 return;
         }
+        if (json_flag(certificate, "held")) {
+                judge_add_problem(judge, "certificate", host, str_printf("%s: %s.", host, problem),
+                                  str_printf("Go back with \"faering entrance acme\", or use the new one with "
+                                             "\"faering entrance renew %s --replace-trusted\".",
+                                             shell_word(host).text));
+                return;
+        }
         if (!str_equals(json_text(certificate, "order"), "failed")) {
                 judge_dates(judge, host, certificate);
                 return;
         }
-        judge_add_problem(judge, "certificate", host,
-                          str_equals(json_text(certificate, "source"), "acme")
-                                  ? str_printf("The certificate of %s expires in %s, and cannot be renewed: %s.", host,
-                                               amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
-                                  : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
-                          str_printf("The next attempt is in %s. \"faering entrance renew %s\" tries at once.",
+        judge_add_problem(
+                judge, "certificate", host,
+                str_equals(json_text(certificate, "source"), "acme")
+                        ? str_printf("The certificate of %s expires in %s, and cannot be renewed: %s.", host,
+                                     amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
+                        : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
+                json_flag(certificate, "waits")
+                        ? str_printf("The next attempt is in %s.",
+                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text)
+                        : str_printf("The next attempt is in %s. \"faering entrance renew %s\" tries at once.",
                                      amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text,
                                      shell_word(host).text));
 }
