@@ -1,4 +1,5 @@
 cli_sources += files(
   'deploy.c',
+  'dns.c',
   'only.c',
 )
