@@ -17,6 +17,7 @@
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
+#include "cli/deploy/dns.h"
 #include "cli/deploy/only.h"
 #include "cli/fleet/dry-run.h"
 
@@ -34,6 +35,7 @@ typedef struct Deploy {
         DeployOnly only;
         StringList concerned; /* with --only: its services, and those that they depend on */
         Project project;
+        json_t *domains; /* of "x-faering: dns:" */
         Checkout checkout;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
@@ -51,6 +53,7 @@ static void deploy_deinit(Deploy *deploy) {
         checkout_deinit(&deploy->checkout);
         project_deinit(&deploy->project);
         json_decref(deploy->bundles);
+        json_decref(deploy->domains);
         string_list_deinit(&deploy->request.files);
         string_list_deinit(&deploy->request.env_files);
         string_list_deinit(&deploy->request.profiles);
@@ -343,6 +346,7 @@ static int carry_out(Deploy *deploy) {
         RolloutRequest *request = &deploy->change.request;
 
         if (takeover_confirm(&deploy->takeover, deploy->plan.has_changes, deploy->change.yes) != 0 ||
+            deploy_dns_apply(app_group(app), deploy->domains, deploy->change.yes) != 0 ||
             app_ask_terms(app, drafted, deploy->change.yes) != 0 ||
             (!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
@@ -389,6 +393,8 @@ static int run(Deploy *deploy) {
                 app_suggest_published(&deploy->project.draft);
         else if (!deploy->images.pull)
                 printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
+        if (deploy_dns_plan(app_group(app), deploy->domains, &deploy->plan.has_changes) != 0)
+                return CLI_FAILED;
         return deploy->dry ? end_dry_run(deploy) : carry_out(deploy);
 }
 
@@ -495,6 +501,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
         if (code != 0)
                 return code;
         if (project_is_empty(&group->ui, &deploy.project) && !deploy.print)
+                return CLI_FAILED;
+        if (deploy.only.named.length == 0 && deploy_dns_read(&group->ui, &deploy.project.compose, &deploy.domains) != 0)
                 return CLI_FAILED;
         if (deploy.print)
                 return project_print(&group->ui, &deploy.project, &deploy.scale, &deploy.copies, deploy.names);
