@@ -16,5 +16,6 @@ VerbRun entrance_verb_dns;
 VerbRun entrance_verb_renew;
 VerbRun entrance_verb_add_cert;
 VerbRun entrance_verb_remove_cert;
+VerbRun entrance_verb_redirect;
 VerbRun entrance_verb_limit;
 VerbRun entrance_verb_password;
