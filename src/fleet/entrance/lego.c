@@ -74,17 +74,18 @@ static int list_arguments(const char *faering, const json_t *order, StringList *
         return 0;
 }
 
-static bool sleeps_long(void) {
-        _cleanup_secret_ Buffer log = BUFFER_INIT;
-
-        return file_read(FOLDER "/log", FILE_SMALL_MAX, &log, NULL) >= 0 && acme_find_long_sleep(text_of(&log)) > 0;
-}
-
 /* It outlives a client that was killed. If it cannot be removed, the next run says that its name is taken. */
 static void remove_container(const char *faering) {
         (void)run_program(
                 (const char *const[]){faering, "--context=default", "containers", "rm", "--force", CONTAINER, NULL},
                 slice_from(""), NULL);
+}
+
+static void end_if_asleep(void *faering) {
+        _cleanup_secret_ Buffer log = BUFFER_INIT;
+
+        if (file_read(FOLDER "/log", FILE_SMALL_MAX, &log, NULL) >= 0 && acme_find_long_sleep(text_of(&log)) > 0)
+                remove_container(faering);
 }
 
 int lego_order(const json_t *order, const StringList *environment, Buffer *chain, Buffer *log, Error *error) {
@@ -107,7 +108,9 @@ int lego_order(const json_t *order, const StringList *environment, Buffer *chain
                                            .out = -1,
                                            .seconds = RUN_MINUTES * 60,
                                            .stop_signal = SIGINT, /* "containers run" passes it on */
-                                           .must_stop = sleeps_long},
+                                           .tick = end_if_asleep,
+                                           .userdata = faering,
+                                           .tick_seconds = 1},
                              &ignored, error);
         if (r >= 0)
                 return file_read(FOLDER "/certificates/chain.crt", FILE_SMALL_MAX, chain, error);

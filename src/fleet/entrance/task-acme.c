@@ -30,7 +30,11 @@ static int write_settings(const json_t *acme, Error *error) {
         (void)shell_quote(slice_from(json_text(acme, "server")), &text);
         (void)buffer_append_string(&text, "\nCONTACT_EMAIL=");
         (void)shell_quote(slice_from(json_text(acme, "email")), &text);
-        (void)buffer_append_byte(&text, '\n');
+        /* Version 0.7.2 would go on sending requests after one for a nonce was refused. */
+        (void)buffer_append_string(
+                &text,
+                "\nHOOK=end_if_refused\n"
+                "end_if_refused() { case \"$1:${2:-}\" in request_failure:429|request_failure:503) kill 0;; esac; }\n");
         return buffer_failed(&text) ?: file_replace(FOLDER "/config", 0600, buffer_slice(&text), false, error);
 }
 
@@ -54,6 +58,7 @@ static int run_dehydrated(const StringList *environment, const char *verb, const
                                     .environment = (const char *const *)environment->items,
                                     .directory = FOLDER,
                                     .out = -1,
+                                    .new_session = true, /* its hook ends its whole process group */
                                     .seconds = RUN_SECONDS};
 
         for (unsigned attempt = 1;; attempt++) {
