@@ -255,14 +255,13 @@ json_t *entrance_describe_order(const json_t *state, const char *subject) {
         const char *domain = entrance_domain_find(state, subject);
         const bool has_bare_name = domain && entrance_host_is_wildcard(subject) && domain == subject + strlen("*.");
 
-        return json_pack("{ss,s[ss*],sO,sO*,sO*}", "host", subject, "names", subject, has_bare_name ? domain : NULL,
-                         "acme", acme_of(state), "dns", dns_of(state, subject), "force",
-                         json_object_get(record_of(state, subject), "force"));
+        return json_pack("{ss,s[ss*],sO,sO*}", "host", subject, "names", subject, has_bare_name ? domain : NULL, "acme",
+                         acme_of(state), "dns", dns_of(state, subject));
 }
 
 int entrance_note_success(json_t *record, const json_t *order, const json_t *certificate, int64_t now) {
         const json_t *acme = json_object_get(order, "acme"), *before = json_object_get(record, "acme");
-        const bool is_forced = json_flag(order, "force") || (json_flag(before, "forced") && has_server(before, acme));
+        const bool is_forced = json_flag(record, "force") || (json_flag(before, "forced") && has_server(before, acme));
         json_auto_t *copy = json_deep_copy(certificate);
         bool is_held;
 

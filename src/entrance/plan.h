@@ -32,7 +32,7 @@ void entrance_plan_deinit(EntrancePlan *plan);
 /* Fills a zeroed plan. -ENOMEM. */
 int entrance_plan(const json_t *state, const json_t *routes, int64_t now, EntrancePlan *plan);
 
-/* The order for a subject (see domain.h): "host", the "names" to ask for, the settings "acme" and "dns", and "force". */
+/* The order for a subject (see domain.h): "host", the "names" to ask for, and the settings "acme" and "dns". */
 json_t *entrance_describe_order(const json_t *state, const char *subject);
 
 /* Note the end of such an order in the subject's record. A distrusted certificate does not replace a trusted one. -ENOMEM. */

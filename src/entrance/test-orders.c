@@ -196,6 +196,18 @@ static void test_a_distrusted_wildcard_is_used_when_the_user_asks(void **unused)
         assert_served("a.home.test", GOOD, "a.home.test");
 }
 
+static void test_the_users_wish_counts_for_an_order_that_is_under_way(void **unused) {
+        json_auto_t *order = NULL, *certificate = json_pack("{s[s],si}", "names", "a.home.test", "until", START + DAY);
+
+        (void)unused;
+        assert_int_equal(issue(), 1);
+        choose(PRIVATE);
+        order = next_order();
+        assert_int_equal(renew("a.home.test", true), 0);
+        assert_int_equal(entrance_note_success(record_of("a.home.test"), order, certificate, now), 0);
+        assert_served("a.home.test", PRIVATE, "a.home.test");
+}
+
 static void test_private_cas_replace_each_other(void **unused) {
         (void)unused;
         choose(PRIVATE);
@@ -298,6 +310,8 @@ static void test_a_setting_cannot_become_an_option_or_another_variable(void **un
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(test_the_users_wish_counts_for_an_order_that_is_under_way, set_up,
+                                                tear_down),
                 cmocka_unit_test_setup_teardown(test_a_wildcard_covers_each_level_of_a_domain, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_certificate_stays_until_its_successor_is_there, set_up,
                                                 tear_down),
