@@ -94,6 +94,9 @@ int entrance_verb_dns(void *group, VerbCall *call) {
                 return call->exit_code;
         domain = entrance_normalize_host(call->arguments.items[0]);
         provider = call->arguments.items[1];
+        if (str_equals(provider, "none") && (env_file || image || resolvers))
+                return fleet_refuse(group,
+                                    "\"none\" removes the domain, and takes no --env-file, --image or --resolvers");
         if (str_equals(provider, "none")) {
                 code = files_request(group, &(FilesRequest){"DELETE", "entrance-domains", domain, NULL}, NULL);
                 if (code == 0)
