@@ -84,7 +84,8 @@ def await_state(host: Host, name: str, **wanted: object) -> dict:
 
 
 def problems(host: Host) -> str:
-    return "\n".join(" ".join(map(str, one.values())) for one in json.loads(host.sh("faering status --json || true"))["problems"] if one["kind"] == "certificate")
+    found = json.loads(host.sh("faering status --json || true"))["problems"]
+    return "\n".join(" ".join(map(str, one.values())) for one in found if one["kind"] == "certificate")
 
 
 def refused(host: Host, script: str) -> str:
@@ -167,7 +168,8 @@ def test_a_distrusted_wildcard_serves_only_names_without_a_better_certificate(ho
 def test_wildcards_are_ordered_while_port_80_is_closed(hosts: Hosts, host: Host) -> None:
     host.sh("nft 'table inet closed { chain in { type filter hook input priority 0; tcp dport 80 reject with tcp reset; }; }'")
     try:
-        host.sh(f"(printf '\\357\\273\\277'; sed 's/$/\\r/' /root/dns.env) | iconv -f UTF-8 -t UTF-16LE >/root/windows.env; {DNS.replace('dns.env', 'windows.env')}")
+        host.sh("(printf '\\357\\273\\277'; sed 's/$/\\r/' /root/dns.env) | iconv -f UTF-8 -t UTF-16LE >/root/windows.env")
+        host.sh(DNS.replace("dns.env", "windows.env"))
         publish(host, "third", *HOME[2:])
         assert "DNS:*.lab.home.test" in served(host, "x.lab.home.test", GOOD)
         (one,) = {served(host, name, GOOD) for name in HOME[:3]}
@@ -275,6 +277,10 @@ def test_a_backup_has_the_domain(hosts: Hosts, host: Host) -> None:
 def test_a_fall_back_and_a_new_key_keep_the_domain(hosts: Hosts, host: Host) -> None:
     before = served(host, "home.test", GOOD), served(host, "shop.test", GOOD)
     host.sh(f"cp {CA}/{GOOD}.pem {CA}/first.pem")
+    boot(hosts[1], build_release("2f994627"))
+    trial = "faering entrance dns new.test rfc2136 2>&1 && faering entrance dns new.test none || true"
+    wait_for("a new domain is refused", lambda: host.sh(trial), lambda said: "Upgrade all machines" in said, SECONDS)
+    host.sh(DNS)
     hosts[1].power_off()
     boot(host, build_release("2f994627"))
     assert served(host, "shop.test", GOOD) == before[1]

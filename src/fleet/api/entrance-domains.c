@@ -31,7 +31,7 @@ static int replace(json_t *record, void *setting, Error *error) {
                        : 0;
 }
 
-/* With job->flag it only says whether the setting is new. */
+/* With job->flag it only says whether the setting is new. The second of job->words may name an older machine. */
 static int run_set(SecretStore *secrets, SecretJob *job) {
         json_auto_t *setting =
                 json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), JSON_REJECT_DUPLICATES, NULL);
@@ -44,6 +44,10 @@ static int run_set(SecretStore *secrets, SecretJob *job) {
                 return r;
         job->json = json_pack("{sb}", "differs",
                               differs(json_object_get(json_object_get(state, "domains"), domain), setting));
+        if (job->words.length > 1 && json_flag(job->json, "differs"))
+                return error_set(&job->error, -EINVAL,
+                                 "machine %s runs a release that would ignore this domain. Upgrade all machines first",
+                                 job->words.items[1]);
         if (!job->json || job->flag)
                 return job->json ? 0 : -ENOMEM;
         return secret_store_change_entrance(secrets, "domains", domain, replace, setting, &job->error)
@@ -64,6 +68,6 @@ void fleet_entrance_domains_handle(FleetApi *api, HttpRequest *request, const ch
         else if (sealed_admits(api, request) && sealed_can_share(api, request))
                 sealed_serve(api, request,
                              &(SealedWork){.run = method == HTTP_METHOD_DELETE ? run_remove : run_set,
-                                           .words = {path},
+                                           .words = {path, fleet_entrance_older_machine(api)},
                                            .flag = method == HTTP_METHOD_POST});
 }

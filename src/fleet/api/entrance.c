@@ -148,7 +148,7 @@ static int run_patch(SecretStore *secrets, SecretJob *job) {
         return r < 0 ? r : patch_record(secrets, job, patch, SETTINGS_LATER);
 }
 
-static const char *find_older_machine(const FleetApi *api) {
+const char *fleet_entrance_older_machine(const FleetApi *api) {
         const RegistryMachine *old = fleet_machine_below(api->registry, APPLICATIONS_ROUTES);
 
         if (!old)
@@ -164,7 +164,8 @@ void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path
         else if (method == HTTP_METHOD_GET)
                 sealed_serve(api, request, &(SealedWork){.run = run_show, .finish = finish_show});
         else if (method == HTTP_METHOD_PATCH)
-                serve_change(api, request, &(SealedWork){.run = run_patch, .words = {find_older_machine(api)}});
+                serve_change(api, request,
+                             &(SealedWork){.run = run_patch, .words = {fleet_entrance_older_machine(api)}});
         else
                 fleet_fail(request, 405, "only GET and PATCH supported against this resource");
 }
