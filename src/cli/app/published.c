@@ -90,6 +90,20 @@ static void describe_names(const App *app, const Service *service) {
         }
 }
 
+static bool has_host_name(const Service *service) {
+        for (size_t i = 0; service && i < service->publish.keys.length; i++)
+                if (!app_publish_is_tcp(service->publish.keys.items[i]))
+                        return true;
+        return false;
+}
+
+/* Only a service in the host's network is published without the cluster network. */
+static void describe_proxies(const App *app, const Service *service) {
+        if (has_host_name(service) && !has_host_name(version_service(app->state.current, service->name)))
+                printf("If %s has a setting for trusted proxies, give it %s.\n", service->name,
+                       service->n_cluster > 0 ? "${FAERING_PROXIES} in the file" : "the machines' addresses");
+}
+
 static void describe_replaced(const Service *service) {
         const StringList *ports = &service->replaced;
 
@@ -102,14 +116,21 @@ static void describe_replaced(const Service *service) {
 }
 
 void app_describe_published(const App *app, const Version *version) {
-        _cleanup_pairs_ Pairs names = {0}, before = {0};
+        _cleanup_pairs_ Pairs names = {0}, before = {0}, taken = {0};
+        const json_t *route;
+        size_t at;
 
         (void)app_publish_list(version, &names);
+        (void)app_publish_list(version, &taken);
+        json_array_foreach (app->routes, at, route)
+                if (!str_equals(json_text(route, "owner"), app->name))
+                        (void)pairs_set(&taken, json_text(route, "host"), "");
         (void)app_publish_list(app->state.current, &before);
         version_foreach (version, service) {
-                const char *port = app_port_of_entrance(service, &names);
+                const char *port = taken.keys.length > 0 ? app_port_of_entrance(service, &taken) : NULL;
 
                 describe_names(app, service);
+                describe_proxies(app, service);
                 describe_replaced(service);
                 if (port && app_replicas(app, service) > 0)
                         ui_complain(app->ui,
@@ -136,8 +157,11 @@ void app_suggest_published(const AppDraft *draft) {
                 printf("The file has labels for Traefik. The entrance can serve these names instead, but applies no "
                        "middleware, such "
                        "as a log-in:\n");
-        for (size_t i = 0; i < json_array_size(arguments); i++)
-                printf("  --publish %s\n", shell_word(json_item(arguments, i)).text);
+        for (size_t i = 0; i < json_array_size(arguments); i++) {
+                const char *argument = json_item(arguments, i); /* its other characters mean nothing to a shell */
+
+                printf("  --publish %s\n", strpbrk(argument, " *") ? shell_word(argument).text : argument);
+        }
 }
 
 int app_ask_terms(App *app, const Version *version, bool yes) {

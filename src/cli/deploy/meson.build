@@ -2,4 +2,5 @@ cli_sources += files(
   'deploy.c',
   'dns.c',
   'only.c',
+  'proxies.c',
 )
