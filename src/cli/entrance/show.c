@@ -159,7 +159,7 @@ int entrance_verb_show(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         int code;
-        const json_t *own;
+        const json_t *own, *domain;
         const char *name;
 
         if (!verb_read(call, options))
@@ -171,6 +171,8 @@ int entrance_verb_show(void *group, VerbCall *call) {
                 return cli_print_json(answer.json, JSON_COMPACT);
         print_settings(json_object_get(answer.json, "settings"));
         print_redirects(answer.json);
+        json_object_foreach (json_object_get(answer.json, "domains"), name, domain)
+                printf("Ordered by DNS:   %s, through %s\n", name, json_text(domain, "provider"));
         json_object_foreach (json_object_get(answer.json, "own"), name, own) {
                 _cleanup_buffer_ Buffer names = BUFFER_INIT, day = BUFFER_INIT;
 

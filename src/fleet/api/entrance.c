@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "entrance/host.h"
+#include "entrance/domain.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"
 #include "fleet/api/sealed.h"
@@ -148,7 +148,7 @@ static int run_patch(SecretStore *secrets, SecretJob *job) {
         return r < 0 ? r : patch_record(secrets, job, patch, SETTINGS_LATER);
 }
 
-static const char *find_older_machine(const FleetApi *api) {
+const char *fleet_entrance_older_machine(const FleetApi *api) {
         const RegistryMachine *old = fleet_machine_below(api->registry, APPLICATIONS_ROUTES);
 
         if (!old)
@@ -164,7 +164,8 @@ void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path
         else if (method == HTTP_METHOD_GET)
                 sealed_serve(api, request, &(SealedWork){.run = run_show, .finish = finish_show});
         else if (method == HTTP_METHOD_PATCH)
-                serve_change(api, request, &(SealedWork){.run = run_patch, .words = {find_older_machine(api)}});
+                serve_change(api, request,
+                             &(SealedWork){.run = run_patch, .words = {fleet_entrance_older_machine(api)}});
         else
                 fleet_fail(request, 405, "only GET and PATCH supported against this resource");
 }
@@ -180,15 +181,23 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
 }
 
 static int run_add(SecretStore *secrets, SecretJob *job) {
-        json_auto_t *body = read_body(job), *certificate = NULL;
+        json_auto_t *body = read_body(job), *certificate = NULL, *state = NULL;
         const char *chain, *key, *name;
-        int r;
+        int forces = false, r;
 
-        if (json_unpack(body, "{ss,ss!}", "chain", &chain, "key", &key) < 0)
+        if (json_unpack(body, "{ss,ss,s?b!}", "chain", &chain, "key", &key, "replaceTrusted", &forces) < 0)
                 return error_set(&job->error, -EINVAL, "a certificate is an object with \"chain\" and \"key\"");
-        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error);
+        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error)
+                    ?: secret_store_read_entrance(secrets, &state, &job->error);
         if (r < 0)
                 return r;
+        name = forces ? NULL : entrance_find_displaced(state, certificate, time(NULL));
+        if (name)
+                return error_set(
+                        &job->error, -EBUSY,
+                        "%s has a certificate that browsers trust, and this chain leads to none of their roots. "
+                        "Add the issuers that it lacks, or give --replace-trusted",
+                        name);
         name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
         job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
                               json_object_get(certificate, "until"));
@@ -215,16 +224,11 @@ void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, con
 /* ---- renewing ---- */
 
 static int ask_renewal(json_t *record, void *userdata, Error *error) {
-        const SecretJob *job = userdata;
-        const char *host = job->words.items[0];
-        const int r = entrance_note_renewal(record, job->json, host, time(NULL));
+        SecretJob *job = userdata;
+        json_auto_t *body = read_body(job);
 
-        if (r != -ENOENT)
-                return r;
-        return error_set(error, -EINVAL,
-                         "nothing is ordered for %s: it has an own certificate, its name is not public, or no ACME "
-                         "server is set (\"faering entrance acme\")",
-                         host);
+        return entrance_note_renewal(record, job->json, job->words.items[0], json_flag(body, "replaceTrusted"),
+                                     time(NULL), error);
 }
 
 /* job->flag: a unit publishes the name. */
@@ -236,7 +240,8 @@ static int run_renew(SecretStore *secrets, SecretJob *job) {
         if (r >= 0 && !job->flag && !json_object_get(redirects, host))
                 r = error_set(&job->error, -ENOENT, "that name is not published; see \"faering entrance list\"");
         else if (r >= 0)
-                r = change_record(secrets, job, "names", host, ask_renewal, job);
+                r = change_record(secrets, job, "names", entrance_domain_subject(job->json, host).name, ask_renewal,
+                                  job);
         json_decref(take_ptr(job->json));
         return r;
 }
