@@ -1,5 +1,6 @@
 entrance_sources = files(
   'acme-failure.c',
+  'domain.c',
   'faults.c',
   'haproxy-backend.c',
   'haproxy-frontend.c',
@@ -18,4 +19,6 @@ entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance
 
 unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['faults', 'haproxy', 'log', 'plan', 'settings']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'orders']}]
+fuzzers += [{'name': 'entrance-orders', 'dependencies': [entrance_dep]}]
 fuzzers += [{'name': 'entrance-record', 'dependencies': [entrance_dep]}]

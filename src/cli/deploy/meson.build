@@ -1,5 +1,6 @@
 cli_sources += files(
   'deploy.c',
+  'dns.c',
   'only.c',
   'proxies.c',
 )

@@ -6,9 +6,6 @@
 /* Like entrance_read(), but it says why it fails. 0 or the exit code. */
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret);
 
-/* Changes a name in place, as Publish= does it. */
-const char *entrance_normalize_host(char *host);
-
 VerbRun entrance_verb_list;
 VerbRun entrance_verb_show;
 VerbRun entrance_verb_local_ca;
@@ -16,6 +13,7 @@ VerbRun entrance_verb_logs;
 
 VerbRun entrance_verb_set;
 VerbRun entrance_verb_acme;
+VerbRun entrance_verb_dns;
 VerbRun entrance_verb_renew;
 VerbRun entrance_verb_add_cert;
 VerbRun entrance_verb_remove_cert;
