@@ -60,6 +60,7 @@ def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(reader:
     voter.sh("cd /root; faering cert create ann; faering cert create --read-only bob")
     voter.ok(*client("ann"), "limit", "other.test", "::1")
     assert "other.test: ::1" in voter.ok(*client("bob"), "show")
+    assert "faering-entrance.service on " in voter.ok(*client("bob"), "logs")
     assert "read-only" in voter.run(*client("bob"), "limit", "other.test", "none").stderr
 
 
