@@ -53,7 +53,4 @@ def change(host: str, body: str, command: str) -> None:
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == "hold":
-        hold(*sys.argv[2:])
-    else:
-        change(*sys.argv[2:])
+    {"hold": hold, "change": change}[sys.argv[1]](*sys.argv[2:])
