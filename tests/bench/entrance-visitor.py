@@ -10,6 +10,7 @@ import time
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
 CHANGE_SECONDS = 300
+BATCH = 500
 
 
 def connect(host: str, port: int) -> http.client.HTTPConnection:
@@ -22,12 +23,13 @@ def connect(host: str, port: int) -> http.client.HTTPConnection:
 def hold(host: str, port: str, count: str) -> None:
     """Opens connections, and leaves them idle after a request. After a line of input, each sends a request that gets no answer."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (int(count) + 100,) * 2)
-    connections = []
-    for _ in range(int(count)):
-        connections.append(connect(host, int(port)))
-        connections[-1].request("GET", "/")
-        answer = connections[-1].getresponse()
-        assert answer.status == 200 and answer.read(), answer.status
+    connections: list[http.client.HTTPConnection] = []
+    while len(connections) < int(count):
+        connections += [connect(host, int(port)) for _ in range(min(BATCH, int(count) - len(connections)))]
+        for connection in connections:  # also the earlier ones, which the proxy would otherwise close as idle
+            connection.request("GET", "/")
+            answer = connection.getresponse()
+            assert answer.status == 200 and answer.read(), answer.status
     print("idle", flush=True)
     sys.stdin.readline()
     for connection in connections:
