@@ -48,6 +48,7 @@ void haproxy_write_general(Writer *writer) {
                             "  timeout tunnel 24h\n"
                             "  http-error " PAGE_NO_INSTANCE "\n"
                             "\nbackend successor\n"
+                            "  timeout server 11m\n" /* the second pass gives up first, and logs why */
                             "  option http-server-close\n"
                             "  server next unix@/successor.sock send-proxy-v2\n"
                             "\nbackend successor-grpc\n"
@@ -174,6 +175,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
         Buffer *to = &writer->main;
 
         write_listeners(writer);
+        haproxy_write_log(writer, true, to);
         if (has_proxies)
                 write_proxies(writer);
         write_second_pass(to);
@@ -200,12 +202,13 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
                         folder);
         (void)buffer_append_string(to, "  http-request return " PAGE_NO_SITE " if !known\n"
                                        "  http-request redirect prefix https://%[var(txn.host)] code 308 if !secure\n");
+        if (buffer_length(&writer->path_map) > 0)
+                write_path_rules(writer);
+        haproxy_write_probing(writer);
         if (has_proxies)
                 write_visitor(writer);
         write_headers(writer);
         write_connection_headers(writer);
-        if (buffer_length(&writer->path_map) > 0)
-                write_path_rules(writer);
         (void)buffer_append_string(to, "  use_backend successor-grpc if !known grpc\n"
                                        "  use_backend %[var(txn.route)]\n");
 }

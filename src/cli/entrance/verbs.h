@@ -9,6 +9,7 @@ int entrance_request_state(FleetGroup *group, JsonAnswer *ret);
 VerbRun entrance_verb_list;
 VerbRun entrance_verb_show;
 VerbRun entrance_verb_local_ca;
+VerbRun entrance_verb_logs;
 
 VerbRun entrance_verb_set;
 VerbRun entrance_verb_acme;
