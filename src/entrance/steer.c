@@ -15,6 +15,9 @@
 #define CHECK " check inter 700ms fastinter 100ms downinter 700ms fall 2 rise 1"
 #define CHECKED "-checked"
 
+/* These are the defaults in a file. HAProxy 2.6 gives a server that is added later none, and then reuses no connection. */
+#define POOL " pool-max-conn -1 pool-purge-delay 5s"
+
 /* Columns of "show servers state" (HAProxy's management guide, section 9.3). */
 enum { COLUMN_BACKEND = 1, COLUMN_SERVER = 3, COLUMN_ADMIN_STATE = 6, COLUMNS };
 
@@ -112,7 +115,7 @@ static int steer_server(const char *backend, const char *line, json_t *running, 
         (void)json_object_del(running, server); /* true and false are never freed */
         if (json_is_true(is_ready))
                 return 0;
-        if (!is_ready && string_list_take(commands, str_printf("add server %s/%s\n", backend, line)) < 0)
+        if (!is_ready && string_list_take(commands, str_printf("add server %s/%s" POOL "\n", backend, line)) < 0)
                 return -ENOMEM;
         if (str_ends_with(server, CHECKED) &&
             string_list_take(commands, str_printf("enable health %s/%s\n", backend, server)) < 0)

@@ -142,7 +142,7 @@ static void test_steering_adds_before_it_withdraws(void **state) {
 
         (void)state;
         assert_int_equal(haproxy_steer(routes, servers, &commands, NULL), 0);
-        assert_lines(&commands, "add server a.test:x_2by/::1:80 ::1:80\n"
+        assert_lines(&commands, "add server a.test:x_2by/::1:80 ::1:80 pool-max-conn -1 pool-purge-delay 5s\n"
                                 "set server a.test:x_2by/::1:80 state ready\n"
                                 "set server a.test:x_2by/10.0.0.1:80 state maint\n"
                                 "set server b.test:/10.0.0.1:80 state ready\n");
@@ -163,7 +163,7 @@ static void test_a_second_instance_brings_checks_and_each_keeps_its_protocol(voi
         assert_lines(&commands, "enable health a.test:/10.0.0.1:80-checked\n"
                                 "set server a.test:/10.0.0.1:80-checked state ready\n"
                                 "add server a.test:/10.0.0.2:81-h2c-checked 10.0.0.2:81 proto h2 check inter 700ms "
-                                "fastinter 100ms downinter 700ms fall 2 rise 1\n"
+                                "fastinter 100ms downinter 700ms fall 2 rise 1 pool-max-conn -1 pool-purge-delay 5s\n"
                                 "enable health a.test:/10.0.0.2:81-h2c-checked\n"
                                 "set server a.test:/10.0.0.2:81-h2c-checked state ready\n"
                                 "set server a.test:/10.0.0.1:80 state maint\n");

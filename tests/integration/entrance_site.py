@@ -40,7 +40,7 @@ class Site(BaseHTTPRequestHandler):
         if self.path.startswith("/die/"):
             self.die()
             return
-        body = json.dumps({"site": sys.argv[2], "machine": socket.gethostname(), "path": self.path, "length": length,
+        body = json.dumps({"site": sys.argv[2], "machine": socket.gethostname(), "path": self.path, "length": length, "connection": self.client_address[1],
                            "headers": {name.lower(): ", ".join(self.headers.get_all(name)) for name in self.headers}}).encode()
         self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
 

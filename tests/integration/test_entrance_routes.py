@@ -1,4 +1,5 @@
 """Wildcards, redirects, TCP ports, the options of a name and changes without a reload, with HAProxy 2.6 and 3.0."""
+import json
 import os
 from collections.abc import Iterator
 from pathlib import Path
@@ -196,6 +197,8 @@ def test_instances_come_and_go_without_a_reload(entrance: Entrance) -> None:
             entrance.sh(f"faering fleet {command}")
             wait_for(f"the instances are {expected}", sites, lambda found, expected=expected: found == set(expected.split()))
     assert result["lost"] == [] and entrance.worker() == worker
+    peers = entrance.sh(f"curl -sk --connect-to ::{M1}: -w '\\n' 'https://pool.test/[1-1000]'").splitlines()
+    assert len({json.loads(answer)["connection"] for answer in peers}) < 500  # those that were added keep their connections
     wait_for("a new start would have them", lambda: entrance.sh("grep -c 'server .*:811[13]-checked' /run/faering/entrance/current/haproxy.cfg") == "2\n")
     entrance.sh(f"kill -KILL {worker}")
     wait_for("HAProxy is back", sites, lambda found: found == {"11", "13"})
