@@ -23,30 +23,64 @@ static void check_failure(const char *output) {
                 assert(*at >= ' ' && *at <= '~');
 }
 
-/* Users' texts appear only after the frontend. Each line there has a known keyword, and its number of words. */
+/* A rule for a name below a wildcard has a condition of six words, and the wildcard's own one of one word. */
+static size_t count_blanks(Slice line) {
+        size_t blanks = 0;
+
+        for (size_t i = 0; i < line.length; i++) {
+                assert(line.data[i] >= ' ' && line.data[i] <= '~' && line.data[i] != '#');
+                blanks += line.data[i] == ' ';
+        }
+        if (memmem(line.data, line.length, " if { var(txn.host) ", strlen(" if { var(txn.host) ")))
+                return blanks - 6;
+        return blanks - (memmem(line.data, line.length, " if !has-", strlen(" if !has-")) != NULL);
+}
+
+/* Users' texts appear only after the frontend. Each line there has a known beginning, and its number of words. */
 static void check_backends(const char *text) {
         static const struct {
                 const char *start;
                 size_t blanks;
         } forms[] = {{"backend ", 1},
                      {"userlist ", 1},
+                     {"listen ", 1},
                      {"  user ", 5},
+                     {"  acl admitted-", 7},
+                     {"  acl has-", 7},
+                     {"  http-request return", 18},
+                     {"  http-request return", 30},
+                     {"  http-request track-sc2", 12},
+                     {"  http-request set-var", 8},
+                     {"  http-request sc-inc-gpc0", 9},
+                     {"  http-request auth", 11},
+                     {"  http-request del-header", 6},
+                     {"  http-request redirect", 7},
+                     {"  http-request replace-path", 5},
+                     {"  http-request add-header", 5},
+                     {"  http-after-response set-var", 10},
+                     {"  http-after-response add-header", 11},
+                     {"  bind ", 3},
+                     {"  tcp-request connection", 11},
+                     {"  tcp-request session", 6},
+                     {"  log ring", 6},
+                     {"  log unix", 8},
+                     {"  log-format ", 12},
+                     {"  option ", 3},
                      {"  server ", 4},
-                     {"  acl admitted ", 7},
-                     {"  http-request auth ", 9},
-                     {"  http-request del-header ", 4},
-                     {"  http-request return ", 18},
-                     {"  default-server ", 13}};
-        Slice rest = slice_from(strchr(strstr(text, "  use_backend "), '\n')), line;
+                     {"  server ", 15},
+                     {"  server ", 5},
+                     {"  server ", 16},
+                     {"  server ", 6},
+                     {"  server ", 17},
+                     {"  server ", 11},
+                     {"  server ", 22}};
+        const char *defaults = strstr(text, "\ndefaults ports\n"), *first_port = strstr(text, "\nlisten :");
+        Slice rest = slice_from(strchr(strstr(text, "  use_backend %"), '\n')), line;
 
         while (slice_split(&rest, '\n', &line)) {
-                bool is_known = line.length == 0;
-                size_t blanks = 0;
+                const size_t blanks = count_blanks(line);
+                bool is_known = line.length == 0 || (defaults && line.data > defaults && line.data < first_port);
 
-                for (size_t i = 0; i < line.length; i++) {
-                        assert(line.data[i] >= ' ' && line.data[i] <= '~' && line.data[i] != '#');
-                        blanks += line.data[i] == ' ';
-                }
                 for (size_t i = 0; i < ARRAY_SIZE(forms); i++)
                         is_known |= str_starts_with(line.data, forms[i].start) && blanks == forms[i].blanks;
                 assert(is_known);
@@ -64,6 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
 
         check_failure(text);
         (void)haproxy_steer(routes, json_text(input, "servers"), &commands, NULL);
+        (void)haproxy_list_lingering(text, &commands);
         (void)entrance_settings_patch(json_object_get(state, "settings"), json_object_get(input, "patch"), NULL);
         assert(entrance_plan(state, routes, NOW, &plan) == 0 && plan.next > NOW);
         json_decref(entrance_summarize(state, routes, NOW));
