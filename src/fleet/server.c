@@ -230,6 +230,12 @@ static bool runs_entrance(void *userdata, bool is_here) {
         return runs_global(userdata, ENTRANCE_UNIT, is_here);
 }
 
+static bool is_port_reserved(void *userdata, uint16_t port) {
+        FleetServer *server = userdata;
+
+        return cluster_reserves_port(&server->cluster, server->settings->machine.id, port);
+}
+
 static WallUsec read_wall(void *userdata) {
         (void)userdata;
         return clock_wall();
@@ -528,7 +534,8 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
-                                                          supervisor, current_routes, runs_entrance, on_wake, on_ports_changed, server});
+                                                          supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
+                                                          on_ports_changed, server});
         if (!server->entrance)
                 return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){

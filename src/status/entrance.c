@@ -13,11 +13,12 @@ static void judge_ports(Judge *judge, const json_t *machine) {
         size_t i;
 
         json_array_foreach (json_object_get(machine, "takenPorts"), i, port)
-                judge_add_problem(
-                        judge, "entrance", name,
-                        str_printf("%s does not answer at the published port %lld, since another program has it.", name,
-                                   (long long)json_integer_value(port)),
-                        strdup("\"ss -ltnp\" there names the program. Free the port, or publish another one."));
+                judge_add_problem(judge, "entrance", name,
+                                  str_printf("%s does not answer at the published port %lld, since another program has "
+                                             "it or a unit reserves it.",
+                                             name, (long long)json_integer_value(port)),
+                                  strdup("\"ss -ltnp\" there names a program that listens. Free the port, or publish "
+                                         "another one."));
 }
 
 static void judge_redirects(Judge *judge, const json_t *entrance) {

@@ -184,6 +184,17 @@ def test_a_taken_tcp_port_is_reported_and_holds_nothing_else_back(entrance: Entr
     entrance.wait("http://late.test/", status=404)
 
 
+def test_a_port_that_a_unit_reserves_is_left_to_it_while_it_does_not_listen(entrance: Entrance) -> None:
+    entrance.start("owner", "[Service]\nExecStart=/bin/sleep 1001\n[X-Fleet]\nMachineName=m1\nPort=2201\n")
+    start(entrance, "rival", f"{PEERS} serve_tcp 8011", ":2201 8011")
+    wait_for("it is named", lambda: "m1 does not answer at the published port 2201" in problems(entrance))
+    assert entrance.sh("ss -Hltn 'sport = :2201'") == ""
+    entrance.sh("faering fleet destroy owner")
+    wait_for("the port is served", lambda: greeting(entrance, 2201))
+    entrance.sh("faering fleet destroy rival")
+    wait_for("all is well", lambda: problems(entrance) == "")
+
+
 def test_instances_come_and_go_without_a_reload(entrance: Entrance) -> None:
     def sites() -> set[str]:
         return {entrance.get("https://pool.test/")["site"] for _ in range(6)}

@@ -3,8 +3,10 @@
 #include <signal.h>
 
 #include "base/files-paths.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "entrance/host.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
 #include "os/file.h"
@@ -258,6 +260,23 @@ static void on_loaded(void *userdata, const json_t *result) {
                   json_object_get(result, "takenPorts"));
 }
 
+/* The published TCP ports that belong to units of this machine, as an object by the routes' hosts. NULL without memory. */
+static json_t *find_reserved_ports(const Entrance *entrance) {
+        json_auto_t *reserved = json_object();
+        const json_t *route;
+        size_t i;
+
+        json_array_foreach (entrance_routes(entrance), i, route) {
+                const char *host = json_text(route, "host");
+                const uint16_t port = entrance_host_port(host);
+
+                if (port != 0 && entrance->config.is_reserved(entrance->config.userdata, port) &&
+                    json_object_set_new(reserved, host, json_true()) < 0)
+                        return NULL;
+        }
+        return take_ptr(reserved);
+}
+
 static void load(Entrance *entrance) {
         json_auto_t *input = NULL;
         Error error = ERROR_NONE;
@@ -268,8 +287,9 @@ static void load(Entrance *entrance) {
         if (!entrance->needs_load || entrance->loading || !json_object_get(entrance->state, "authority") ||
             !entrance_may(entrance, &entrance->load))
                 return;
-        input = json_pack("{sO,so}", "state", entrance->state, "routes",
-                          entrance_add_redirects(entrance_routes(entrance), entrance->state));
+        input = json_pack("{sO,so,so}", "state", entrance->state, "routes",
+                          entrance_add_redirects(entrance_routes(entrance), entrance->state), "reservedPorts",
+                          find_reserved_ports(entrance));
         entrance->needs_load = entrance->load_has_waited = false;
         entrance->has_files = true;
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <

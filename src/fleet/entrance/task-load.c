@@ -75,8 +75,9 @@ static int check_ports(Error *error) {
         return 0;
 }
 
-/* HAProxy would refuse the whole configuration for one TCP port that it cannot get. Fills `taken`, and the result's arrays. */
-static int sort_ports(const json_t *routes, json_t *taken, json_t *result) {
+/* HAProxy would refuse the whole configuration for one TCP port that it cannot get. A port that a unit reserves counts as
+ * taken, or HAProxy would get it while that unit restarts. Fills `taken`, and the result's arrays. */
+static int sort_ports(const json_t *routes, const json_t *reserved, json_t *taken, json_t *result) {
         _cleanup_buffer_ Buffer own = BUFFER_INIT;
         const json_t *route;
         size_t i;
@@ -88,7 +89,8 @@ static int sort_ports(const json_t *routes, json_t *taken, json_t *result) {
 
                 if (port == 0)
                         continue;
-                if (slice_find_word(buffer_text(&own), '\n', slice_from(host)) < 0 && is_taken(port)) {
+                if (slice_find_word(buffer_text(&own), '\n', slice_from(host)) < 0 &&
+                    (json_object_get(reserved, host) || is_taken(port))) {
                         list = "takenPorts";
                         if (json_object_set_new(taken, host, json_true()) < 0)
                                 return -ENOMEM;
@@ -282,7 +284,8 @@ int entrance_task_load(const json_t *input, json_t *result, Error *error) {
         int r;
 
         /* After a reload, stuck requests would be out of reach. */
-        if (entrance_task_end_stuck() < 0 || sort_ports(site.routes, taken, result) < 0)
+        if (entrance_task_end_stuck() < 0 ||
+            sort_ports(site.routes, json_object_get(input, "reservedPorts"), taken, result) < 0)
                 return -ENOMEM;
         r = load(site, error);
         remove_unused();

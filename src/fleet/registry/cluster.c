@@ -9,6 +9,7 @@
 #include "fleet/schedule/move.h"
 #include "fleet/schedule/paths.h"
 #include "fleet/schedule/teams.h"
+#include "fleet/unit/application-keys.h"
 
 /* Machines that are kept from one unit; of more, some are tried again. */
 enum { UNIT_BANS_MAX = 64 };
@@ -187,6 +188,20 @@ bool cluster_runs_global(Cluster *cluster, const char *machine, const char *unit
                 return false;
         /* one that is gone is kept in the picture while units are placed there */
         return self && self->present ? picture_occupies(known, self) : is_here;
+}
+
+bool cluster_reserves_port(Cluster *cluster, const char *machine, uint16_t port) {
+        const Picture *picture = cluster_picture(cluster);
+        const PictureMachine *self = picture ? picture_machine(picture, machine) : NULL;
+        const UnitRequirements wanted = {.ports = &(UnitPort){.first = port, .last = port, .protocol = PORT_TCP}, .n_ports = 1};
+
+        for (size_t i = 0; self && i < self->occupants.length; i++) {
+                const PictureUnit *unit = self->occupants.items[i];
+
+                if (unit_colliding_port(unit->requirements, &wanted))
+                        return true;
+        }
+        return false;
 }
 
 bool cluster_globals_have_changed(Cluster *cluster, const char *machine) {
