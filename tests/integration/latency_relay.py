@@ -46,7 +46,8 @@ def relay(near: socket.socket, target: tuple[str, int], delay: float) -> None:
         back.join()
 
 
-def main(port: str, address: str, target_port: str, round_trip: str) -> None:
+def main(arguments: list[str]) -> None:
+    port, address, target_port, round_trip = arguments
     with socket.create_server(("", int(port)), backlog=1024) as listener:
         print("listening", flush=True)
         while True:
@@ -54,4 +55,4 @@ def main(port: str, address: str, target_port: str, round_trip: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(sys.argv[1:])

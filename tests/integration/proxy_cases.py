@@ -385,7 +385,7 @@ def run(service: Service, port: int, name: str, protocol: str) -> object:
             request.close()
 
 
-def main(service_port: str, proxy_port: str, word: str = "") -> None:
+def main(service_port: str, proxy_port: str, word: str) -> None:
     service = Service(int(service_port))
     chosen = [(name, protocol) for name in CASES for protocol in ("HTTP/1.1", "HTTP/2") if word in name and ONLY[name] in ("", protocol)]
     with ThreadPoolExecutor(2 * len(LONG_CASES)) as waiting, ThreadPoolExecutor(2) as busy:
@@ -395,4 +395,4 @@ def main(service_port: str, proxy_port: str, word: str = "") -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(sys.argv[1], sys.argv[2], " ".join(sys.argv[3:]))
