@@ -195,14 +195,18 @@ void entrance_settings_select(json_t *settings, SettingsRecord record) {
         const char *name;
         void *next;
 
-        json_object_foreach_safe(limits, next, name, value) if (entrance_host_is_valid(name) == is_later)(void)
-                json_object_del(limits, name);
-        json_object_foreach_safe(
-                settings, next, name,
-                value) if (str_equals(name, "limits")
-                                   ? json_is_object(limits) && json_object_size(limits) == 0
-                                   : (str_equals(name, "accessLog") || str_equals(name, "redirects")) != is_later)(void)
-                json_object_del(settings, name);
+        json_object_foreach_safe(limits, next, name, value) {
+                if (entrance_host_is_valid(name) == is_later)
+                        (void)json_object_del(limits, name);
+        }
+        if (json_is_object(limits) && json_object_size(limits) == 0)
+                (void)json_object_del(settings, "limits");
+        json_object_foreach_safe(settings, next, name, value) {
+                const bool came_later = str_equals(name, "accessLog") || str_equals(name, "redirects");
+
+                if (!str_equals(name, "limits") && came_later != is_later)
+                        (void)json_object_del(settings, name);
+        }
 }
 
 int entrance_settings_join(json_t *state) {
