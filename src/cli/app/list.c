@@ -64,7 +64,6 @@ static bool is_additional(const App *app, const Instance *instance) {
 
 /* ---- ps ---- */
 
-/* Gives each row the names of its service. */
 /* "8443 https", or where a redirect leads. */
 static void write_target(const Cell *cell) {
         app_write_number(cell);
@@ -74,6 +73,7 @@ static void write_target(const Cell *cell) {
                 (void)buffer_printf(cell->text, "redirects to %s", json_text(cell->row, "redirect"));
 }
 
+/* Gives each row the names of its service. */
 static void add_published(json_t *rows, const json_t *published) {
         json_t *row, *name;
         size_t i, k;

@@ -451,8 +451,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  &deploy.scale, NULL},
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
                  "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Further words: https, "
-                 "h2c, "
-                 "strip-prefix, hsts, proxy-protocol",
+                 "h2c, strip-prefix, hsts, proxy-protocol",
                  &deploy.wishes[WISH_PUBLISH], NULL},
                 {"redirect", 0, OPTION_LIST, "HOST=TARGET", NULL, "send the visitors of a name to a published one",
                  &deploy.wishes[WISH_REDIRECT], NULL},
