@@ -190,6 +190,15 @@ bool cluster_runs_global(Cluster *cluster, const char *machine, const char *unit
         return self && self->present ? picture_occupies(known, self) : is_here;
 }
 
+bool cluster_globals_have_changed(Cluster *cluster, const char *machine) {
+        const Picture *picture = cluster_picture(cluster);
+        const PictureMachine *self = picture ? picture_machine(picture, machine) : NULL;
+        uint64_t before = cluster->globals_seen;
+
+        cluster->globals_seen = self ? self->globals_changed : GLOBALS_UNSEEN;
+        return cluster->globals_seen != before;
+}
+
 bool cluster_reserves_port(Cluster *cluster, const char *machine, uint16_t port) {
         const Picture *picture = cluster_picture(cluster);
         const PictureMachine *self = picture ? picture_machine(picture, machine) : NULL;
@@ -202,15 +211,6 @@ bool cluster_reserves_port(Cluster *cluster, const char *machine, uint16_t port)
                         return true;
         }
         return false;
-}
-
-bool cluster_globals_have_changed(Cluster *cluster, const char *machine) {
-        const Picture *picture = cluster_picture(cluster);
-        const PictureMachine *self = picture ? picture_machine(picture, machine) : NULL;
-        uint64_t before = cluster->globals_seen;
-
-        cluster->globals_seen = self ? self->globals_changed : GLOBALS_UNSEEN;
-        return cluster->globals_seen != before;
 }
 
 /* The agent itself holds a unit back for its volumes and paths. Only the engine knows when a drain gets to a unit. */

@@ -23,11 +23,11 @@ Picture *cluster_picture(Cluster *cluster);
  * or is not written yet) nothing can be said: what is here stays, and nothing new comes. */
 bool cluster_runs_global(Cluster *cluster, const char *machine, const char *unit, bool is_here);
 
-/* Whether a unit that is placed on the machine reserves that TCP port with Port=, be it running or not. */
-bool cluster_reserves_port(Cluster *cluster, const char *machine, uint16_t port);
-
 /* Whether other global units may run on the machine than when this was last asked: also because of what else runs there. */
 bool cluster_globals_have_changed(Cluster *cluster, const char *machine);
+
+/* Whether a unit that is placed on the machine reserves that TCP port with Port=, be it running or not. */
+bool cluster_reserves_port(Cluster *cluster, const char *machine, uint16_t port);
 
 /* See AgentEvents.is_misplaced; `machine` is this daemon's own. */
 bool cluster_is_misplaced(Cluster *cluster, const char *machine, const char *unit);
