@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "entrance/domain.h"
 #include "fleet/api/sealed.h"
+#include "fleet/api/volume-waits.h"
 
 static bool differs(const json_t *record, const json_t *setting) {
         json_auto_t *before = json_deep_copy(record);
@@ -68,6 +69,6 @@ void fleet_entrance_domains_handle(FleetApi *api, HttpRequest *request, const ch
         else if (sealed_admits(api, request) && sealed_can_share(api, request))
                 sealed_serve(api, request,
                              &(SealedWork){.run = method == HTTP_METHOD_DELETE ? run_remove : run_set,
-                                           .words = {path, fleet_entrance_older_machine(api)},
+                                           .words = {path, fleet_name_below(api->registry, APPLICATIONS_ROUTES)},
                                            .flag = method == HTTP_METHOD_POST});
 }

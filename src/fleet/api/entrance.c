@@ -149,14 +149,6 @@ static int run_patch(SecretStore *secrets, SecretJob *job) {
         return r < 0 ? r : patch_record(secrets, job, patch, SETTINGS_LATER);
 }
 
-const char *fleet_entrance_older_machine(const FleetApi *api) {
-        const RegistryMachine *old = fleet_machine_below(api->registry, APPLICATIONS_ROUTES);
-
-        if (!old)
-                return NULL;
-        return old->record.hostname && *old->record.hostname ? old->record.hostname : old->id;
-}
-
 void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const HttpMethod method = http_request_method(request);
 
@@ -166,7 +158,8 @@ void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path
                 sealed_serve(api, request, &(SealedWork){.run = run_show, .finish = finish_show});
         else if (method == HTTP_METHOD_PATCH)
                 serve_change(api, request,
-                             &(SealedWork){.run = run_patch, .words = {fleet_entrance_older_machine(api)}});
+                             &(SealedWork){.run = run_patch,
+                                           .words = {fleet_name_below(api->registry, APPLICATIONS_ROUTES)}});
         else
                 fleet_fail(request, 405, "only GET and PATCH supported against this resource");
 }

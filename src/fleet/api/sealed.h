@@ -13,9 +13,6 @@ void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, con
 void fleet_entrance_domains_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path);
 
-/* The name of a machine whose release would ignore the entrance's later settings, or NULL. */
-const char *fleet_entrance_older_machine(const FleetApi *api);
-
 /* Whether the request has full access, on a voter. False after it was answered. */
 bool sealed_admits(const FleetApi *api, HttpRequest *request);
 

@@ -92,10 +92,18 @@ const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned le
         return NULL;
 }
 
+const char *fleet_name_below(const Registry *registry, unsigned level) {
+        const RegistryMachine *old = fleet_machine_below(registry, level);
+
+        if (!old)
+                return NULL;
+        return old->record.hostname && *old->record.hostname ? old->record.hostname : old->id;
+}
+
 int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         const RegistryMachine *old;
-        const char *key;
+        const char *key, *older;
         int r = unit_validate_keys(file, name, error);
 
         if (r < 0)
@@ -103,13 +111,12 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
         if (unit_requirements_read(file, name, &requirements) < 0)
                 return -ENOMEM;
         key = unit_networking_new_form(&requirements.networking);
-        old = key ? fleet_machine_below(api->registry, APPLICATIONS_ROUTES) : NULL;
-        if (old)
+        older = key ? fleet_name_below(api->registry, APPLICATIONS_ROUTES) : NULL;
+        if (older)
                 return error_set(error, -EINVAL,
                                  "%s has %s, and machine %s runs a release that does not know that. Upgrade all "
                                  "machines first",
-                                 name, key,
-                                 old->record.hostname && *old->record.hostname ? old->record.hostname : old->id);
+                                 name, key, older);
         key = unit_application_key(&requirements);
         if (!key && requirements.volumes.length == 0)
                 return 0;

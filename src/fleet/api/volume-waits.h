@@ -17,6 +17,8 @@ int fleet_volume_wait(const Registry *registry, const Picture *picture, const Pi
 
 /* A machine that is present, and whose release is below that level of MachineRecord.applications. NULL: none. */
 const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned level);
+/* The host name of that machine, or without one its ID. NULL: there is none. */
+const char *fleet_name_below(const Registry *registry, unsigned level);
 /* Refuses invalid volumes and application keys, and any while a machine runs a release that would ignore them: -EINVAL.
  * -EEXIST: it publishes a name of another owner. -ENOMEM. */
 int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error);
