@@ -139,7 +139,8 @@ static void write_state(const Cell *cell) {
 
         (void)buffer_printf(cell->text, "%s%s%s", json_text(cell->row, "state"), *why ? ": " : "", why);
         json_array_foreach (json_object_get(cell->row, "takenPorts"), i, port)
-                (void)buffer_printf(cell->text, "; another program has port %lld", (long long)json_integer_value(port));
+                (void)buffer_printf(cell->text, "; port %lld is taken or reserved",
+                                    (long long)json_integer_value(port));
 }
 
 static void print_machines(const json_t *machines) {

@@ -218,9 +218,9 @@ static void send_report(Entrance *entrance) {
 
 /* ---- HAProxy ---- */
 
-/* A TCP port that another program has is tried again, too. */
+/* A TCP port that is taken or reserved is tried again, too. */
 static void note_load(Entrance *entrance, const char *problem, const json_t *taken_ports) {
-        const char *failure = !problem && taken_ports ? "another program has a published TCP port" : problem;
+        const char *failure = !problem && taken_ports ? "a published TCP port is taken or reserved" : problem;
 
         entrance->needs_load |= failure != NULL;
         set_report(entrance, problem || !*entrance->steering_problem.text ? problem : entrance->steering_problem.text,
