@@ -17,8 +17,6 @@ libentrance = static_library('entrance', entrance_sources, include_directories: 
                              dependencies: entrance_dependencies)
 entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
 
-unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['faults', 'haproxy', 'log', 'plan', 'settings']}]
-fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]
-unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'orders']}]
-fuzzers += [{'name': 'entrance-orders', 'dependencies': [entrance_dep]}]
-fuzzers += [{'name': 'entrance-record', 'dependencies': [entrance_dep]}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'faults', 'haproxy', 'log', 'orders', 'plan', 'settings']}]
+fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}, {'name': 'entrance-orders', 'dependencies': [entrance_dep]},
+            {'name': 'entrance-record', 'dependencies': [entrance_dep]}]
