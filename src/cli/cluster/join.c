@@ -1,8 +1,30 @@
 /* join: makes this machine one of a cluster, by a token. */
 #include <stdio.h>
 
+#include "base/secret.h"
+#include "base/text-file.h"
 #include "cli/cluster/cluster.h"
 #include "cluster/assemble/assemble.h"
+
+enum { TOKEN_INPUT_MAX = 4096 };
+
+/* "-" stands for standard input, because all users of a machine can read its command lines. */
+static int read_token(const char *argument, Token *ret, Error *error) {
+        _cleanup_secret_text_ char *text = NULL;
+        char input[TOKEN_INPUT_MAX];
+        Error doubt = ERROR_NONE;
+        Slice bytes;
+        int r;
+
+        if (!str_equals(argument, "-"))
+                return token_parse(argument, ret, error);
+        bytes = (Slice){input, fread(input, 1, sizeof(input), stdin)};
+        r = text_file_read_password(slice_trim(bytes), &text, &doubt, error);
+        explicit_bzero(input, sizeof(input));
+        if (r < 0)
+                return error_prefix(error, r, "cannot take the token on standard input");
+        return token_parse(text, ret, error);
+}
 
 int cluster_verb_join(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
@@ -22,7 +44,7 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        if (token_parse(call->arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
+        if (read_token(call->arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "join", &error);
         r = join_voter(group->system, &ui, call->arguments.items[0], &token, &(Newcomer){name, address}, &retry,
                        &error);
