@@ -39,6 +39,7 @@ subdir('dashboard')
 subdir('examples')
 subdir('grafana')
 subdir('prometheus')
+subdir('setup')
 
 # Not by default: other packages may have files of these names.
 if get_option('old_names')

@@ -24,6 +24,7 @@
 #include "cli/refuse-context.h"
 #include "cli/registry/registry.h"
 #include "cli/restore/restore.h"
+#include "cli/setup/setup.h"
 #include "cli/status/status.h"
 #include "cli/store/store.h"
 #include "cli/store/verbs.h"
@@ -70,6 +71,8 @@ static const TopCommand commands[] = {
          containers_group_main, containers_verbs, true},
         {"store", "faering store", "etcdctl", "read and write the keys that all machines share",
          store_group_main, NULL, false},
+        {"setup", "faering setup", NULL, "make a cluster over ssh, add machines, upgrade and reboot them",
+         setup_main, NULL, false},
         {"context", "faering context", NULL, "manage a cluster from this computer, such as a laptop",
          context_group_main, context_verbs, false},
         {"cluster", "faering cluster", NULL, "create the cluster, join it, leave it and recover it",

@@ -43,8 +43,6 @@ int context_take_answer(Context *context, const json_t *answer, Error *error);
 /* The name that is selected; CONTEXT_DEFAULT if none is. */
 int context_selected_name(char ret[static CONTEXT_NAME_MAX], Error *error);
 
-bool context_is_from_option(void);
-
 /* What has selected it, for a sentence: the option, the variable or the command. */
 const char *context_selector(void);
 

@@ -24,6 +24,9 @@ extern Ui context_ui;
 /* Takes --context NAME out of the arguments of "faering", before or after the group. -EINVAL with `error`. */
 int context_take_option(int *argc, char **argv, Error *error);
 
+/* The NAME of that option, or NULL. */
+const char *context_from_option(void);
+
 /*
  * The context of --context, else of FAERING_CONTEXT, else of "faering context use". The last does not count in a system
  * service on a machine that runs Faering. *ret is NULL for this machine, and otherwise lives as long as the process.

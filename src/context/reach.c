@@ -131,7 +131,7 @@ int context_point(ContextService service, bool has_endpoint, TlsFiles *tls, char
                      {&tls->key_file, CLIENT_FILE_KEY},
                      {&tls->ca_file, CLIENT_FILE_AUTHORITY}};
         Context *context = NULL;
-        int r = has_endpoint && !context_is_from_option() ? 0 : context_selected(&context, error);
+        int r = has_endpoint && !context_from_option() ? 0 : context_selected(&context, error);
 
         if (r < 0 || !context)
                 return r;

@@ -62,8 +62,8 @@ bool context_is_read_only(const Context *context) {
         return context->client.read_only;
 }
 
-bool context_is_from_option(void) {
-        return option != NULL;
+const char *context_from_option(void) {
+        return option;
 }
 
 /* Units mean their own machine, whatever root has chosen for its shell. The terminals of a desktop inherit
