@@ -66,9 +66,9 @@ disconnect() {
 # Sets PASSWORD. One machine's password is sent to another only if the user says so.
 ask_password() {
     (: </dev/tty) 2>/dev/null || return 1
-    printf 'Password for sudo at %s%s: ' "$1" "${PASSWORD:+ (Enter for the same)}" >/dev/tty
     TERMINAL=$(stty -g </dev/tty)
     stty -echo </dev/tty
+    printf 'Password for sudo at %s%s: ' "$1" "${PASSWORD:+ (Enter for the same)}" >/dev/tty
     IFS= read -r typed </dev/tty || true
     restore_terminal
     echo >/dev/tty
