@@ -61,6 +61,8 @@ function check_system(m,    parts) {
         problem(login(m) " has a system for " fact[m, "architecture"] ", and Faering runs on amd64 and arm64. A Raspberry Pi needs the 64-bit system.")
     else if (parts[1] == "debian" && parts[2] ~ /^[0-9]+$/ && parts[2] + 0 < 12)
         problem(login(m) " runs Debian " parts[2] ", and Faering needs Debian 12 or later.")
+    else if (fact[m, "system"] == "ubuntu-22.04" && !is_member(m))
+        note(name(m) " runs Ubuntu 22.04, whose own HAProxy and meson are too old, so the installation will fail unless you have newer ones. See docs/install.md.")
     else if (parts[1] != "debian" && !is_member(m))
         note(name(m) " runs " fact[m, "system"] ". Faering is tested only on Debian 12 and 13.")
 }
