@@ -58,7 +58,10 @@ fuzzers = []
 
 subdir('data')
 subdir('src')
-subdir('tests')
+# The packages are built from a tree that may lack this folder.
+if not get_option('tests').disabled()
+  subdir('tests')
+endif
 
 if get_option('manual')
   daemons = [faering_boot, faering_containers, faering_fleet, faering_init, faering_join, faering_machines, faering_store, faering_update]
