@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "cluster/system-internal.h"
 #include "os/file.h"
+#include "os/run-program.h"
 
 #define LOCK_FILE SYSTEM_RUN_FOLDER "/cluster.lock"
 
@@ -34,6 +35,13 @@ System *system_free(System *system) {
 }
 
 int system_check_root(Error *error) {
+        static const char *const places[] = {"../sbin/faering-store", "../store/faering-store", "faering-store"};
+        _cleanup_free_ char *store = file_beside_program(places, ARRAY_SIZE(places));
+
+        /* This comes first, since root would not help. */
+        if (!store && !run_program_is_there("faering-store"))
+                return error_set(error, -ENOENT,
+                                 "this needs the daemons: install the package faering, which replaces faering-cli");
         if (geteuid() != 0)
                 return error_set(error, -EPERM, "only root can do this");
         if (!getgrnam(SYSTEM_STORE_GROUP))

@@ -26,7 +26,7 @@ System *system_new(const SystemConfig *config);
 System *system_free(System *system); /* NULL is allowed; returns NULL */
 CLEANUP_DEFINE(System, system_free)
 
-/* -EPERM with `error`: the caller is not root. -ENOENT: the store's user is missing. */
+/* -EPERM with `error`: the caller is not root. -ENOENT: the daemons or the store's user are missing. */
 int system_check_root(Error *error);
 
 /* Makes this process the only one that changes the machine, until system_unlock() or its end. Without `wait`, -EBUSY if another

@@ -18,8 +18,8 @@ static int find_machines(char **ret, Error *error) {
 
         *ret = file_beside_program(places, ARRAY_SIZE(places));
         if (!*ret)
-                return error_set(error, -ENOENT, "cannot find faering-machines next to this program or in ../sbin. Is "
-                                                 "the package installed completely?");
+                return error_set(error, -ENOENT, "cannot find faering-machines next to this program or in ../sbin: "
+                                                 "install the package faering, which replaces faering-cli");
         return 0;
 }
 
