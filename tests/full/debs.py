@@ -1,4 +1,4 @@
-"""The Debian packages of a commit, built by that commit's own tools/package without the unit tests, for this machine's release of Debian.
+"""The Debian packages of a commit, built by that commit's own tools/package, for this machine's release of Debian.
 
 They are kept below $FAERING_KEPT, until the commit differs in more than its tests. What is not committed is not in them.
 $DEB_BUILD_OPTIONS is passed on.
@@ -19,6 +19,7 @@ NAMES = ["faering", "faering-docker", "faering-etcdctl"]
 
 def packages_of(commit: str, foreign: str = "") -> Path:
     """The folder that tools/package has filled: an apt repository. `foreign`: an architecture that it has besides this machine's."""
+    # Without nocheck, the tools/package of the last release runs the unit tests.
     options = " ".join(sorted({"nocheck", *os.environ.get("DEB_BUILD_OPTIONS", "").split()}))
     files = [line for line in run("git", "ls-tree", commit, cwd=ROOT).splitlines() if not line.endswith("\ttests")]
 

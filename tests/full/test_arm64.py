@@ -23,7 +23,7 @@ def both_architectures() -> Path:
 @pytest.fixture(name="guest", scope="module")
 def one_machine_cluster(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockGuest]:
     with booted(Arm64Guest, tmp_path_factory.mktemp("guest"), arm64_root(repository), repository) as guest:
-        guest.sh("tar -x -C /srv", subprocess.check_output(["tar", "-c", "--exclude=*-dbgsym_*", "-C", repository, "."]))
+        guest.sh("tar -x -C /srv", subprocess.check_output(["tar", "-c", "-C", repository, "."]))
         guest.sh(f"{USE_REPOSITORY}; DEBIAN_FRONTEND=noninteractive apt-get --yes install {' '.join(NAMES)}")
         guest.sh("faering cluster init")
         guest.sh("tar -c -C /usr bin/busybox | docker import - bb")
