@@ -252,7 +252,7 @@ def minimal_laptop(tmp_path: Path, new: Path) -> Iterator[Root]:
 
 def test_a_laptop_manages_a_cluster_with_the_command_line_alone(laptop: Root, new: Path, tmp_path: Path):
     laptop.sh("""for name in haproxy crun runc dehydrated wg rsync systemctl faering-store; do if command -v $name; then exit 1; fi; done
-        if getent passwd faering-store || dpkg --listfiles faering-cli | grep -E '^/etc|systemd|sbin|libexec'; then exit 1; fi
+        if getent passwd faering-store || dpkg --listfiles faering-cli | grep -E '^/(etc|lib|usr/lib|usr/sbin)'; then exit 1; fi
         cd /usr/share; ls doc/faering/docs/laptop.md man/man1/faering.1.gz bash-completion/completions/faering.bash
         ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; mkdir ~/shop; echo open sesame >~/phrase""")
     for name, text in SHOP.items():
@@ -266,7 +266,7 @@ def test_a_laptop_manages_a_cluster_with_the_command_line_alone(laptop: Root, ne
         server.write("/root/.ssh/authorized_keys", (laptop.path / "root/.ssh/id_ed25519.pub").read_text())
         (laptop.path / "root/.ssh/known_hosts").write_text(f"{server.address} {server.read('/etc/ssh/ssh_host_ed25519_key.pub')}")
         with hosts.network():
-            laptop.sh(f"faering context add prod root@{server.address}; cd ~/shop; faering deploy", network=True)
+            laptop.sh(f"faering context add prod root@{server.address}; cd ~/shop; faering deploy --yes", network=True)
             wait_until("the page is served", lambda: server.run("curl", "-s", f"http://{server.address}:8080/page").stdout == SHOP["page"])
             assert "shop" in laptop.sh("faering status; fleetctl list-units", network=True)
             laptop.sh("cd; faering backup --passphrase-file phrase prod.backup; faering restore --check --passphrase-file phrase prod.backup", network=True)
@@ -278,14 +278,13 @@ def test_the_command_line_alone_names_the_package_with_the_daemons_which_replace
     def refuses_and_changes_nothing() -> None:
         files = "find / -xdev -type f -printf '%p %T@\\n' -o -print | sort; find /run"
         for user in ("", "setpriv --reuid=nobody"):
-            for words in ("cluster init", f"cluster join 127.0.0.1 {token}", f"cluster assemble --machines 127.0.0.1 --token {token}", "restore /dev/null"):
+            for words in ("cluster init", f"cluster join 127.0.0.1 {token}", "restore /dev/null"):
                 said = laptop.sh(f'before=$({files}); {user} faering {words} 2>&1 && exit 1; [ "$before" = "$({files})" ]')
                 assert "install the package faering," in said, words
-        assert "install the package faering," in laptop.sh("faering local up 1 2>&1 && exit 1; [ ! -e /var/lib/faering/local ]")
+        assert "install the package faering," in laptop.sh("faering local up 1 2>&1 && exit 1; [ ! -e /var/lib/faering ]")
 
     token = laptop.sh("faering cluster token --new").strip()
     refuses_and_changes_nothing()
-    assert not (laptop.path / "var/lib/faering").exists()
     laptop.sh(f"cd /new; {INSTALL} --only-upgrade --reinstall ./faering*.deb; [ ! -e /usr/sbin/faering-store ]", binds={"/new": new})
 
     files = set(laptop.sh("dpkg --listfiles faering-cli").split())

@@ -89,10 +89,10 @@ static int wait_until_ready(int socket) {
         return -EREMOTEIO;
 }
 
-static int start(const char *directory, const char *programs, const char *log_path, int *ret_starter, Error *error) {
+static int start(const char *path, const char *directory, const char *programs, const char *log_path, int *ret_starter,
+                 Error *error) {
         _cleanup_close_ int log = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
         _cleanup_close_ int ours = -1, theirs = -1;
-        _cleanup_free_ char *path = NULL;
         const char *argv[8] = {"faering-machines", "--dir", directory,
                                "--starter-fd",     "3",     programs ? "--programs" : NULL,
                                programs,           NULL};
@@ -100,9 +100,6 @@ static int start(const char *directory, const char *programs, const char *log_pa
 
         if (log < 0)
                 return error_set_errno(error, -errno, "cannot write %s", log_path);
-        r = find_machines(&path, error);
-        if (r < 0)
-                return r;
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
                 return error_set_errno(error, -errno, "cannot make a socket");
         ours = pair[0];
@@ -128,15 +125,15 @@ static bool is_served(const char *directory) {
 }
 
 int machine_daemon_start(const char *directory, const char *programs, int *ret_starter, Error *error) {
-        _cleanup_free_ char *log_path = str_printf("%s/machines.log", directory);
+        _cleanup_free_ char *log_path = str_printf("%s/machines.log", directory), *path = NULL;
         int r;
 
         if (!log_path)
                 return error_set_errno(error, -ENOMEM, "cannot start faering-machines");
-        r = file_make_folder(directory, 0700, error);
+        r = find_machines(&path, error) ?: file_make_folder(directory, 0700, error);
         if (r < 0)
                 return r;
-        r = start(directory, programs, log_path, ret_starter, error);
+        r = start(path, directory, programs, log_path, ret_starter, error);
         if (r < 0 && !is_served(directory)) {
                 (void)unlink(log_path);
                 (void)rmdir(directory); /* if it is empty */
