@@ -236,8 +236,9 @@ show_plan() {
     lines_of say
     [ -z "$DRY_RUN" ] || exit 0
     [ -z "$YES" ] && grep -q '^changes ' "$WORK/plan" || return 0
+    [ -t 0 ] || fail "there is no terminal to ask on, so nothing was changed. --yes goes on without asking"
     printf '\nGo on? [y/N] '
-    read -r reply || { echo && fail "nobody has answered, so nothing was changed. --yes goes on without asking"; }
+    read -r reply || echo
     case $reply in
         [yY]*) ;;
         *) fail "nothing was changed" ;;
