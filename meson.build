@@ -86,7 +86,7 @@ if get_option('manual')
   endforeach
   emulator = meson.is_cross_build() ? ['--', find_program('exe_wrapper')] : []
   custom_target('manual', command: [find_program('tools/manual.py'), '@OUTDIR@', faering, daemons, emulator], output: manual_files,
-                install: true, install_dir: manual_folders)
+                depends: setup_files, install: true, install_dir: manual_folders)
 endif
 
 if with_tests
