@@ -28,7 +28,13 @@ $2 == "interface" { interfaces[m] = listed(interfaces[m], $4 " on " $3); sub("/.
 $2 == "listens" { listener[m, $3] = $4 == "" ? "another program" : $4 }
 $2 == "closed" && !((m, $3) in closed) { unreachable[m] = unreachable[m] " " $3 }
 $2 == "closed" { closed[m, $3] = closed[m, $3] " " $4 }
-$2 == "listed" { roster[m, ++roster_size[m]] = value; roster_address[m, tolower($3)] = $4; has[m, "majority"] += $5 == "leader" }
+$2 == "listed" {
+    roster[m, ++roster_size[m]] = value
+    roster_address[m, tolower($3)] = $4
+    is_silent[m, $3] = $6 != "answers"
+    is_listed_as_worker[$3] += $5 == "worker"
+    has[m, "majority"] += $5 == "leader"
+}
 $2 == "problem" { trouble[m, ++trouble_count[m]] = substr(value, length($3) + 2); trouble_kind[m, trouble_count[m]] = $3 }
 
 function listed(list, item) { return list == "" ? item : list ", " item }
@@ -38,9 +44,10 @@ function ask(step, m, arguments) { print "ask " step " " m " " arguments; questi
 function name(m) { return fact[m, "name"] }
 function login(m) { return fact[m, "login"] }
 function kind(m) { return fact[m, "system"] " " fact[m, "architecture"] }
-function is_worker(m) { return has[m, "certificate"] && !has[m, "authority"] }
+function is_worker(m) { return has[m, "certificate"] && (!has[m, "authority"] || is_listed_as_worker[name(m)]) }
 function is_member(m) { return has[m, "certificate"] && fact[m, "unfinished"] == "" }
 function is_small(m) { return has[m, "certificate"] ? has[m, "vote-only"] : fact[m, "wish"] == "vote-only" }
+function is_same_machine(a, b) { return fact[a, "boot"] == fact[b, "boot"] && fact[a, "id"] == fact[b, "id"] }
 function is_address(text) { return text ~ /^[0-9a-fA-F.:]+$/ }
 
 # ---- each machine by itself ----
@@ -104,7 +111,7 @@ function check_ports(m,    ports, i, taken) {
 # ---- the machines together ----
 
 function check_pair(a, b) {
-    if (fact[a, "boot"] == fact[b, "boot"])
+    if (is_same_machine(a, b))
         return problem(login(a) " and " login(b) " are the same machine. Name it once.")
     if (fact[a, "id"] == fact[b, "id"])
         problem(login(a) " and " login(b) " have the same /etc/machine-id, so one is a copy. On the new one, run: rm -f /var/lib/dbus/machine-id; systemd-id128 new >/etc/machine-id; reboot")
@@ -150,10 +157,12 @@ function find_cluster(    m, sign) {
     voter = founder
 }
 
-function check_roster(m,    known) {
+# A machine may have been removed, or belong to the cluster that another was restored from.
+function check_roster(m,    other, known) {
+    for (other = 1; other <= count; other++)
+        if (is_member(m) && has[other, "majority"] && roster_address[other, tolower(name(m))] != roster_address[m, tolower(name(m))])
+            return problem("The cluster of " name(other) " does not list " login(m) " as it lists itself. \"faering cluster status\" on both says more.")
     known = roster_address[voter, tolower(name(m))]
-    if (is_member(m) && has[voter, "majority"] && known != roster_address[m, tolower(name(m))])
-        problem("The cluster of " name(voter) " does not list " login(m) " as it lists itself. \"faering cluster status\" there says why.")
     if (!has[m, "certificate"] && fact[m, "unfinished"] == "" && known != "")
         problem("The cluster has another machine called " name(m) ", at " known ". If " login(m) " replaces it, first run \"faering machine remove " name(m) "\" on " name(voter) ". Otherwise rename it.")
 }

@@ -195,6 +195,7 @@ step_knock() {
 # Unpacks standard input into a new folder $incoming below $1. What a login script has printed before the archive is skipped.
 unpack() {
     mkdir -p "$1"
+    find "$1" -maxdepth 1 -name 'faering-incoming.*' -user root -mtime +0 -exec rm -rf {} + # a power cut has left them
     incoming=$(mktemp -d "$1/faering-incoming.XXXXXX")
     trap 'rm -rf "$incoming"' EXIT
     chmod 755 "$incoming"

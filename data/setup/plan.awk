@@ -147,7 +147,9 @@ function decide_round(    m, is_ending) {
         has_turn[m] = reboots[m] || upgrades[m] || has[m, "turn"]
         turns += has_turn[m]
         upgrade_count += upgrades[m]
-        if (reboots[m] && fact[m, "boot"] == fact[0, "boot"])
+        repairs[m] = upgrades[m] && (has[m, "broken-package"] || is_silent[voter, name(m)])
+        repair_count += repairs[m]
+        if (reboots[m] && is_same_machine(0, m))
             problem("Setup runs on " name(m) ", and would end with its reboot. Run it on another computer, or do not name that machine.")
         if (fact[0, "reboot"] != "" && !reboots[m])
             note(name(m) " is not rebooted, because " (is_member(m) ? "the earlier run has done that." : "it is new."))
@@ -160,7 +162,7 @@ function check_health(    m, i, joins) {
     for (m = 1; m <= count; m++)
         joins += !is_member(m)
     for (i = 1; i <= trouble_count[voter] && !founder; i++)
-        if (!is_resumed && ((trouble_kind[voter, i] == "no-majority" && turns + joins) || (trouble_kind[voter, i] == "no-margin" && turns)))
+        if (!is_resumed && ((trouble_kind[voter, i] == "no-majority" && turns + joins) || (trouble_kind[voter, i] == "no-margin" && turns && !repair_count)))
             problem(trouble[voter, i] " \"faering status\" on " name(voter) " says what to do.")
         else if (turns && trouble_kind[voter, i] != "mixed-versions")
             note("The cluster has this problem already: " trouble[voter, i])
@@ -171,12 +173,15 @@ function plan_uncordon(m) {
         step("uncordon " (is_worker(m) ? voter : m) " " name(m) " " state(m))
 }
 
+function plan_upgrade(m) {
+    announce("Upgrading " name(m) ".")
+    step("install " m)
+}
+
 function plan_turn(m) {
-    if (upgrades[m] || reboots[m])
-        step("check " m)
-    if (upgrades[m]) {
-        announce("Upgrading " name(m) ".")
-        step("install " m)
+    step("check " m)
+    if (upgrades[m] && !repairs[m]) {
+        plan_upgrade(m)
         step("settle " m)
     }
     if (reboots[m]) {
@@ -191,26 +196,35 @@ function plan_turn(m) {
     announce(name(m) " and its services are back.")
 }
 
-# A resumed round first sees the machines back that it has finished, or was busy with.
+# A store that is down cannot be saved. The run that began the round has done that.
+function plan_backup() {
+    if (!upgrade_count || (is_resumed && is_silent[voter, name(voter)]))
+        return
+    note(name(voter) " first saves a backup in /var/backups/faering. The machines are then upgraded one after the other, and their services keep running.")
+    announce("Saving a backup on " name(voter) ".")
+    step("backup " voter)
+}
+
+# A machine whose installation or store is broken comes first and waits for nothing, since the others wait for it.
+# Then those that an earlier run has finished, or was busy with, must be back.
 function plan_round(    m) {
+    for (m = 1; m <= count; m++)
+        if (has_turn[m])
+            step("begin " m (fact[0, "accept"] == "" ? " keep" : " replace") (reboots[m] ? " reboot " : " stay ") state(m))
+    plan_backup()
+    for (m = 1; m <= count; m++)
+        if (repairs[m])
+            plan_upgrade(m)
     for (m = 1; m <= count; m++)
         if (fact[m, "boot-before"] != "")
             plan_uncordon(m)
     for (m = 1; m <= count; m++)
-        if (has_turn[m])
-            step("begin " m (fact[0, "accept"] == "" ? " keep" : " replace") (reboots[m] ? " reboot " : " stay ") state(m))
-    for (m = 1; m <= count; m++)
-        if (has_turn[m] && !upgrades[m] && !reboots[m]) {
+        if (repairs[m] || (has_turn[m] && !upgrades[m] && !reboots[m])) {
             announce("Looking whether " name(m) " and its services are back.")
             step("settle " m)
         }
-    if (upgrade_count) {
-        note(name(voter) " first saves a backup in /var/backups/faering. The machines are then upgraded one after the other, and their services keep running.")
-        announce("Saving a backup on " name(voter) ".")
-        step("backup " voter)
-    }
     for (m = 1; m <= count; m++)
-        if (upgrades[m] || reboots[m])
+        if ((upgrades[m] && !repairs[m]) || reboots[m])
             plan_turn(m)
     for (m = 1; m <= count; m++)
         if (has_turn[m])
@@ -349,7 +363,7 @@ END {
     note_cluster()
     for (m = 1; m <= count; m++) {
         names = names " " name(m)
-        if (fact[m, "boot"] == fact[0, "boot"])
+        if (is_same_machine(0, m))
             print "here " m
     }
     step("show " voter names)

@@ -85,6 +85,8 @@ def test_a_further_machine_gets_the_packages_that_a_member_keeps() -> None:
 def test_a_worker_gives_its_packages_to_nobody() -> None:
     worker = member(2, "kept 0.4.0 11 abcdef12", "memory 64000", is_worker=True)
     assert Plan(member(1, "architecture arm64"), worker, fresh(4)).only("build", "copy") == ["build 3"]
+    voter = member(1, "architecture arm64", "listed m2 10.0.0.2 worker answers")
+    assert Plan([*worker, "has authority"], voter, fresh(4)).only("build", "copy", "join") == ["build 3", "join 3 2 --address 10.0.0.4"]
 
 
 def test_a_whole_cluster_needs_nothing() -> None:
@@ -116,7 +118,7 @@ def test_an_interrupted_creation_goes_on_where_it_began() -> None:
     (fresh(2, "system debian-11"), "Debian 12 or later"), (fresh(2, "architecture armhf"), "64-bit"), (without(fresh(2), "has ip"), "iproute2"),
     (fresh(2, "system ../x"), "which system"), (fresh(2, "name M1"), "both called"), (fresh(2, "name localhost"), "hostnamectl"),
     (fresh(2, "name a_b"), "hostnamectl"), (fresh(2, "name " + "x" * 58), "up to 57"), (fresh(2, "id 1a"), "same /etc/machine-id"),
-    (fresh(2, "boot b1"), "same machine"), (fresh(2, "clock 1400 1000"), "m2 is 400 seconds ahead"), (fresh(2, "disk 100"), "100 MB free"),
+    (fresh(2, "boot b1", "id 1a"), "same machine"), (fresh(2, "clock 1400 1000"), "m2 is 400 seconds ahead"), (fresh(2, "disk 100"), "100 MB free"),
     (fresh(2, "listens tcp/2379 etcd"), "etcd has the port 2379"), (without(fresh(2), "candidate"), "--network"),
     ([*without(fresh(2), "candidate"), "candidate 10.0.0.1"], "both have the address"), ([*without(fresh(2), "candidate"), "candidate fd00::2"], "version of IP"),
     ([*without(fresh(2), "candidate"), "candidate $(id)"], "--network"), (fresh(2, "asked knock", "closed 10.0.0.1 2380", "closed 10.0.0.1 2378"), "ports: 2378, 2380."),
@@ -131,7 +133,7 @@ def test_refusals_beside_a_cluster() -> None:
     assert "does not list root@m4" in Plan(member(1), member(4, size=4)).problems
     assert "for new ones" in Plan(member(1), member(2, "wish vote-only")).problems
     assert "readdress" in Plan(without(member(1), "candidate"), here=[*CLONE, "network wg0"]).problems
-    assert "would end with its reboot" in Plan(member(1), here=[*CLONE, "reboot yes", "boot b1"]).problems
+    assert "would end with its reboot" in Plan(member(1), here=[*CLONE, "reboot yes", "boot b1", "id 1a"]).problems
     assert "one away" in Plan(member(1, "problem no-margin one away"), here=[*CLONE, "reboot yes"]).problems
     assert Plan(member(1, "problem no-margin one away"), fresh(4)).only("join")
     assert "none" in Plan(member(1, "problem no-majority none"), fresh(4)).problems
@@ -159,6 +161,15 @@ def test_an_upgrade_comes_after_a_backup_and_before_new_machines() -> None:
         "check 3", "install 3", "settle 3", "drain 2 m2", "reboot 3", "uncordon 2 m2 cordoned", "settle 3",
         "end 2", "end 3", "install 1", "join 1 2 --address 10.0.0.4", "show 2 m4 m1 m2"]
     assert "not named, and stay as they are: m3." in plan.said
+
+
+def test_a_broken_machine_gets_its_packages_first() -> None:
+    down = ["listed m2 10.0.0.2 voter does", "problem no-margin one away"]
+    assert Plan(member(1, *down, packages=OLD), member(2, packages=OLD)).only("backup", "check", "install", "settle") == [
+        "backup 1", "install 2", "settle 2", "check 1", "install 1", "settle 1"]
+    assert Plan(member(1, "has turn"), member(2, "has turn", "has broken-package")).only("install", "settle") == ["install 2", "settle 1", "settle 2"]
+    alone = [*without(member(1, "has turn", packages=OLD), "listed"), "listed m1 10.0.0.1 member does", "problem no-majority none"]
+    assert Plan(alone).only("backup", "check", "install") == ["install 1"]
 
 
 def test_an_interrupted_round_reboots_no_machine_twice() -> None:
