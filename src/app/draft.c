@@ -161,6 +161,9 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_published(service, body, error);
         if (r < 0)
                 return r;
+        r = app_warn_of_database_ports(service);
+        if (r < 0)
+                return r;
         r = app_draft_unit(service, body, error);
         if (r < 0)
                 return r;

@@ -83,6 +83,9 @@ int app_read_copy_keys(const ComposeProject *project, const json_t *own, CopySet
 int app_keep_copy_keys(Service *service, const CopySettings *settings);
 int app_read_before_copy(Drafting *service, const json_t *own, Error *error);
 
+/* database-ports.c: warns of each entry of "ports" that opens a database to the whole network. -ENOMEM. */
+int app_warn_of_database_ports(Drafting *service);
+
 /* misplaced.c: warns of each x-faering that has no effect. -ENOMEM. */
 int app_find_misplaced(ComposeProject *project);
 

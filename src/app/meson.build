@@ -4,6 +4,7 @@ app_sources = files(
   'build.c',
   'choice.c',
   'copying.c',
+  'database-ports.c',
   'diff.c',
   'draft.c',
   'global.c',

@@ -39,6 +39,37 @@ static void expect(const char *keys, const char *rest, const char *wanted, const
                 fail_msg("%s should give %s, and not %s:\n%s", keys, wanted, unwanted ?: "-", buffer_string(&all));
 }
 
+static void test_a_database_port_for_the_whole_network_is_reported(void **state) {
+        static const char *const open[][2] = {
+                {"ports: ['5432:5432']", "compose.yaml:2:27: web opens port 5432 (PostgreSQL) to the whole network"},
+                {"ports: ['13306:3306']", "write \"127.0.0.1:13306:3306\""},
+                {"ports: [6379]", "write \"127.0.0.1::6379\""},
+                {"ports: ['0.0.0.0:27017:27017']", "MongoDB"},
+                {"ports: ['[::]:27017:27017']", "MongoDB"},
+                {"ports: ['9199-9201:9199-9201']", "write \"127.0.0.1:9200:9200\""},
+                {"ports: ['7000-7009:5432']", "write \"127.0.0.1:7000-7009:5432\""},
+                {"ports: ['11211:11211/udp']", "write \"127.0.0.1:11211:11211/udp\""},
+                {"ports: [{target: 5432, published: 80}]", "write \"127.0.0.1:80:5432\""},
+                {"ports: [{target: '1433', host_ip: '::'}]", "SQL Server"},
+        };
+        static const char *const quiet[] = {
+                "ports: ['127.0.0.1:5432:5432', '[::1]:5432:5432', '127.0.0.1::6379']",
+                "ports: ['10.0.0.10:5432:5432', '[fd00::]:3306:3306']",
+                "ports: ['5432:80', '8080:8080', '8123:8123']",
+                "expose: [5432]",
+                "ports: ['5432:5432'], network_mode: host",
+                "ports: ['5432:5432'], x-faering: {publish: ['5432=:5432']}",
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(open); i++)
+                expect(open[i][0], "", open[i][1], NULL);
+        for (size_t i = 0; i < ARRAY_SIZE(quiet); i++)
+                expect(quiet[i], "", "[X-Fleet]", "whole network");
+        expect("tty: true", "  db: {image: clickhouse/clickhouse-server, ports: ['8123:8123']}\n", "db opens port 8123",
+               NULL);
+}
+
 static void test_each_mount_comes_from_its_place(void **state) {
         static const char *const cases[][3] = {
                 {"volumes: [./a.conf:/etc/a:ro]", "/@bundle/files/%2Fetc%2Fa:/etc/a:ro", "project.folder"},
@@ -579,6 +610,7 @@ static void test_a_diff_names_files_and_shows_no_content(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_database_port_for_the_whole_network_is_reported),
                 cmocka_unit_test(test_each_mount_comes_from_its_place),
                 cmocka_unit_test(test_keys_become_settings_of_the_unit),
                 cmocka_unit_test(test_a_service_has_all_its_names_in_the_cluster_network),

@@ -240,3 +240,13 @@ def test_a_deploy_waits_until_the_machine_with_the_image_has_announced_it(pair: 
             said = deploy.communicate()[0]
         assert deploy.returncode == 0, said
         assert "faering.invalid/app" in pair.sh("m2", "docker images --filter 'reference=faering.invalid/app:early.*'")
+
+
+def test_a_database_port_for_everybody_is_only_a_warning(pair: Machines) -> None:
+    with Application(pair, "open", {"db": service(ports=["5432:5432"])}) as app:
+        warning = r"warning: compose.yaml:\d+:\d+: db opens port 5432 \(PostgreSQL\) to the whole network"
+        assert len(re.findall(warning, app.deploy("--dry-run"))) == len(re.findall(warning, app.deploy())) == 1
+        starts = app.starts()
+        assert re.search(warning, app.deploy()) and app.starts() == starts
+        app.services["db"]["ports"] = ["127.0.0.1:5432:5432"]
+        assert "warning" not in app.deploy("--dry-run")
