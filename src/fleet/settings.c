@@ -11,6 +11,7 @@
 #include "base/encode.h"
 #include "base/random.h"
 #include "base/version.h"
+#include "base/vote-only.h"
 #include "fleet/unit/resources.h"
 #include "net/address.h"
 #include "net/own-address.h"
@@ -99,6 +100,8 @@ static const Option *fleet_options(FleetSettings *s) {
                  "10)", &s->clock_drift, NULL},
                 {"disable_engine", 0, OPTION_SWITCH, NULL, "FLEET_DISABLE_ENGINE", "do not take part in scheduling "
                                                                                    "units", &s->disable_engine, NULL},
+                {"vote_only", 0, OPTION_SWITCH, NULL, VOTE_ONLY_VARIABLE,
+                 "give this machine no units, no copies of volumes and no images", &s->machine.only_votes, NULL},
                 {"verbosity", 0, OPTION_U64, "N", "FLEET_VERBOSITY", "log more if above 0", &s->verbosity, NULL},
                 {"machine-id", 0, OPTION_STRING, "ID", "FLEET_MACHINE_ID", "ID of this machine (default: the one in "
                                                                            "/etc/machine-id)", &s->machine_id, NULL},
@@ -355,6 +358,16 @@ static int settle_capacity(FleetSettings *s, Error *error) {
         return 0;
 }
 
+static int keep_vote_only_mark(const FleetSettings *s, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" VOTE_ONLY_MARK, s->state_dir);
+
+        if (!path)
+                return -ENOMEM;
+        if (!s->machine.only_votes)
+                return file_remove_tree(path, error);
+        return access(path, F_OK) == 0 ? 0 : file_replace(path, 0644, slice_from(""), true, error);
+}
+
 static int settle_machine(FleetSettings *s, Error *error) {
         MachineRecord *machine = &s->machine;
         char name[HOST_NAME_MAX + 1] = "";
@@ -381,7 +394,7 @@ static int settle_machine(FleetSettings *s, Error *error) {
                 r = file_make_folder(s->state_dir, 0755, error);
         if (r >= 0)
                 r = read_instance(s->state_dir, &machine->instance, error);
-        return r;
+        return r < 0 ? r : keep_vote_only_mark(s, error);
 }
 
 static int check_https(const FleetSettings *s, const char *option, const char *text, Error *error) {

@@ -61,7 +61,7 @@ int drain_list_targets(FleetGroup *group, json_t *targets) {
                 json_int_t room;
 
                 if (!str_equals(json_text(machine, "state"), "active") || json_flag(machine, "rebooting") ||
-                    is_worker(&roster, json_text(machine, "id")))
+                    json_flag(machine, "voteOnly") || is_worker(&roster, json_text(machine, "id")))
                         continue;
                 room = ask_free_space(group, json_text(machine, "id"));
                 while (at > 0 && json_int(json_array_get(targets, at - 1), "free") < room)

@@ -125,7 +125,9 @@ static void say_state(DryRun *run, const json_t *machine, const char *state) {
 
         if (str_equals(before, state) && !reboots)
                 return;
-        if (str_equals(state, "active"))
+        if (str_equals(state, "active") && json_flag(machine, "voteOnly"))
+                dry_run_say(run, "%s would be uncordoned, and still only vote", id);
+        else if (str_equals(state, "active"))
                 dry_run_say(run, "%s would accept new units again", id);
         else if (str_equals(state, "draining"))
                 dry_run_say(run, "%s would be drained, and get no new units", id);

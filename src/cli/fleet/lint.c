@@ -83,7 +83,7 @@ static const LintCluster *cluster_get(Cluster *cluster) {
                 cluster->items = calloc(json_array_size(machines) + 1, sizeof(*cluster->items));
                 cluster->view.machines = cluster->items;
                 json_array_foreach (machines, i, machine)
-                        if (cluster->items && !cluster_add(cluster, machine))
+                        if (cluster->items && !json_flag(machine, "voteOnly") && !cluster_add(cluster, machine))
                                 return NULL;
         }
         return cluster->view.length > 0 ? &cluster->view : NULL;

@@ -70,6 +70,13 @@ static int set_state(FleetGroup *group, const char *id, const char *state) {
         return put_machine(group, id, body);
 }
 
+static bool only_votes(FleetGroup *group, const char *id) {
+        _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        return target && fleet_request(group, "GET", target, NULL, &answer) == 0 && json_flag(answer.json, "voteOnly");
+}
+
 static const char machine_hint[] = "MACHINE is a name, an address or the start of an ID.";
 
 static int mark_machines(FleetGroup *group, const char *state, const char *done, VerbCall *call) {
@@ -87,7 +94,8 @@ static int mark_machines(FleetGroup *group, const char *state, const char *done,
         for (size_t i = 0; code == 0 && i < ids.length; i++) {
                 code = set_state(group, ids.items[i], state);
                 if (code == 0)
-                        printf("Machine %s %s\n", fleet_machine_label(ids.items[i]).text, done);
+                        printf("Machine %s %s\n", fleet_machine_label(ids.items[i]).text,
+                               str_equals(state, "active") && only_votes(group, ids.items[i]) ? "is uncordoned, and still only votes" : done);
         }
         return code;
 }

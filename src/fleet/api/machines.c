@@ -24,6 +24,8 @@ static void write_machine(JsonWriter *json, const RegistryMachine *machine) {
                 metadata_pairs_free(metadata, count);
         }
         json_field_string(json, "primaryIP", machine->record.address);
+        if (machine->record.only_votes)
+                json_field_bool(json, "voteOnly", true);
         json_end_object(json);
 }
 

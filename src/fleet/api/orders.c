@@ -62,6 +62,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json, const Picture *
         json_field_bool(json, "rebooting", known && known->rebooting);
         if (machine->disk_full)
                 json_field_string(json, "diskFull", machine->disk_full);
+        if (machine->only_votes)
+                json_field_bool(json, "voteOnly", true);
         if (machine->has_secrets)
                 json_field_bool(json, "secrets", true);
         json_field_u64(json, "units", picture_machine_load(machine));

@@ -29,6 +29,8 @@ static int write_machine(JsonWriter *json, const Registry *registry, const Regis
         json_field_string(json, "state", cordon_to_string(machine->cordon));
         json_field_bool(json, "rebooting", machine->rebooting);
         json_field_u64(json, "units", machine->present ? machine->states.length : 0);
+        if (machine->record.only_votes)
+                json_field_bool(json, "voteOnly", true);
         if (disk_full)
                 json_field_string(json, "diskFull", disk_full);
         json_field_object(json, "metadata");

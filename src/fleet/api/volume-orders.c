@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "fleet/api/write.h"
+#include "fleet/registry/copies.h"
 #include "fleet/registry/volumes.h"
 
 enum { STATUS_TOO_EARLY = 425 };
@@ -140,6 +141,11 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
         }
         if (order == VOLUME_ORDER_REMOVE && refuse_if_used(api, request, known->name))
                 return;
+        if ((order == VOLUME_ORDER_ADOPT || order == VOLUME_ORDER_FILL) &&
+            registry_check_takes_data(api->registry, json_text(body, "machine"), &error) < 0) {
+                fleet_fail(request, 409, error.text);
+                return;
+        }
         if (registry_volume_case(api->registry, known, &volume) < 0) {
                 fleet_fail(request, 500, "out of memory");
                 return;

@@ -84,6 +84,9 @@ typedef struct TransferOrder {
         uint64_t random;
 } TransferOrder;
 
+/* -EINVAL with `error` for a machine that only votes. Any other ID passes, also "". */
+int registry_check_takes_data(const Registry *registry, const char *id, Error *error);
+
 /*
  * The transfer that the order leads to, which is the caller's. 1: it is one that is under way already. Refusals come with
  * `error`: -ENOENT for what does not exist, -EAGAIN while machines have yet to answer, and -EINVAL.

@@ -64,6 +64,8 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
                 json_field_u64(&json, "Applications", record->applications);
         if (repeats)
                 json_field_bool(&json, "ApplicationsRepeated", true);
+        if (record->only_votes)
+                json_field_bool(&json, "VoteOnly", true);
         if (record->memory > 0)
                 json_field_u64(&json, "Memory", record->memory);
         if (record->cpu > 0)
@@ -266,6 +268,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
         if (r >= 0)
                 r = read_metadata(object, &record);
         record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_ROUTES);
+        record.only_votes = json_is_true(json_object_get(object, "VoteOnly"));
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);

@@ -19,6 +19,7 @@ typedef struct MachineRecord {
         MetadataPair *metadata;
         size_t n_metadata;
         unsigned applications; /* what its release knows: 0, or up to APPLICATIONS_ROUTES */
+        bool only_votes;       /* it takes no units, no copies and no images */
 } MachineRecord;
 
 /* Where a unit is placed, and why there. */

@@ -171,6 +171,15 @@ static int check_turn(const Registry *registry, const RegistryTransfer *planned,
                 transfer_kind_names[earlier->kind], known.volumes[0].name, shell_word(known.volumes[0].name).text);
 }
 
+int registry_check_takes_data(const Registry *registry, const char *id, Error *error) {
+        const RegistryMachine *machine = registry_machine(registry, id);
+
+        if (!machine || !machine->record.only_votes)
+                return 0;
+        return error_set(error, -EINVAL, "%s only votes, and takes no data. Name another machine",
+                         registry_hostname(registry, machine));
+}
+
 int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,
                            Error *error) {
         json_auto_t *volumes = json_object();
@@ -197,6 +206,9 @@ int registry_plan_transfer(const Registry *registry, const Picture *picture, con
         r = order->kind == TRANSFER_COPY || order->kind == TRANSFER_MOVE
                     ? plan_reading(registry, picture, order, &planned.record, error)
                     : plan_with_copy(registry, order, &planned.record, error);
+        if (r < 0)
+                return r;
+        r = registry_check_takes_data(registry, planned.record.to, error);
         if (r < 0)
                 return r;
         map_foreach (registry_transfers(registry), entry) {

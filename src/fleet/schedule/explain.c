@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/shell-word.h"
+#include "base/vote-only.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/paths.h"
 #include "fleet/schedule/schedule.h"
@@ -220,6 +221,9 @@ static int explain_machine(const PictureUnit *unit, MachineVerdict *verdict) {
                 if (r < 0)
                         return r;
         }
+        if (picture_only_votes_for(machine, requirements))
+                return add(verdict, OBSTACLE_VOTES, "", strdup("it only votes"),
+                           strdup("remove " VOTE_ONLY_VARIABLE " from /etc/faering/fleet.env there, and restart faering-fleet"));
         if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id)) {
                 r = add(verdict, OBSTACLE_MACHINE, "",
                         str_printf("MachineID=%s names another machine", requirements->machine_id),
@@ -375,8 +379,9 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
         int r;
 
         r = explain_machine(unit, verdict);
-        if (r >= 0)
-                r = explain_volumes(picture, unit, verdict);
+        if (r < 0 || picture_only_votes_for(verdict->machine, unit->requirements)) /* other remedies would mislead */
+                return r;
+        r = explain_volumes(picture, unit, verdict);
         if (r >= 0)
                 r = explain_paths(picture, unit, verdict);
         if (r >= 0)

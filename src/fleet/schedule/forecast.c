@@ -309,6 +309,7 @@ static int undo_loss(const Picture *settled, Picture *scratch, const PictureMach
             picture_set_capacity(scratch, lost->id, lost->memory, lost->cpu) < 0 ||
             picture_set_traits(scratch, lost->id, lost->knows_volumes, lost->only_reboots) < 0 ||
             picture_set_identity(scratch, lost->id, lost->hostname, lost->knows_keys, lost->has_secrets) < 0 ||
+            picture_set_only_votes(scratch, lost->id, lost->only_votes) < 0 ||
             picture_set_paths(scratch, lost->id, lost->knows_paths ? &lost->paths : NULL) < 0 ||
             picture_set_disk_full(scratch, lost->id, lost->disk_full) < 0 || picture_set_cordon(scratch, lost->id, lost->cordon) < 0)
                 return -ENOMEM;

@@ -207,7 +207,8 @@ int schedule_rebalance(Picture *picture, Moves *ret) {
         if (!machines)
                 return -ENOMEM;
         for (size_t slot = 0; slot < picture->n_slots; slot++)
-                if (picture->slots[slot] && picture->slots[slot]->present && picture->slots[slot]->cordon == CORDON_NONE)
+                if (picture->slots[slot] && picture->slots[slot]->present && picture->slots[slot]->cordon == CORDON_NONE &&
+                    !picture->slots[slot]->only_votes)
                         machines[n++] = picture->slots[slot];
         for (size_t i = 0; i < picture->units.length; i++)
                 picture->units.items[i]->planned &= ~(size_t)MARK_MOVED;

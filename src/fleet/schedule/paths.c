@@ -37,7 +37,7 @@ static bool any_machine_says(const Picture *picture, const char *path, PathConte
         for (size_t slot = 0; slot < picture->n_slots; slot++) {
                 const PictureMachine *machine = picture->slots[slot];
 
-                if (machine && machine->present && machine->knows_paths &&
+                if (machine && machine->present && machine->knows_paths && !machine->only_votes &&
                     path_findings_get(&machine->paths, path).content == content)
                         return true;
         }

@@ -232,6 +232,9 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
                 r = picture_set_disk_full(to, machine->id, machine->disk_full);
         if (r >= 0)
                 r = picture_set_paths(to, machine->id, machine->knows_paths ? &machine->paths : NULL);
+        if (r < 0)
+                return r;
+        r = picture_set_only_votes(to, machine->id, machine->only_votes);
         return r < 0 ? r : picture_set_cordon(to, machine->id, machine->cordon);
 }
 

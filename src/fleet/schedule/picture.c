@@ -61,6 +61,8 @@ bool picture_same_words(const StringList *a, const StringList *b) {
 }
 
 bool picture_admits(const PictureMachine *machine, const UnitRequirements *requirements) {
+        if (picture_only_votes_for(machine, requirements))
+                return false;
         if (requirements->fault || (requirements->files.length > 0 && !machine->has_secrets) ||
             !machine_names_admit(&requirements->machine_names, machine->hostname ?: ""))
                 return false;
@@ -342,6 +344,19 @@ int picture_set_identity(Picture *picture, const char *id, const char *hostname,
         picture_index_drop(picture);
         picture_touch_machine(picture, machine);
         return hostname && !machine->hostname ? -ENOMEM : settle_globals(picture, machine);
+}
+
+int picture_set_only_votes(Picture *picture, const char *id, bool only_votes) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        if (machine->only_votes == only_votes)
+                return 0;
+        machine->only_votes = only_votes;
+        picture_index_drop(picture);
+        picture_touch_machine(picture, machine);
+        return settle_globals(picture, machine);
 }
 
 int picture_remove_machine(Picture *picture, const char *id) {

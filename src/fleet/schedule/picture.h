@@ -67,6 +67,7 @@ struct PictureMachine {
         MetadataPair *metadata;
         size_t n_metadata;
         PictureCordon cordon;
+        bool only_votes;    /* it admits no units, apart from the cluster's own that serve voters */
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
@@ -211,6 +212,10 @@ static inline size_t picture_machine_load(const PictureMachine *machine) {
         return machine->occupants.length;
 }
 
+static inline bool picture_only_votes_for(const PictureMachine *machine, const UnitRequirements *requirements) {
+        return machine->only_votes && !requirements->serves_voters;
+}
+
 /* NULL when absent. */
 PictureMachine *picture_machine(const Picture *picture, const char *id);
 PictureUnit *picture_unit(const Picture *picture, const char *name);
@@ -223,7 +228,7 @@ bool picture_occupies(const PictureUnit *unit, const PictureMachine *machine);
 
 /* A unit on the machine whose Port= collides with this unit's, and that was revised no later than `until`. NULL: none. */
 const PictureUnit *picture_port_holder(const PictureUnit *unit, const PictureMachine *machine, uint64_t until);
-/* Whether the machine suits the unit's MachineID=, MachineMetadata=, MachineName= and Files=. */
+/* Whether the machine suits the unit's MachineID=, MachineMetadata=, MachineName= and Files=, and takes units at all. */
 bool picture_admits(const PictureMachine *machine, const UnitRequirements *requirements);
 
 /*
@@ -238,6 +243,7 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
 /* What the machine has for units (0: not told), and what people said of it. -ENOENT: no such machine. */
 int picture_set_capacity(Picture *picture, const char *id, uint64_t memory, uint64_t cpu);
 int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon);
+int picture_set_only_votes(Picture *picture, const char *id, bool only_votes);
 
 /* Copies `why`, which is NULL for a machine with room. -ENOENT: no such machine. */
 int picture_set_disk_full(Picture *picture, const char *id, const char *why);

@@ -96,6 +96,8 @@ static bool cpu_is_short(const PictureUnit *unit, const PictureMachine *machine)
 
 /* Why picture_admits() says no. */
 static ObstacleKind why_not_admitted(const UnitRequirements *requirements, const PictureMachine *machine) {
+        if (picture_only_votes_for(machine, requirements))
+                return OBSTACLE_VOTES;
         if (requirements->fault)
                 return OBSTACLE_INVALID;
         if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id))
@@ -490,6 +492,7 @@ static void describe_wishes(const Decision *decision, Buffer *to) {
 const char *obstacle_phrase(ObstacleKind kind) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "is away",
+                [OBSTACLE_VOTES] = "only votes",
                 [OBSTACLE_INVALID] = "cannot run a unit with an invalid key",
                 [OBSTACLE_MACHINE] = "does not match its MachineID",
                 [OBSTACLE_NAME] = "does not match its MachineName",
@@ -572,6 +575,7 @@ int schedule_describe(const Decision *decision, Buffer *to) {
 int schedule_describe_choice(const Decision *decision, Buffer *to, Choice *ret) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "away",
+                [OBSTACLE_VOTES] = "only for voting",
                 [OBSTACLE_INVALID] = "that cannot run a unit with an invalid key",
                 [OBSTACLE_MACHINE] = "excluded by MachineID",
                 [OBSTACLE_NAME] = "excluded by MachineName",

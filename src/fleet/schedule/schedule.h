@@ -10,6 +10,7 @@
 /* What keeps a unit off a machine, in the order in which they are told. */
 typedef enum ObstacleKind {
         OBSTACLE_GONE,     /* the machine is not in the cluster */
+        OBSTACLE_VOTES,    /* it only votes */
         OBSTACLE_INVALID,  /* the unit has a key with an invalid value */
         OBSTACLE_MACHINE,  /* MachineID= names another one */
         OBSTACLE_NAME,     /* MachineName= names others */

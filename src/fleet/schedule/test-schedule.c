@@ -316,6 +316,7 @@ static bool remove_obstacle(Picture *picture, const char *unit_name_, const char
                 return true;
         case OBSTACLE_VOLUME: /* these units have none */
         case OBSTACLE_RELEASE:
+        case OBSTACLE_VOTES:
         case OBSTACLE_INVALID:
         case OBSTACLE_NAME:
         case OBSTACLE_SECRETS:

@@ -12,6 +12,7 @@
  *   home VOLUME ID|-                      the volume's home
  *   choose VOLUME                         a first home for the volume's group, as the engine gives it
  *   traits ID old|reboots|secrets|usual   its release is old; its drain is for a reboot; it may have secrets; none of these
+ *   traits ID votes                       it only votes
  *   ban NAME ID                           it has failed there
  *   arrive NAME                           what is handed over runs at its target
  *   drain                                 moves one unit off machines that are being drained, as the engine does
@@ -188,6 +189,7 @@ static void run_traits(Script *script, const char *id, Slice rest) {
 
         assert_int_equal(picture_set_traits(&script->picture, id, !str_equals(word, "old"), str_equals(word, "reboots")), 0);
         assert_int_equal(picture_set_identity(&script->picture, id, id, !str_equals(word, "old"), str_equals(word, "secrets")), 0);
+        assert_int_equal(picture_set_only_votes(&script->picture, id, str_equals(word, "votes")), 0);
 }
 
 static void run_path(Script *script, const char *id, Slice rest) {

@@ -90,6 +90,7 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
 int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) {
         _cleanup_unit_requirements_ UnitRequirements result = {
                 .global = from->global,
+                .serves_voters = from->serves_voters,
                 .resources = from->resources,
                 .move_after = from->move_after,
                 .failures_within = from->failures_within,
@@ -516,6 +517,12 @@ int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
         return r < 0 || requirements.global ? r : string_list_add_all(volumes, &requirements.volumes);
 }
 
+/* Each voter reports a lost majority, and needs new certificates. The names decide, since 0.3.0 writes these units, too. */
+static bool serves_voters(const char *name) {
+        return slice_find_word(slice_from("faering-notify.service faering-renew.service faering-secure.service"), ' ',
+                               slice_from(name)) >= 0;
+}
+
 int unit_requirements_read(const UnitFile *file, const char *name, UnitRequirements *ret) {
         _cleanup_unit_requirements_ UnitRequirements result = {0};
         _cleanup_string_list_ StringList machines = {0}, conflicts = {0}, metadata = {0}, globals = {0};
@@ -535,6 +542,7 @@ int unit_requirements_read(const UnitFile *file, const char *name, UnitRequireme
         if (machines.length > 0)
                 result.machine_id = take_ptr(machines.items[0]);
         result.global = globals.length > 0 && is_truthy(globals.items[globals.length - 1]);
+        result.serves_voters = result.global && name && serves_voters(name);
         *ret = result;
         result = (UnitRequirements){0};
         return 0;

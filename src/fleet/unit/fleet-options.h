@@ -44,6 +44,7 @@ typedef struct UnitCopying {
 /* The [X-Fleet] section, and what [Service] says of resources. Owns its strings. */
 typedef struct UnitRequirements {
         bool global;
+        bool serves_voters;     /* a global unit of the cluster's own, which also a machine that only votes must run */
         char *machine_id;       /* full or of MACHINE_ID_SHORT characters; NULL: any machine */
         StringList peers;       /* MachineOf=: exact names, all must be on the machine */
         StringList conflicts;   /* globs */

@@ -21,7 +21,7 @@ static bool is_alone(const JobView *view) {
         map_foreach (registry_machines(view->registry), entry) {
                 const RegistryMachine *machine = entry->value;
 
-                if (machine->listed && !str_equals(machine->id, view->machine))
+                if (machine->listed && !machine->record.only_votes && !str_equals(machine->id, view->machine))
                         return false;
         }
         return true;
@@ -29,6 +29,8 @@ static bool is_alone(const JobView *view) {
 
 /* Whether the group's copies belong on the machine, if it runs. */
 static bool suits(const JobView *view, const CopyGroup *group, const RegistryMachine *machine) {
+        if (machine->record.only_votes)
+                return false;
         if (group->to.length > 0)
                 return machine_names_admit(&group->to, registry_hostname(view->registry, machine));
         return str_equals(machine->id, view->machine) ? is_alone(view) : machine->cordon == CORDON_NONE;
@@ -64,13 +66,17 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
 }
 
 /* What the job fails with if it has no holders. */
-static int explain_holders(const CopyGroup *group, const char *chosen, json_t *job) {
+static int explain_holders(const JobView *view, const CopyGroup *group, const char *chosen, json_t *job) {
         const char *why = *chosen ? "the machine that is to get the data is away, or runs an older release"
                           : group->to.length > 0
                                   ? "the machines that CopyTo= names are away, run an older release, or do not exist"
                                   : "all other machines are away, cordoned, or run an older release";
+        const char *more = "";
 
-        return json_object_set_new(job, "whyNoHolder", json_string(why)) < 0 ? -ENOMEM : 0;
+        map_foreach (registry_machines(view->registry), entry)
+                if (((const RegistryMachine *)entry->value)->record.only_votes)
+                        more = "; a machine that only votes takes no copies";
+        return json_object_set_new(job, "whyNoHolder", json_sprintf("%s%s", why, more)) < 0 ? -ENOMEM : 0;
 }
 
 /* ---- copies ---- */
@@ -125,7 +131,7 @@ static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *vol
 
         if (!job || add_units(view, group, job) < 0 || add_rank(view, job) < 0)
                 return NULL;
-        return explain_holders(group, holder, job) < 0 ? NULL : take_ptr(job);
+        return explain_holders(view, group, holder, job) < 0 ? NULL : take_ptr(job);
 }
 
 bool job_group_is_here(const JobView *view, const CopyGroup *group) {
@@ -205,7 +211,7 @@ static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
                         list_holders(view, &group, transfer->to, false), "copy", transfer->copy, "transfer",
                         transfer->id, "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index,
                         "final", transfer->step == STEP_FINISHING);
-        return explain_holders(&group, transfer->to, job) < 0 ? NULL : take_ptr(job);
+        return explain_holders(view, &group, transfer->to, job) < 0 ? NULL : take_ptr(job);
 }
 
 static json_t *aside_job(const JobView *view, const Transfer *transfer) {
