@@ -33,14 +33,20 @@ int app_pull_image(DockerClient *engine, const char *name, const char *platform,
         return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
 }
 
-int app_list_machines(const App *app, StringList *ids) {
+/* Appends the machines that are on, and either only vote or do not. */
+static int list_machines(const App *app, bool only_votes, StringList *ids) {
         json_auto_t *machines = NULL;
         Error error = ERROR_NONE;
         int code = ui_check(app->ui, fleet_client_list(app->fleet, "machines", "machines", &machines, &error), &error);
 
         for (size_t i = 0; code == 0 && i < json_array_size(machines); i++)
-                code = string_list_add(ids, json_text(json_array_get(machines, i), "id")) < 0 ? UI_FAILED : 0;
+                if (json_flag(json_array_get(machines, i), "voteOnly") == only_votes)
+                        code = string_list_add(ids, json_text(json_array_get(machines, i), "id")) < 0 ? UI_FAILED : 0;
         return code;
+}
+
+int app_list_machines(const App *app, StringList *ids) {
+        return list_machines(app, false, ids);
 }
 
 static int get_image_servers(const App *app, JsonAnswer *ret) {
@@ -65,6 +71,20 @@ int app_list_image_servers(const App *app, StringList *ids) {
                         return UI_FAILED;
         }
         return 0;
+}
+
+int app_list_builders(const App *app, StringList *ids) {
+        _cleanup_string_list_ StringList servers = {0}, voting = {0};
+
+        if (app_list_image_servers(app, &servers) != 0 || list_machines(app, true, &voting) != 0)
+                return UI_FAILED;
+        for (size_t i = 0; i < servers.length; i++)
+                if (!string_list_contains(&voting, servers.items[i]) && string_list_add(ids, servers.items[i]) < 0)
+                        return app_out_of_memory(app);
+        if (ids->length > 0)
+                return 0;
+        return ui_fail(app->ui, "%s only votes, and no other member's container engine is there to take images",
+                       fleet_machine_label(servers.items[0]).text);
 }
 
 static bool is_announced(const json_t *servers, const char *machine) {

@@ -13,11 +13,14 @@ DockerClient *app_engine_try(const App *app, const char *machine);
 /* The image goes with the last application that uses it. `platform` may be empty. */
 int app_pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet);
 
-/* Appends the IDs of the machines that are on. */
+/* Appends the IDs of the machines that are on, without those that only vote. */
 int app_list_machines(const App *app, StringList *ids);
 
 /* Appends the IDs of the machines that are on and serve images, which are the voters. The daemon's own is always first. */
 int app_list_image_servers(const App *app, StringList *ids);
+
+/* The same for an empty list, but without the daemon's own machine if that only votes. It fails if none is left. */
+int app_list_builders(const App *app, StringList *ids);
 
 /*
  * An engine that has started before its store announces its images a moment after fleet is ready. Until then, no other

@@ -63,7 +63,7 @@ static int connect_first(Resolver *resolver) {
         _cleanup_string_list_ StringList serving = {0}, placed = {0};
         App *app = resolver->app;
         const char *preferred[2];
-        const int code = resolver->engine ? 0 : app_list_image_servers(app, &serving);
+        const int code = resolver->engine ? 0 : app_list_builders(app, &serving);
 
         if (code != 0 || resolver->engine)
                 return code;

@@ -5,7 +5,16 @@
 #include "base/json.h"
 #include "fleetclient/names.h"
 
-/* `machine` NULL: that of the daemon. `done` has those that were seen to. */
+/* `machine` NULL: that of the daemon, or another if that only votes. */
+static int open_engine(const App *app, const char *machine, DockerClient **ret) {
+        _cleanup_string_list_ StringList builders = {0};
+
+        if (!machine && app_list_builders(app, &builders) != 0)
+                return UI_FAILED;
+        return app_engine_open(app, machine ? machine : builders.items[0], ret);
+}
+
+/* `machine` may be NULL. `done` has those that were seen to. */
 static int supply(const App *app, const Service *service, const char *machine, StringList *done) {
         const ServiceImage *image = &service->image;
         const MachineLabel label = fleet_machine_label(machine ? machine : "the cluster");
@@ -17,7 +26,7 @@ static int supply(const App *app, const Service *service, const char *machine, S
                 return 0;
         if (string_list_take(done, take_ptr(key)) < 0)
                 return app_out_of_memory(app);
-        if (app_engine_open(app, machine, &engine) == 0 &&
+        if (open_engine(app, machine, &engine) == 0 &&
             docker_ask_about(engine, "GET", "images", image->use, "/json", NULL, &answer) == 0) {
                 if (answer.status == 200)
                         return 0;

@@ -5,8 +5,11 @@
  */
 #include "containers/peers/custodian.h"
 
+#include <unistd.h>
+
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/vote-only.h"
 #include "containers/peers/announcement.h"
 #include "containers/peers/follower.h"
 #include "containers/peers/kept-images.h"
@@ -156,11 +159,12 @@ static json_t *look_at_missing(Custodian *custodian, const KeptImage *image, Map
         return want->problem ? json_pack("{s:s}", "problem", want->problem) : NULL;
 }
 
-/* A cluster without such images has no announcement. */
+/* A cluster without such images has no announcement. Nor has a machine that only votes, so it never is its turn. */
 static void look(Custodian *custodian) {
         json_auto_t *images = json_object(),
                     *record = json_pack("{s:i, s:O}", "format", KEPT_HOLDERS_FORMAT, "images", images);
         _cleanup_free_ char *text = NULL;
+        const bool only_votes = access(VOTE_ONLY_MARK_PATH, F_OK) == 0;
         bool has_any = false;
         Map wants = {0};
 
@@ -172,6 +176,8 @@ static void look(Custodian *custodian) {
                 if (!kept_image_is_in_no_registry(image))
                         continue;
                 has_any = true;
+                if (only_votes)
+                        break;
                 told = image_store_find(custodian->options.images, image->tag, &here, NULL) >= 0
                                ? json_pack("{s:b}", "has", true)
                                : look_at_missing(custodian, image, &wants);
@@ -183,7 +189,7 @@ static void look(Custodian *custodian) {
         custodian->wants = wants;
         text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
         if (text)
-                (void)announcement_set(&custodian->own, has_any ? text : NULL);
+                (void)announcement_set(&custodian->own, has_any && !only_votes ? text : NULL);
         if (!has_any)
                 (void)uv_timer_stop(&custodian->look);
 }
