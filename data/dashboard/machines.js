@@ -9,8 +9,8 @@ import {gauges, sampleMachines} from './usage.js';
 const NAMED_MAX = 16; // With more units on a machine, those that simply run become tiles without a name.
 
 /** @param {Machine} machine */
-export function machineDetails({role, address, version}) {
-  return [role, address, version && `version ${version}`].filter(Boolean).join(' · ');
+export function machineDetails({role, voteOnly, address, version}) {
+  return [role, voteOnly && 'only votes', address, version && `version ${version}`].filter(Boolean).join(' · ');
 }
 
 /** @param {Unit} unit */

@@ -31,7 +31,7 @@ function machineTable() {
   return firstOf('machines', machines, 8, some => table(some, machine => machine.id + machine.address, {
     Machine: machine => link('machines', machine.name),
     State: machine => badge(machine.state),
-    Role: machine => machine.role,
+    Role: machine => machine.voteOnly ? `${machine.role}, only votes` : machine.role,
     Address: machine => muted(machine.address),
     Units: machine => state.knowsUnits && unitsOn(machine).length,
   }));

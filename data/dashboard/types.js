@@ -4,7 +4,7 @@
 /** @typedef {{path: string, free: number, size: number, nearlyFull: boolean}} Disk */
 /**
  * @typedef {{name: string, id: string, address: string, role: string, state: string, version: ?string,
- *   metadata: ?Record<string, string>}} Machine
+ *   metadata: ?Record<string, string>, voteOnly?: boolean}} Machine
  */
 /**
  * @typedef {{name: string, machine: string, state: string, copyState: string, users: string[],

@@ -80,15 +80,16 @@ static json_t *make_row(const json_t *facts, const MachineNames *names, const js
 
         if (str_equals(state, "down") && str_equals(role, "leader")) /* the others have not noticed it yet */
                 role = "voter";
-        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:s, s:b, s:O?, s:O?}", "name",
-                         name, "id", id, "address", address, "role", role, "state", state, "version",
+        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:s, s:b, s:O?, s:O?, s:O*}",
+                         "name", name, "id", id, "address", address, "role", role, "state", state, "version",
                          runs && *json_text(registration, "version") ? json_text(registration, "version") : NULL,
                          "units", runs ? json_object_get(registration, "units") : NULL, "load",
                          json_object_get(usage, "load"), "cpus", json_object_get(usage, "cpus"), "disk",
                          find_fullest_disk(usage), "why", json_text(absent, "state"), "absence",
                          json_text(absent, "absence"), "listed", member != NULL, "metadata",
                          json_object_get(registration, "metadata"), "diskFull",
-                         runs ? json_object_get(registration, "diskFull") : NULL);
+                         runs ? json_object_get(registration, "diskFull") : NULL, "voteOnly",
+                         json_object_get(registration, "voteOnly"));
 }
 
 static int collect_names(const json_t *facts, MachineNames *names) {

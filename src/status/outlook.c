@@ -20,6 +20,8 @@ static bool lacks(const Judge *judge, const char *id, const char *what) {
 static const char *find_holder_obstacle(const Judge *judge, const json_t *machine, bool is_chosen, bool is_soon) {
         const char *id = json_text(machine, "id"), *state = json_text(machine, "state");
 
+        if (json_flag(machine, "voteOnly"))
+                return "only votes";
         if (!is_chosen && str_equals(json_text(machine, "role"), "worker"))
                 return "is a worker";
         if (!is_chosen && is_soon && (str_equals(state, "cordoned") || str_equals(state, "draining")))
@@ -34,16 +36,17 @@ static const char *find_holder_obstacle(const Judge *judge, const json_t *machin
 /* Follows the choice of fleet/copy/service/copying-jobs.c. Returns false if a machine would take the copy. */
 static bool explain_lack_of_holders(const Judge *judge, const json_t *volume, Buffer *why) {
         const json_t *named = json_object_get(volume, "copyTo"), *machine;
-        const bool is_alone = json_array_size(judge->machines) == 1;
         const bool is_soon =
                 json_int(volume, "copyEverySec") - json_int(json_object_get(volume, "copy"), "ageSec") <= CORDON_SEC;
-        size_t i;
+        size_t i, places = 0;
 
+        json_array_foreach (judge->machines, i, machine)
+                places += !json_flag(machine, "voteOnly");
         json_array_foreach (judge->machines, i, machine) {
                 const bool is_home = str_equals(json_text(machine, "id"), json_text(volume, "machine"));
                 const char *obstacle = find_holder_obstacle(judge, machine, json_is_array(named) || is_home, is_soon);
 
-                if (json_is_array(named) ? !json_has_text(named, json_text(machine, "id")) : is_home && !is_alone)
+                if (json_is_array(named) ? !json_has_text(named, json_text(machine, "id")) : is_home && places > 1)
                         continue;
                 if (!obstacle)
                         return false;

@@ -191,7 +191,7 @@ static void judge_machine(Judge *judge, const json_t *machine) {
                         str_printf("%s answers, but its fleet is not registered, so it gets no units.", name),
                         str_printf("Unless it has just booted, \"systemctl status faering-fleet\" on %s says why.",
                                    name));
-        else if (str_equals(state, "cordoned") || str_equals(state, "draining"))
+        else if ((str_equals(state, "cordoned") || str_equals(state, "draining")) && !json_flag(machine, "voteOnly"))
                 judge_add_note(judge, "%s gets no new units until you run \"faering machine uncordon %s\".", name,
                                name);
 }
@@ -220,6 +220,28 @@ static void judge_versions(Judge *judge) {
         judge_add_problem(judge, "mixed-versions", "",
                           str_printf("The machines run different versions: %s.", text_of(&list)),
                           strdup("Finish the upgrade, one machine after the other."));
+}
+
+/* Releases before 0.4 do not know the setting, but they honour a cordon. */
+static void judge_vote_only(Judge *judge) {
+        const json_t *machine, *older = NULL;
+        size_t i;
+
+        json_array_foreach (judge->machines, i, machine)
+                if (*json_text(machine, "version") && strverscmp(json_text(machine, "version"), "0.4") < 0)
+                        older = machine;
+        json_array_foreach (judge->machines, i, machine) {
+                const char *name = json_text(machine, "name");
+
+                if (older && json_flag(machine, "voteOnly") && str_equals(json_text(machine, "state"), "up"))
+                        judge_add_problem(
+                                judge, "mixed-versions", name,
+                                str_printf("%s only votes, but the release on %s does not know that. It may "
+                                           "place units there, which then do not start.",
+                                           name, json_text(older, "name")),
+                                str_printf("Run \"faering machine drain %s\", and uncordon it after the upgrade.",
+                                           name));
+        }
 }
 
 /* ---- backups ---- */
@@ -286,6 +308,7 @@ static void judge_all(Judge *judge) {
         judge_entrance_errors(judge);
         judge_unfinished(judge);
         judge_versions(judge);
+        judge_vote_only(judge);
         judge_backup(judge);
         judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;

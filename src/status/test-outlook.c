@@ -44,6 +44,21 @@ static void test_who_takes_the_next_copy(void **state) {
         }
 }
 
+static void test_a_machine_that_only_votes_takes_no_copy(void **state) {
+        json_auto_t *problems = json_array(), *facts = json_object();
+        json_auto_t *machines = json_pack("[o, o]", machine("m1", "leader", "up"), machine("m2", "voter", "up"));
+        json_auto_t *volume = json_pack("{s:s, s:s, s:n}", "name", "db", "machine", "m1", "copyTo");
+        Judge judge = {.facts = facts, .machines = machines, .problems = problems};
+
+        (void)state;
+        assert_int_equal(json_object_set_new(json_array_get(machines, 1), "voteOnly", json_true()), 0);
+        judge_next_copy(&judge, volume, "volume db"); /* the home is alone, and keeps the copy itself */
+        assert_int_equal(json_array_size(problems), 0);
+        assert_int_equal(json_array_append_new(machines, machine("m3", "voter", "cordoned")), 0);
+        judge_next_copy(&judge, volume, "volume db");
+        assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "m2 only votes, m3 is cordoned."));
+}
+
 static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
         static const char *const cases[][2] = {
                 {"{\"entranceSealed\":true,\"backup\":{},\"usage\":{\"m1\":{}}}", NULL},
@@ -71,6 +86,7 @@ static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy),
+                                           cmocka_unit_test(test_a_machine_that_only_votes_takes_no_copy),
                                            cmocka_unit_test(test_not_knowing_is_a_problem_and_advice_is_quoted)};
 
         return cmocka_run_group_tests(tests, NULL, NULL);

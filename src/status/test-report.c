@@ -202,6 +202,22 @@ static void test_an_unfinished_change_names_the_command_that_ends_it(void **stat
         assert_string_equal(json_text(item(report, "problems", 1), "text"), "The removal of blog was interrupted.");
 }
 
+static void test_a_machine_that_only_votes_is_a_problem_only_beside_an_older_release(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        (void)state;
+        for (size_t i = 0; i < 3; i++)
+                set(registration(facts, i), "version", json_string("0.4.0~dev+1234567"));
+        set(registration(facts, 2), "voteOnly", json_true());
+        report = expect(facts, "");
+        assert_null(json_object_get(item(report, "machines", 1), "voteOnly"));
+        assert_true(json_flag(item(report, "machines", 2), "voteOnly"));
+        set(registration(facts, 0), "version", json_string("0.3.0+2f99462"));
+        json_decref(expect(facts, "mixed-versions() mixed-versions(m3)"));
+        set(registration(facts, 2), "state", json_string("draining"));
+        json_decref(expect(facts, "mixed-versions()"));
+}
+
 static void test_units_disks_updates_and_versions(void **state) {
         json_auto_t *facts = healthy(3), *report = NULL;
 
@@ -462,6 +478,7 @@ int main(void) {
                 cmocka_unit_test(test_members_without_recorded_ids_are_found_by_address),
                 cmocka_unit_test(test_a_fleet_on_a_foreign_store_is_judged_by_its_registration),
                 cmocka_unit_test(test_an_unfinished_change_names_the_command_that_ends_it),
+                cmocka_unit_test(test_a_machine_that_only_votes_is_a_problem_only_beside_an_older_release),
                 cmocka_unit_test(test_units_disks_updates_and_versions),
                 cmocka_unit_test(test_the_first_problem_is_the_cause_of_the_others),
                 cmocka_unit_test(test_advice_on_units_can_be_typed),

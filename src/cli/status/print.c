@@ -103,6 +103,18 @@ static void write_metadata(const Cell *cell) {
         write_plain(&(Cell){.value = text, .text = cell->text});
 }
 
+static void write_note(const Cell *cell) {
+        if (json_is_true(cell->value))
+                cell_put(cell, "only votes");
+}
+
+static bool any_only_votes(const json_t *machines) {
+        for (size_t i = 0; i < json_array_size(machines); i++)
+                if (json_flag(json_array_get(machines, i), "voteOnly"))
+                        return true;
+        return false;
+}
+
 void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
         const Column columns[] = {
                 {"MACHINE", .key = "name", .write = write_plain},
@@ -115,6 +127,7 @@ void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
                 {"FREE", .key = "disk", .write = write_free},
                 {"ID", .key = "id", .write = write_id, .is_hidden = !is_wide},
                 {"METADATA", .key = "metadata", .write = write_metadata, .is_hidden = !is_wide},
+                {"NOTE", .key = "voteOnly", .write = write_note, .is_hidden = !any_only_votes(machines)},
                 {0},
         };
 
