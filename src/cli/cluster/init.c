@@ -15,7 +15,8 @@ int cluster_verb_init(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        r = cluster_take_machine(group, &error) ?: command_init(group->system, &(Newcomer){name, address}, &error);
+        r = cluster_take_machine(group, &error)
+                    ?: command_init(group->system, &(Newcomer){.name = name, .address = address}, &error);
         if (r != 0)
                 return cluster_fail(group, "init", &error);
         return cluster_print_token(group, "init", &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});

@@ -30,11 +30,14 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         const Ui ui = cli_ui(group->program);
         _cleanup_free_ char *name = NULL, *address = NULL;
+        bool only_votes = false;
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
                  "address at which other machines reach this one (default: the one used to reach MACHINE)", &address,
                  NULL},
                 {"name", 0, OPTION_STRING, "NAME", NULL, "name of this machine (default: the host name)", &name, NULL},
+                {"vote-only", 0, OPTION_SWITCH, NULL, NULL, "join as a member that gets no units, copies or images",
+                 &only_votes, NULL},
                 {0},
         };
         JoinRetry retry;
@@ -46,8 +49,8 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
                 return call->exit_code;
         if (read_token(call->arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "join", &error);
-        r = join_voter(group->system, &ui, call->arguments.items[0], &token, &(Newcomer){name, address}, &retry,
-                       &error);
+        r = join_voter(group->system, &ui, call->arguments.items[0], &token, &(Newcomer){name, address, only_votes},
+                       &retry, &error);
         return cluster_conclude(group, "join", r, &error);
 }
 

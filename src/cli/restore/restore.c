@@ -212,7 +212,7 @@ static int run_restore(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         r = system ? restore(&cluster, call->arguments.items[0], passphrase_file,
-                             check ? NULL : &(Newcomer){name, address}, &error)
+                             check ? NULL : &(Newcomer){.name = name, .address = address}, &error)
                    : -ENOMEM;
         if (r != 0)
                 return verb_fail(call, &error);

@@ -50,8 +50,8 @@ int join_voter(System *system, const Ui *ui, const char *voter, const Token *tok
         r = self_read(system, &self, error);
         if (r < 0)
                 return r;
-        ui_say(ui, "%s (%s) belongs to cluster \"%s\" now%s.\n", self.own.name, self.own.address, self.cluster,
-               self.own.role == MACHINE_WORKER ? ", as a worker" : "");
+        ui_say(ui, "%s (%s) belongs to cluster \"%s\" now%s%s.\n", self.own.name, self.own.address, self.cluster,
+               self.own.role == MACHINE_WORKER ? ", as a worker" : "", newcomer->only_votes ? ", and only votes" : "");
         return 0;
 }
 
@@ -177,13 +177,15 @@ static void name_by_address(Assembly *assembly, const char *name, const char *ad
 
 /* A name may be missing at the first boot of an image, where others have "localhost". */
 static int identify(Assembly *assembly, Identity *ret, Error *error) {
-        int r = machine_identify(assembly->system, &(Newcomer){*assembly->name ? assembly->name : NULL, assembly->own},
+        int r = machine_identify(assembly->system,
+                                 &(Newcomer){.name = *assembly->name ? assembly->name : NULL, .address = assembly->own},
                                  NULL, ret, error);
 
         if (r != -EINVAL || *assembly->name)
                 return r;
         name_by_address(assembly, "machine", assembly->own);
-        return machine_identify(assembly->system, &(Newcomer){assembly->name, assembly->own}, NULL, ret, error);
+        return machine_identify(assembly->system, &(Newcomer){.name = assembly->name, .address = assembly->own}, NULL,
+                                ret, error);
 }
 
 static int get_ready(Assembly *assembly, Error *error) {

@@ -287,6 +287,8 @@ int admit(System *system, const Authority *authority, const JoinRequest *request
 
         if (r < 0)
                 return r;
+        if (request->only_votes && answer.role == MACHINE_WORKER)
+                return error_set(error, -EACCES, JOIN_WORKER_CANNOT_VOTE);
         r = sign(authority, request, &answer, error);
         if (r < 0)
                 return r;

@@ -20,6 +20,7 @@ enum { COMMAND_REFUSED = 1 };
 /* What the user has said about this machine. NULL: nothing. */
 typedef struct Newcomer {
         const char *name, *address;
+        bool only_votes; /* for a join: its fleet gets that setting */
 } Newcomer;
 
 /* ---- beginning a cluster ---- */

@@ -50,6 +50,8 @@ int join_request_format(const JoinRequest *request, Buffer *to) {
         json_field_string(&json, "host", request->host);
         json_field_bool(&json, "listens", request->listens);
         json_field_bool(&json, "keeper", request->has_keeper);
+        if (request->only_votes)
+                json_field_bool(&json, "voteOnly", true);
         json_field_string(&json, "request", request->request);
         json_end_object(&json);
         return buffer_failed(to);
@@ -86,6 +88,7 @@ static int read_request(const json_t *object, JoinRequest *request, Error *error
                 TEXT_COPY(request->host, json_text(object, "host"));
         request->listens = json_flag(object, "listens");
         request->has_keeper = json_flag(object, "keeper");
+        request->only_votes = json_flag(object, "voteOnly");
         request->request = take_text(object, "request", false);
         return request->request ? 0 : error_set(error, -EINVAL, "the request has no key");
 }

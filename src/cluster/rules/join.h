@@ -12,6 +12,10 @@
 extern const uint16_t join_ports[5];
 #define JOIN_PORTS_OF(role) ((role) == MACHINE_VOTER ? ARRAY_SIZE(join_ports) : 1) /* a worker needs only the first */
 
+#define JOIN_WORKER_CANNOT_VOTE                                                                                        \
+        "the token is for a worker, which cannot vote: --vote-only needs one of \"faering cluster token\" without "    \
+        "--worker"
+
 typedef struct JoinRequest {
         uint8_t secret[TOKEN_PART];
         char name[MACHINE_NAME_MAX + 1];
@@ -20,6 +24,7 @@ typedef struct JoinRequest {
         char host[HOST_TEXT_MAX];     /* its full DNS name; "": none */
         bool listens;                 /* at join_ports */
         bool has_keeper;              /* version 0.2.0 has none */
+        bool only_votes;              /* so a worker's token will not do. Version 0.3.0 ignores it */
         char *request;                /* for a certificate; owned */
 } JoinRequest;
 

@@ -69,6 +69,7 @@ static int make_request(Joining *joining, Error *error) {
         TEXT_COPY(request->address, joining->identity.address);
         TEXT_COPY(request->host, joining->identity.host);
         request->has_keeper = request->listens = true;
+        request->only_votes = joining->invitation->newcomer.only_votes;
         request->request = buffer_steal_string(&text, NULL);
         return request->request ? 0 : -ENOMEM;
 }
@@ -156,10 +157,14 @@ static int set_up(Joining *joining, Error *error) {
                                     .members = answer->members,
                                     .failover = answer->failover,
                                     .roster = answer->roster.count > 0 ? &answer->roster : NULL,
-                                    .joins = true};
+                                    .joins = true,
+                                    .only_votes = joining->request.only_votes};
         Error after = ERROR_NONE;
         int r = machine_write(system, &setup, error);
 
+        /* A voter of 0.3.0 lets that pass. Taking it back needs the certificate that was just written. */
+        if (r >= 0 && setup.only_votes && answer->role == MACHINE_WORKER)
+                r = error_set(error, -EACCES, JOIN_WORKER_CANNOT_VOTE);
         if (r >= 0 && answer->role == MACHINE_VOTER)
                 r = arrival_check_address(system, &joining->identity, error);
         if (r >= 0)
@@ -198,8 +203,22 @@ static int catch_up(System *system, bool *ret_is_heard, Error *error) {
         return self_check_address(system, &self, error);
 }
 
+/* The attempt that was cut short may have lacked the option. */
+static int add_vote_only(System *system, Error *error) {
+        _cleanup_self_ Self self = {0};
+        const int r = self_read(system, &self, error);
+
+        if (r < 0)
+                return r;
+        if (self.own.role == MACHINE_WORKER)
+                return error_set(error, -EINVAL,
+                                 "the earlier attempt has made this machine a worker, which cannot vote. \"faering "
+                                 "cluster leave --force\" gives it up");
+        return settings_set_vote_only(system, error);
+}
+
 /* 1: the machine is free again, and joins as a new one. */
-static int finish_earlier(System *system, Error *error) {
+static int finish_earlier(System *system, bool only_votes, Error *error) {
         bool is_heard = false;
         int r = catch_up(system, &is_heard, error);
 
@@ -209,6 +228,9 @@ static int finish_earlier(System *system, Error *error) {
                 r = arrival_undo(system, true, error);
                 return r < 0 ? r : 1;
         }
+        r = only_votes ? add_vote_only(system, error) : 0;
+        if (r < 0)
+                return r;
         system_say(system, "Finishing the earlier attempt, with its name and address.");
         r = machine_start(system, error);
         if (r < 0)
@@ -252,7 +274,7 @@ int command_join(System *system, const Invitation *invitation, JoinRetry *ret_re
         if (arrival_check(system, "join", &arrival, error) < 0)
                 return COMMAND_REFUSED;
         if (arrival == ARRIVAL_WRITTEN) {
-                r = finish_earlier(system, error);
+                r = finish_earlier(system, invitation->newcomer.only_votes, error);
                 if (r <= 0)
                         return r;
                 arrival = ARRIVAL_FREE;

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/vote-only.h"
 #include "cluster/rules/machine.h"
 #include "net/url.h"
 
@@ -110,6 +111,9 @@ int settings_write(System *system, const MachineSetup *setup, const Identity *id
         r = write_fleet(system, setup, identity, error);
         if (r < 0)
                 return r;
+        r = setup->only_votes ? settings_set_vote_only(system, error) : 0;
+        if (r < 0)
+                return r;
         r = write_join(system, identity, error);
         return r < 0 ? r : write_engine(system, identity, error);
 }
@@ -190,6 +194,20 @@ static Slice find_variable(Buffer *text, const char *name) {
         if (value.length >= 2 && strchr("\"'", value.data[0]))
                 value = (Slice){value.data + 1, value.length - 2};
         return value;
+}
+
+/* The engine starts before fleet, which otherwise keeps the mark. */
+int settings_set_vote_only(System *system, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r = read_text(system, MACHINE_FLEET_SETTINGS, &text, error);
+
+        if (r < 0)
+                return r;
+        r = set_variable(&text, VOTE_ONLY_VARIABLE, "true");
+        if (r < 0)
+                return r;
+        r = write_text(system, MACHINE_FLEET_SETTINGS, &text, error);
+        return r < 0 ? r : system_write(system, VOTE_ONLY_MARK_PATH, 0644, "", error);
 }
 
 int settings_read_failover(System *system, char **ret, Error *error) {

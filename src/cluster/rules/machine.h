@@ -13,6 +13,7 @@ typedef struct MachineSetup {
         const char *failover; /* JoinAnswer.failover, if it joins. A new cluster has quick failover */
         const Roster *roster; /* may be NULL */
         bool joins;           /* the cluster is there already */
+        bool only_votes;
 } MachineSetup;
 
 /* Its name and address for a new certificate: what the user has given, or the host's name and the address by which `towards` is
@@ -47,6 +48,9 @@ int machine_refresh_engine(System *system, Error *error);
 /* ---- machine-settings.c ---- */
 
 int settings_write(System *system, const MachineSetup *setup, const Identity *identity, Error *error);
+
+/* Makes this a machine that only votes, from fleet's next start on. */
+int settings_set_vote_only(System *system, Error *error);
 
 /* FLEET_FAILOVER of this machine's file; *ret is NULL if it has none. */
 int settings_read_failover(System *system, char **ret, Error *error);

@@ -34,6 +34,26 @@ static void test_request_and_answer_read_as_they_were_written(void **state) {
         assert_int_equal(answer_read.id, answer.id);
 }
 
+static void test_only_a_request_that_wants_it_mentions_vote_only(void **state) {
+        char pem[] = "x";
+
+        (void)state;
+        for (int only_votes = 0; only_votes < 2; only_votes++) {
+                const JoinRequest request = {.name = "m2",
+                                             .address = "10.0.0.2",
+                                             .machine = MACHINE,
+                                             .request = pem,
+                                             .only_votes = only_votes};
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                _cleanup_join_request_ JoinRequest read = {0};
+
+                assert_int_equal(join_request_format(&request, &text), 0);
+                assert_int_equal(strstr(buffer_string(&text), "voteOnly") != NULL, only_votes);
+                assert_int_equal(join_request_parse(buffer_slice(&text), &read, NULL), 0);
+                assert_int_equal(read.only_votes, only_votes);
+        }
+}
+
 #define SECRET "\"secret\":\"00112233445566778899aabbccddeeff\","
 
 static void test_incomplete_request_says_what_is_missing(void **state) {
@@ -73,6 +93,7 @@ static void test_answer_cannot_add_lines_to_the_settings(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_request_and_answer_read_as_they_were_written),
+                cmocka_unit_test(test_only_a_request_that_wants_it_mentions_vote_only),
                 cmocka_unit_test(test_incomplete_request_says_what_is_missing),
                 cmocka_unit_test(test_answer_cannot_add_lines_to_the_settings),
         };
