@@ -269,7 +269,8 @@ def test_a_laptop_manages_a_cluster_with_the_command_line_alone(laptop: Root, ne
             laptop.sh(f"faering context add prod root@{server.address}; cd ~/shop; faering deploy --yes", network=True)
             wait_until("the page is served", lambda: server.run("curl", "-s", f"http://{server.address}:8080/page").stdout == SHOP["page"])
             assert "shop" in laptop.sh("faering status; fleetctl list-units", network=True)
-            laptop.sh("cd; faering backup --passphrase-file phrase prod.backup; faering restore --check --passphrase-file phrase prod.backup", network=True)
+            laptop.sh("cd; faering backup --passphrase-file phrase prod.backup", network=True)
+            laptop.sh("cd; faering --context default restore --check --passphrase-file phrase prod.backup")
             with dashboard(laptop.command("faering", "dashboard", network=True)) as served:
                 assert "<html" in run("curl", "--silent", "--fail", "--noproxy", "*", served.link())
 
