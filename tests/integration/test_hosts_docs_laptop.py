@@ -2,22 +2,20 @@
 import contextlib
 import json
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
 
 import pytest
-from hosts import QUICK_SSHD, Host, Hosts, needs_hosts, wait_until
+from hosts import Host, Hosts, wait_until
 from pages import HostsReader
+from setups import append, needs_ssh, start_sshd
 from test_hosts_cluster import roles
 
-needs_ssh = [needs_hosts, pytest.mark.skipif(not (shutil.which("sshd") and shutil.which("sudo")), reason="openssh-server or sudo is not installed")]
 pytestmark = [*needs_ssh, pytest.mark.in_order]
 HOME = "/home/keyholder"
 PROD = f"{HOME}/.config/faering/contexts/prod"
 REVOKED = "/etc/faering/cluster/ca.pem.revoked"
-SSHD = "[Service]\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D\nType=notify\n[Install]\nWantedBy=multi-user.target\n"
 TALKER = "[Service]\nExecStart=/bin/sh -c 'while echo hello-from-%H; do sleep 0.5; done'\n[X-Fleet]\nMachineID={}\n"
 
 
@@ -26,12 +24,8 @@ def prepare_ssh(machines: list[Host], laptop: Host) -> None:
     laptop.sh(f"useradd -m keyholder; mkdir -p -m 700 /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; chmod 755 {HOME}")
     known = ""
     for host in machines:
-        host.write("/etc/ssh/sshd_config", "HostKey /etc/ssh/host_key\nAuthorizedKeysFile /etc/ssh/keys\nUsePAM no\nStrictModes no\n" + QUICK_SSHD)
-        host.write("/etc/ssh/keys", laptop.read("/root/.ssh/id_ed25519.pub"))
-        host.write("/etc/sudoers", "Defaults !fqdn\ncore ALL=(ALL) NOPASSWD: ALL\n", 0o440)
-        host.write("/etc/systemd/system/test-sshd.service", SSHD)
-        host.sh("""ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/host_key; useradd -m -p '*' core; useradd -m -p '*' guest
-            echo 127.0.1.1 $(cat /etc/hostname) >>/etc/hosts; systemctl enable --quiet --now test-sshd""")
+        start_sshd(host)
+        append(host, "/etc/ssh/keys", laptop.read("/root/.ssh/id_ed25519.pub"))
         known += f"{'m2' if host.number == 2 else host.address} {host.read('/etc/ssh/host_key.pub')}"
     laptop.write("/root/.ssh/known_hosts", known)
     laptop.sh(f"cp -r /root/.ssh {HOME}; chown -R keyholder {HOME}")
