@@ -1,55 +1,71 @@
-"""The README's commands, typed word for word on three fresh Debian hosts with the real packages, end in a running application.
+"""The README's commands and then the tutorial, typed word for word into one shell. They take three new servers to applications with HTTPS.
 
-The hosts have no way out, so a registry of the test answers under the name of Docker's."""
-import shutil
+The reader's computer has a clone, and neither git nor Faering. The hosts have no way out, so a registry of the test answers under the name of
+Docker's while the README is typed. With -s the test prints the transcript."""
 import subprocess
 import sys
-import urllib.request
 from pathlib import Path
 
 from certificates import Authority
-from debian_hosts import DebianHosts
-from debs import packages_of, root_for
-from hostimage.common import ROOT
+from hostimage.common import ROOT, run
 from hosts import SWITCH_ADDRESS, needs_hosts, wait_until
-from pages import HostsReader, all_blocks
+from pages import all_blocks
+from reboots import ReaderWithImages
+from servers import new_servers
+from setups import CLONE, USER, append
 
 pytestmark = needs_hosts
 REGISTRY = "registry-1.docker.io"
+COMMAND_LINE = "/var/cache/faering/setup/packages/faering-cli.deb"
 
 
-def read_page(hosts: DebianHosts, address: str) -> str:
-    with hosts.network():
-        try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{address}:8080/", timeout=5) as answer:
-                return answer.read().decode()
-        except OSError:
-            return ""
+def get_the_command(reader: ReaderWithImages) -> None:
+    """As docs/setup.md says."""
+    assert f"`{COMMAND_LINE}`" in (ROOT / "docs/setup.md").read_text()
+    append(reader.hosts[3], "/etc/sudoers", f"Defaults !fqdn\n{USER} ALL=(ALL) NOPASSWD: ALL\n")
+    reader.hosts[3].apt("update")
+    reader.terminal.ok(f"scp -q root@m2:{COMMAND_LINE} . && sudo apt install -y ./faering-cli.deb >/dev/null 2>&1")
+    assert "Nothing is left to do" in reader.terminal.ok("./setup root@m1 root@m2 root@m3")
 
 
-def test_the_first_ten_minutes(tmp_path: Path) -> None:
-    building, *typed = [block for block in all_blocks("README") if block.section == "Three real machines"]
-    assert building.lines == ["sudo tools/package OUT"]  # which is what packages_of() runs
-    packages = packages_of("HEAD")
+def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
+    written, typed = [block for block in all_blocks("README") if block.section == "Real machines"]
+    setup, deploy = typed.commands()
     authority = Authority(tmp_path / "registry")
     pair = authority.issue("registry", f"DNS:{REGISTRY}")
 
-    with DebianHosts(tmp_path / "hosts", 3, root_for([packages], []), {}) as hosts:
-        reader = HostsReader(hosts)
+    with new_servers(tmp_path / "hosts", 4) as hosts:
+        *servers, computer = hosts
+        reader = ReaderWithImages(hosts)
+        reader.has_images = True
         hosts.power_on()
-        for host in hosts:
-            for package in packages.glob("*.deb"):
-                shutil.copy(package, host.path("/root"))
+        reader.sit_down(has_sshd=True)
+        run("git", "clone", "--quiet", "--depth=1", f"file://{ROOT}", tmp_path / "clone")
+        run("cp", "-rT", tmp_path / "clone", computer.path(CLONE))
+        for host in servers:
             host.write("/etc/hosts", f"127.0.0.1 localhost\n{SWITCH_ADDRESS} {REGISTRY}\n")
             host.write("/usr/local/share/ca-certificates/registry.crt", authority.cert.read_text())
-            host.ok("update-ca-certificates")
         command = hosts.inside(sys.executable, str(ROOT / "tests/integration/registries.py"), "443", str(authority.folder), str(pair.cert), str(pair.key))
         registry = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)  # pylint: disable=consider-using-with  # it ends with the hosts
         assert registry.stdout.readline() == "ready\n"
 
-        reader.follow_blocks(typed)
+        try:
+            reader.write("pc", written.file_name(), "\n".join(written.lines) + "\n")
+            reader.type(setup)
+            assert "compiling: 50 %" in reader.terminal.transcript and "ssh -t root@m1 faering deploy" in reader.terminal.transcript
+            assert [host.path("/usr/bin/gcc").is_symlink() for host in servers] == [True, False, False]
+            get_the_command(reader)
+            reader.type(deploy)
+            computer.apt("install --no-install-recommends curl")
+            for host in servers:
+                visit = f"curl -sk --resolve shop.example.org:443:{host.address} https://shop.example.org/"
+                wait_until("the page is served", lambda visit=visit: reader.terminal.run(visit).stdout == "Hello\n")
 
-        [home] = [host for host in hosts if "hello" in host.ok("docker", "ps")]
-        assert wait_until("the page is served", lambda: read_page(hosts, home.address)) == "Hello\n"
-        assert [host.failed_units() for host in hosts] == ["", "", ""]
+            for host in servers:
+                host.write("/etc/hosts", "127.0.0.1 localhost\n")
+                reader.give_images(host)
+            reader.follow("first-application")
+        finally:
+            print(reader.terminal.transcript)
+        assert [host.failed_units() for host in servers] == ["", "", ""]
     registry.communicate()

@@ -29,7 +29,7 @@ FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "performance")
 UNTYPED = {
     ("README", "Faering"): ("it is a part of the demo's output", "tests/integration/test_demo.py"),
     ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/test_demo.py"),
-    ("README", "Three real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
+    ("README", "Real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
     ("boot-network", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/test_hosts_network.py"),
     ("boot-users", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/test_boot_differential.py"),
@@ -141,6 +141,10 @@ class Reader:
     def write(self, machine: str, name: str, text: str) -> None:
         raise NotImplementedError
 
+    def enter(self, machine: str, text: str) -> subprocess.CompletedProcess:
+        """One command of a page, with all its output in `stdout`."""
+        return self.run(machine, f"exec 2>&1; set -eo pipefail; {text}")
+
     def addresses(self, text: str) -> str:
         return text
 
@@ -155,7 +159,7 @@ class Reader:
 
         def is_as_shown() -> bool:
             nonlocal seen
-            done = self.run(command.machine, f"exec 2>&1; set -eo pipefail; {self.translate(command.text)}")
+            done = self.enter(command.machine, self.translate(command.text))
             seen = f"exit code {done.returncode}:\n{done.stdout}{done.stderr}"
             names = compare([self.addresses(line) for line in command.shown], done.stdout) if done.returncode == code else None
             self.names.update(names or {})

@@ -4,12 +4,14 @@ import json
 import re
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
 
 from hosts import Host, Hosts, wait_until
 from pages import Command, HostsReader, blocks
+from setups import HOME, Terminal, prepare_computer
 from stores import BUILD, ROOT
 
 sys.path.insert(0, str(ROOT / "tools"))
@@ -24,21 +26,42 @@ PAUSE_SECONDS = 0.05
 
 
 class ReaderWithImages(HostsReader):
-    """Only m2 gets the images, so the build on m1 has to fetch its base from there."""
+    """All that is typed at "pc#" goes into one shell on the last host, which `sit_down()` opens. The hosts must be on by then.
+    Only one machine gets the images, so a build on another has to fetch its base from there."""
 
     def __init__(self, hosts: Hosts):
         super().__init__(hosts)
         demo_images.make(IMAGES, BUILD)
-        for host in hosts:
-            host.write("/usr/local/sbin/apt", "#!/bin/sh\n", 0o755)  # the hosts have the files of the packages already
+        self.terminal: Terminal | None = None
+        self.has_images = False
+
+    def sit_down(self, has_sshd: bool = False) -> None:
+        """The machines are the first three hosts. A reader who is logged in to one of them is root. The shell ends with its host."""
+        prepare_computer(self.hosts[-1], self.hosts.hosts[:3], has_sshd)
+        if len(self.hosts) == 3:
+            self.hosts[-1].sh(f"cp -r {HOME}/.ssh /root")
+        self.terminal = Terminal(self.hosts[-1], as_root=len(self.hosts) == 3)
+
+    def enter(self, machine: str, text: str) -> subprocess.CompletedProcess:
+        return self.terminal.run(text) if machine == "pc" else super().enter(machine, text)
+
+    def write(self, machine: str, name: str, text: str) -> None:
+        assert machine == "pc"
+        self.terminal.write(name, text)
 
     def type(self, command: Command) -> None:
         super().type(command)
-        for image in IMAGES if command.machine == "m2" and "cluster join" in command.text else ():
+        if "./setup" in command.text and not self.has_images:
+            self.give_images(self.hosts[1 if "m2" in command.text else 0])
+
+    def give_images(self, host: Host) -> None:
+        self.has_images = True
+        for image in IMAGES:
             with demo_images.archive_of(image, BUILD).open("rb") as archive:
-                self.hosts[1].run(*image.import_command(), stdin=archive, check=True)
+                host.run(*image.import_command(), stdin=archive, check=True)
 
     def publish_tutorial(self) -> None:
+        self.sit_down()
         found = list(blocks("first-application"))
         self.follow_blocks(found[:[block.section for block in found].index("Lose a machine")])
 

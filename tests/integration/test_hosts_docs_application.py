@@ -1,4 +1,5 @@
-"""The first application does what its page says; pages.py tells how it is read. The other tests deploy from a laptop to the same hosts."""
+"""The first application does what its page says, for a reader who is logged in to m3; pages.py tells how it is read. tests/full/test_readme.py
+types it on a computer of the reader's own. The other tests deploy from a laptop to the same hosts."""
 import json
 from collections.abc import Iterator
 
@@ -42,6 +43,7 @@ def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsRe
     with Hosts(tmp_path_factory.mktemp("application"), 3) as hosts:
         made = ReaderWithImages(hosts)
         hosts.power_on()
+        made.sit_down()
         yield made
 
 
