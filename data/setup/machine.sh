@@ -3,7 +3,7 @@
 # Steps that look print lines "fact KEY VALUE" for plan.awk, and change nothing. Every other step can be repeated.
 set -eu
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export FAERING_CONTEXT=default LC_ALL=C DEBIAN_FRONTEND=noninteractive
+export FAERING_CONTEXT=default LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 umask 022
 cd /
 
@@ -11,6 +11,7 @@ CACHE=/var/cache/faering/setup
 TURN=$CACHE/turn # exists from the beginning of a round of upgrades or reboots to its end
 LOCK=/run/faering-setup.lock
 BACKUPS=/var/backups/faering
+APT_SECONDS=600
 PORTS="2374 2378 2379 2380 49154"
 DAEMONS="faering-store faering-containers faering-fleet"
 
@@ -207,7 +208,7 @@ unpack() {
 keep_newest() {
     for file in "$1"/*_*.deb; do
         [ -e "$file" ] || continue
-        dpkg-deb --contents "$file" >/dev/null || fail "${file##*/} is damaged, or is no Debian package. Copy or build it again."
+        dpkg-deb --contents "$file" >/dev/null 2>&1 || fail "${file##*/} is damaged, or is no Debian package. Copy or build it again."
         newest=$1/$(dpkg-deb --field "$file" Package).deb
         if [ ! -e "$newest" ] || dpkg --compare-versions "$(dpkg-deb --field "$file" Version)" gt "$(dpkg-deb --field "$newest" Version)"; then
             mv "$file" "$newest"
@@ -247,6 +248,13 @@ step_receive() {
     keep_packages "$incoming"
 }
 
+# On a drive of Windows all files are executable, and from some archives none. debhelper runs its lists of files if they are.
+mend_modes() {
+    [ -x "$1/LICENSE" ] || [ ! -x "$1/debian/rules" ] || return 0
+    find "$1" -type f -exec chmod 644 {} +
+    find "$1" -type f -exec awk '{ exit !/^#!/ }' {} \; -size +0 -exec chmod 755 {} +
+}
+
 # A build of the same commit goes on where it was interrupted, unless the machine has booted since and may have lost writes.
 build() {
     lock
@@ -255,6 +263,7 @@ build() {
         rm -rf "$CACHE/source"
         echo "$stamp" >"$incoming/stamp"
         grep -qv '^\$' "$incoming/src/base/commit" || echo "$1" >"$incoming/src/base/commit"
+        mend_modes "$incoming"
         mv "$incoming" "$CACHE/source"
     fi
     sh "$CACHE/source/tools/build-debs" "$CACHE/source/built"
@@ -265,7 +274,7 @@ build() {
 
 step_build() {
     unpack "$CACHE"
-    wait_for_boot
+    wait_for_cloud_init
     : >"$CACHE/build.log"
     build "$1" >>"$CACHE/build.log" 2>&1 </dev/null &
     tail -n +1 -f --pid=$! "$CACHE/build.log" | sed -u 's/^/  /' || true
@@ -273,8 +282,16 @@ step_build() {
 }
 
 # A new machine of a cloud may still be writing apt's settings.
-wait_for_boot() {
-    timeout 600 systemctl is-system-running --wait >/dev/null || true
+wait_for_cloud_init() {
+    systemctl list-jobs | grep -q cloud-final || return 0
+    echo "  waiting: cloud-init has not finished."
+    timeout "$APT_SECONDS" cloud-init status --wait >/dev/null || true
+}
+
+# apt does not wait for the lock of its lists. A source that is out of reach matters only if the packages cannot be installed without it.
+update_lists() {
+    apt-get update --quiet=2 >"$CACHE/update.log" 2>&1 || true
+    ! grep -q 'Could not get lock' "$CACHE/update.log" || echo "Another apt is updating its lists."
 }
 
 # A machine keeps the packages that it has. A new one gets the command docker unless it has Docker, and what faering recommends.
@@ -303,16 +320,17 @@ apt_install() {
         esac
         set -- "$@" "$wanted"
     done
-    quietly apt-get install --yes --quiet --reinstall --no-install-recommends -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold "$@"
+    ! grep -q ":$(stat -c %i /var/lib/dpkg/lock-frontend) " /proc/locks || echo "  waiting: Another apt is at work."
+    quietly apt-get install --yes --quiet --reinstall --no-install-recommends -o "DPkg::Lock::Timeout=$APT_SECONDS" -o Dpkg::Options::=--force-confold "$@"
 }
 
-# Shows that apt can install the packages, before any machine is changed. A source that is out of reach matters only if it cannot.
+# Shows that apt can install the packages, before any machine is changed.
 step_prepare() {
     lock
-    wait_for_boot
+    wait_for_cloud_init
     [ -z "$(ls /var/lib/dpkg/updates)$(dpkg --audit)" ] || quietly dpkg --force-confold --configure --pending 2>/dev/null || true
-    updated=$(apt-get update --quiet=2 2>&1) || true
-    apt_install --download-only || fail "$updated" "apt cannot install the packages here. Were they built for this system?"
+    wait_until_silent "$APT_SECONDS" 1 update_lists
+    apt_install --download-only || fail "$(cat "$CACHE/update.log")" "apt cannot install the packages here. Were they built for this system?"
 }
 
 step_install() {
@@ -360,9 +378,14 @@ step_backup() {
 
 # ---- waiting ----
 
+# "faering status" counts these as running: a database may recover for minutes before its health check first passes.
+count_unchecked() {
+    curl --silent --max-time 10 --unix-socket /run/faering/fleet.sock http://localhost/faering/v1/instances | grep -o '"health":"pending"' | wc -l
+}
+
 # Prints "problem KIND SUBJECT<tab>TEXT" for each problem, and "pending COUNT" for the units that are not at work yet.
 problems() {
-    faering status --output json 2>/dev/null | awk '
+    faering status --output json 2>/dev/null | awk -v pending="$(count_unchecked)" '
         function value() { sub(/^[^:]*: "?/, ""); sub(/"?,?$/, ""); gsub(/\\"/, "\""); return $0 }
         /^  "/ { section = $1 }
         section == "\"problems\":" && /^      "(kind|subject|text)":/ { key = $1; found[key] = value() }
@@ -382,7 +405,7 @@ state_of() {
 new_problems() {
     problems | awk -F '\t' '
         NR == FNR { old[$1] = 1; if (sub(/^pending /, "")) pending = $0; next }
-        sub(/^pending /, "") { if ($0 + 0 > pending + 0) print "Some units have not started yet."; next }
+        sub(/^pending /, "") { if ($0 + 0 > pending + 0) print "Some units are still starting."; next }
         $1 ~ /^problem no-(majority|margin) / || (!($1 in old) && $1 !~ /^problem mixed-versions /) { print $2 }' "$TURN/problems" -
     for daemon in $DAEMONS; do
         case $1$(readlink "/proc/$(systemctl show --property=MainPID --value "$daemon")/exe") in
@@ -401,8 +424,8 @@ wait_until_silent() {
         [ "$calm" -lt "$looks" ] || return 0
         waited=$(($(date +%s) - began))
         [ "$calm" -gt 0 ] || [ "$waited" -lt "$limit" ] || fail "$(echo "$reasons" | sed 's/^/! /')"
-        if [ "$calm" = 0 ] && [ "$waited" -ge 15 ] && [ "${reasons%%[0-9]*}" != "$shown" ]; then
-            shown=${reasons%%[0-9]*} # so that a number which counts up is no news
+        if [ "$calm" = 0 ] && [ "$waited" -ge 15 ] && [ "$(echo "$reasons" | tr -d 0-9)" != "$shown" ]; then
+            shown=$(echo "$reasons" | tr -d 0-9) # so that a number which counts up is no news
             echo "$reasons" | sed 's/^/  waiting: /; 3q'
         fi
         sleep 1

@@ -111,7 +111,7 @@ function plan_build(m,    other, builder) {
         problem(name(builder) " has " fact[builder, "disk"] " MB free, and a build needs " BUILD_MEGABYTES " MB. Make room, or give --packages.")
     is_built[builder] = 1
     action[builder] = "build" (action[builder] == "" ? "" : ", " action[builder])
-    note(name(builder) " builds the packages for " kind(m) " from this clone, which takes some minutes. It gets a compiler, which \"apt autoremove\" removes again.")
+    note(name(builder) " builds the packages for " kind(m) " from this clone, which takes some minutes. It gets a compiler for that.")
     announce("Building the packages for " kind(m) " on " name(builder) ".")
     step("build " builder)
     builds++
@@ -290,6 +290,8 @@ function note_cluster(    m, i, row, members, is_named, others, rebooted) {
         note("The machines reboot one after the other. A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : "."))
     if (others != "" && turns)
         note("These machines of the cluster are not named, and stay as they are: " others ".")
+    if (founder)
+        note("This makes a new cluster. To add machines to one that you have, name one of its machines, too.")
     if (members == 2 && changes && !turns)
         note("Two machines do not survive the loss of the one that votes. A small third one changes that: add it with --vote-only.")
 }

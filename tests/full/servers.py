@@ -15,10 +15,10 @@ PREINSTALLED = ["systemd", "systemd-sysv", "dbus", "iproute2", "openssh-server",
 
 
 def all_that_faering_needs() -> str:
-    """To build it and to run it, in the words of debian/control."""
+    """To clone it, to build it and to run it, in the words of debian/control."""
     fields = re.findall(r"^(?:Build-Depends|Depends|Recommends):(.*(?:\n .*)*)", (ROOT / "debian/control").read_text(), re.M)
     needs = {need.strip() for field in fields for need in field.split(",") if not re.search(r"\$|faering|nocheck", need)}
-    return ", ".join(sorted({"build-essential", *needs}))
+    return ", ".join(sorted({"build-essential", "git", *needs}))
 
 
 def mirror_for(server: Root) -> Path:

@@ -1,6 +1,6 @@
 """The README's commands and then the tutorial, typed word for word into one shell. They take three new servers to applications with HTTPS.
 
-The reader's computer has a clone, and neither git nor Faering. The hosts have no way out, so a registry of the test answers under the name of
+The reader's computer has a clone, and no Faering yet. The hosts have no way out, so a registry of the test answers under the name of
 Docker's while the README is typed. With -s the test prints the transcript."""
 import subprocess
 import sys
@@ -23,7 +23,6 @@ def get_the_command(reader: ReaderWithImages) -> None:
     """As docs/setup.md says."""
     assert f"`{COMMAND_LINE}`" in (ROOT / "docs/setup.md").read_text()
     append(reader.hosts[3], "/etc/sudoers", f"Defaults !fqdn\n{USER} ALL=(ALL) NOPASSWD: ALL\n")
-    reader.hosts[3].apt("update")
     reader.terminal.ok(f"scp -q root@m2:{COMMAND_LINE} . && sudo apt install -y ./faering-cli.deb >/dev/null 2>&1")
     assert "Nothing is left to do" in reader.terminal.ok("./setup root@m1 root@m2 root@m3")
 
@@ -42,6 +41,9 @@ def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
         reader.sit_down(has_sshd=True)
         run("git", "clone", "--quiet", "--depth=1", f"file://{ROOT}", tmp_path / "clone")
         run("cp", "-rT", tmp_path / "clone", computer.path(CLONE))
+        computer.sh(f"chown -R {USER}: {CLONE}")
+        computer.apt("update")
+        computer.apt("install --no-install-recommends git curl")
         for host in servers:
             host.write("/etc/hosts", f"127.0.0.1 localhost\n{SWITCH_ADDRESS} {REGISTRY}\n")
             host.write("/usr/local/share/ca-certificates/registry.crt", authority.cert.read_text())
@@ -56,7 +58,6 @@ def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
             assert [host.path("/usr/bin/gcc").is_symlink() for host in servers] == [True, False, False]
             get_the_command(reader)
             reader.type(deploy)
-            computer.apt("install --no-install-recommends curl")
             for host in servers:
                 visit = f"curl -sk --resolve shop.example.org:443:{host.address} https://shop.example.org/"
                 wait_until("the page is served", lambda visit=visit: reader.terminal.run(visit).stdout == "Hello\n")

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import pytest
 from debian_hosts import DebianHost, DebianHosts
 from debs import RELEASED, deb, packages_of
+from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from servers import new_servers
 from setups import CLONE, Firmware, Terminal, prepare_computer
@@ -65,12 +66,23 @@ def test_packages_that_cannot_be_used_change_nothing(hosts: DebianHosts, termina
     assert upgraded(hosts) == [False] * 3 and not hosts[0].path("/var/backups/faering").exists()
 
 
+def test_a_clone_without_git_on_a_drive_of_windows_and_a_build_that_fails(hosts: DebianHosts, terminal: Terminal) -> None:
+    """In the place of the build stands a script that shows what has arrived."""
+    computer = hosts[5]
+    run("git", "clone", "--quiet", "--depth=1", "--config=core.autocrlf=true", f"file://{ROOT}", computer.path("/srv/clone"))
+    computer.write("/srv/clone/tools/build-debs", '#!/bin/sh\ncd "${0%/*}/.."; stat -c "%n %a" debian/rules debian/faering.install; cat src/base/commit; exit 1\n')
+    computer.sh("chmod -R 777 /srv/clone")
+    said = terminal.ends_with(1, "/srv/clone/setup --yes root@m4")
+    assert f"  debian/rules 755\n  debian/faering.install 644\n  {run('git', 'rev-parse', 'HEAD', cwd=ROOT)[:8]}\n" in said and "stopped at root@m4" in said
+    assert installed(hosts[3]) == {}
+
+
 def test_the_upgrade_stops_at_a_new_problem_and_goes_on_when_it_is_mended(hosts: DebianHosts, terminal: Terminal) -> None:
     one, two, three = hosts.hosts[:3]
     before = [host.show("everywhere", "InvocationID") for host in (one, two, three)]
     two.write(HOOK, "post-invoke=systemctl stop faering-containers\n")
     said = terminal.ends_with(1, f"{UPGRADE} --wait 20s")
-    assert "m1 and its services are back" in said and "container engine" in said and upgraded(hosts) == [True, True, False]
+    assert "m1 and its services are back" in said and "! faering-containers does not answer" in said and upgraded(hosts) == [True, True, False]
     [backup] = one.sh("ls /var/backups/faering/*.backup").split()
     one.ok("faering", "restore", "--check", "--passphrase-file=/var/backups/faering/passphrase", backup)
     assert one.path("/var/backups/faering").stat().st_mode & 0o077 == 0

@@ -3,11 +3,12 @@ import dataclasses
 from collections.abc import Iterator
 
 import pytest
-from hosts import Hosts, needs_hosts
+from hosts import Hosts
 from pages import blocks
 from reboots import ReaderWithImages, Visitor, instances, wait_until_well
+from setups import Firmware, needs_ssh
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 
 
 @pytest.fixture(scope="module", name="reader")
@@ -49,3 +50,17 @@ def test_the_only_instance_of_the_page_moves_before_the_reboot(reader: ReaderWit
             reader.type(command)
         wait_until_well(reader.hosts[2])
     assert visitor.outage == 0 and places(reader, "web") != ["m2"]
+
+
+def test_setup_goes_on_only_when_the_database_is_healthy(reader: ReaderWithImages) -> None:
+    """Its check passes only with a file that a reboot deletes, once /data/slow exists."""
+    terminal, mark = reader.terminal, ("faering", "app", "exec", "visits", "db", "--", "sh", "-c", ": >/dev/shm/ready; : >/data/slow")
+    terminal.write("visits/slow.yaml", "services: {db: {healthcheck: {test: '[ -e /dev/shm/ready ] || [ ! -e /data/slow ]', start_period: 10m}}}\n")
+    terminal.ok("faering deploy --yes -f visits/compose.yaml -f visits/slow.yaml")
+    reader.hosts[2].ok(*mark)
+    with Firmware(reader.hosts) as firmware:
+        terminal.begin("./setup --yes --reboot root@m1 root@m2")
+        assert "are back" not in terminal.read_until("waiting: Some units are still starting")
+        reader.hosts[2].ok(*mark)
+        assert terminal.finish().returncode == 0 and firmware.boots == reader.hosts.hosts[:2]
+    assert {row["state"] for row in instances(reader.hosts[2])} == {"running"}

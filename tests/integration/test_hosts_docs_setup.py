@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from hosts import Hosts
+from hosts import Hosts, wait_until
 from reboots import ReaderWithImages
 from setups import Firmware, needs_ssh
 
@@ -38,6 +38,11 @@ def test_two_machines(reader: ReaderWithImages) -> None:
     small = reader.hosts[2]
     assert small.ok("docker", "ps", "-aq") + small.ok("docker", "volume", "ls", "-q") == "" and not small.is_active("faering-entrance")
     assert small.path("/etc/faering/cluster/ca-key.pem").exists()
+    reader.hosts.power_on()
+    wait_until("m1 is back", lambda: "no-margin" not in small.ok("faering", "status", "--json"))
+    with Firmware(reader.hosts):
+        assert "only votes" in reader.terminal.ok("./setup --reboot root@m3")
+    assert small.ok("docker", "ps", "-aq") == ""
 
 
 def test_vpn(reader: ReaderWithImages) -> None:

@@ -153,7 +153,7 @@ def test_reboots_wait_for_services_and_stop_at_a_new_problem(hosts: Hosts, termi
     two.write("/srv/broken", "")
     with Firmware(hosts) as firmware:
         terminal.begin(f"./setup --yes --reboot --wait 30s {ALL}")
-        terminal.read_until("waiting: Some units have not started yet")
+        terminal.read_until("waiting: Some units are still starting")
         assert firmware.boots == [one]
         one.sh("rm /srv/slow")
         done = terminal.finish()
