@@ -117,6 +117,62 @@ def new_packages() -> Path:
     return packages_of("HEAD")
 
 
+@pytest.fixture(name="laptop")
+def minimal_laptop(tmp_path: Path, new: Path) -> Iterator[Root]:
+    """It has Debian's essential packages, faering-cli, and what that depends on."""
+    with debian_root(release(), []).copy(tmp_path / "laptop") as laptop:
+        laptop.sh(f"apt-get update; {INSTALL} /new/faering-cli_*.deb", binds={"/new": new}, network=True)
+        yield laptop
+
+
+def test_a_laptop_manages_a_cluster_with_the_command_line_alone(laptop: Root, new: Path, tmp_path: Path):
+    """It comes before the tests with `hosts`, because a process can have only one set of hosts at a time."""
+    laptop.sh("""for name in haproxy crun runc dehydrated wg rsync systemctl faering-store; do if command -v $name; then exit 1; fi; done
+        if getent passwd faering-store || dpkg --listfiles faering-cli | grep -E '^/(etc|lib|usr/lib|usr/sbin)'; then exit 1; fi
+        cd /usr/share; ls doc/faering/docs/laptop.md man/man1/faering.1.gz bash-completion/completions/faering.bash
+        ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; mkdir ~/shop; echo open sesame >~/phrase""")
+    for name, text in SHOP.items():
+        (laptop.path / "root/shop" / name).write_text(text)
+    with DebianHosts(tmp_path / "hosts", 1, root_for([new], ["busybox-static", "openssh-server"]), {"/new": new}) as hosts:
+        hosts.power_on()
+        [server] = hosts
+        server.apt("install /new/faering_*.deb /new/faering-docker_*.deb")
+        server.ok("faering", "cluster", "init")
+        import_image(server)
+        server.write("/root/.ssh/authorized_keys", (laptop.path / "root/.ssh/id_ed25519.pub").read_text())
+        (laptop.path / "root/.ssh/known_hosts").write_text(f"{server.address} {server.read('/etc/ssh/ssh_host_ed25519_key.pub')}")
+        with hosts.network():
+            laptop.sh(f"faering context add prod root@{server.address}; cd ~/shop; faering deploy --yes", network=True)
+            wait_until("the page is served", lambda: server.run("curl", "-s", f"http://{server.address}:8080/page").stdout == SHOP["page"])
+            assert "shop" in laptop.sh("faering status; fleetctl list-units", network=True)
+            laptop.sh("cd; faering backup --passphrase-file phrase prod.backup", network=True)
+            laptop.sh("cd; faering --context default restore --check --passphrase-file phrase prod.backup")
+            with dashboard(laptop.command("faering", "dashboard", network=True)) as served:
+                assert "<html" in run("curl", "--silent", "--fail", "--noproxy", "*", served.link())
+
+
+def test_the_command_line_alone_names_the_package_with_the_daemons_which_replaces_it(laptop: Root, new: Path):
+    def refuses_and_changes_nothing() -> None:
+        files = "find / -xdev -type f -printf '%p %T@\\n' -o -print | sort; find /run"
+        for user in ("", "setpriv --reuid=nobody"):
+            for words in ("cluster init", f"cluster join 127.0.0.1 {token}", "restore /dev/null"):
+                said = laptop.sh(f'before=$({files}); {user} faering {words} 2>&1 && exit 1; [ "$before" = "$({files})" ]')
+                assert "install the package faering," in said, words
+        assert "install the package faering," in laptop.sh("faering local up 1 2>&1 && exit 1; [ ! -e /var/lib/faering ]")
+
+    token = laptop.sh("faering cluster token --new").strip()
+    refuses_and_changes_nothing()
+    laptop.sh(f"cd /new; {INSTALL} --only-upgrade --reinstall ./faering*.deb; [ ! -e /usr/sbin/faering-store ]", binds={"/new": new})
+
+    files = set(laptop.sh("dpkg --listfiles faering-cli").split())
+    laptop.sh(f"cd /new; {INSTALL} ./faering_*.deb ./faering-docker_*.deb; [ ! -e /var/lib/dpkg/info/faering-cli.list ]", binds={"/new": new}, network=True)
+    assert [name for name in files - set(laptop.sh("dpkg --listfiles faering").split()) if "/doc/faering-cli" not in name] == []
+
+    # The store's user stays behind, and must not pass for the daemons.
+    laptop.sh(f"{INSTALL} /new/faering-cli_*.deb; getent passwd faering-store", binds={"/new": new})
+    refuses_and_changes_nothing()
+
+
 @pytest.fixture(name="hosts", scope="module")
 def old_cluster(tmp_path_factory: pytest.TempPathFactory, new: Path) -> Iterator[DebianHosts]:
     old = packages_of(RELEASED)
@@ -240,58 +296,3 @@ def test_remove_keeps_the_data_purge_only_the_volumes_and_the_host_can_join_agai
     import_image(host)
     assert host.ok("docker", "run", "--rm", "-v", "data:/data", "bb", "busybox", "cat", "/data/note") == "kept\n"
     wait_until("it runs the cluster's units again", lambda: host.is_active("everywhere.service"))
-
-
-@pytest.fixture(name="laptop")
-def minimal_laptop(tmp_path: Path, new: Path) -> Iterator[Root]:
-    """It has Debian's essential packages, faering-cli, and what that depends on."""
-    with debian_root(release(), []).copy(tmp_path / "laptop") as laptop:
-        laptop.sh(f"apt-get update; {INSTALL} /new/faering-cli_*.deb", binds={"/new": new}, network=True)
-        yield laptop
-
-
-def test_a_laptop_manages_a_cluster_with_the_command_line_alone(laptop: Root, new: Path, tmp_path: Path):
-    laptop.sh("""for name in haproxy crun runc dehydrated wg rsync systemctl faering-store; do if command -v $name; then exit 1; fi; done
-        if getent passwd faering-store || dpkg --listfiles faering-cli | grep -E '^/(etc|lib|usr/lib|usr/sbin)'; then exit 1; fi
-        cd /usr/share; ls doc/faering/docs/laptop.md man/man1/faering.1.gz bash-completion/completions/faering.bash
-        ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; mkdir ~/shop; echo open sesame >~/phrase""")
-    for name, text in SHOP.items():
-        (laptop.path / "root/shop" / name).write_text(text)
-    with DebianHosts(tmp_path / "hosts", 1, root_for([new], ["busybox-static", "openssh-server"]), {"/new": new}) as hosts:
-        hosts.power_on()
-        [server] = hosts
-        server.apt("install /new/faering_*.deb /new/faering-docker_*.deb")
-        server.ok("faering", "cluster", "init")
-        import_image(server)
-        server.write("/root/.ssh/authorized_keys", (laptop.path / "root/.ssh/id_ed25519.pub").read_text())
-        (laptop.path / "root/.ssh/known_hosts").write_text(f"{server.address} {server.read('/etc/ssh/ssh_host_ed25519_key.pub')}")
-        with hosts.network():
-            laptop.sh(f"faering context add prod root@{server.address}; cd ~/shop; faering deploy --yes", network=True)
-            wait_until("the page is served", lambda: server.run("curl", "-s", f"http://{server.address}:8080/page").stdout == SHOP["page"])
-            assert "shop" in laptop.sh("faering status; fleetctl list-units", network=True)
-            laptop.sh("cd; faering backup --passphrase-file phrase prod.backup", network=True)
-            laptop.sh("cd; faering --context default restore --check --passphrase-file phrase prod.backup")
-            with dashboard(laptop.command("faering", "dashboard", network=True)) as served:
-                assert "<html" in run("curl", "--silent", "--fail", "--noproxy", "*", served.link())
-
-
-def test_the_command_line_alone_names_the_package_with_the_daemons_which_replaces_it(laptop: Root, new: Path):
-    def refuses_and_changes_nothing() -> None:
-        files = "find / -xdev -type f -printf '%p %T@\\n' -o -print | sort; find /run"
-        for user in ("", "setpriv --reuid=nobody"):
-            for words in ("cluster init", f"cluster join 127.0.0.1 {token}", "restore /dev/null"):
-                said = laptop.sh(f'before=$({files}); {user} faering {words} 2>&1 && exit 1; [ "$before" = "$({files})" ]')
-                assert "install the package faering," in said, words
-        assert "install the package faering," in laptop.sh("faering local up 1 2>&1 && exit 1; [ ! -e /var/lib/faering ]")
-
-    token = laptop.sh("faering cluster token --new").strip()
-    refuses_and_changes_nothing()
-    laptop.sh(f"cd /new; {INSTALL} --only-upgrade --reinstall ./faering*.deb; [ ! -e /usr/sbin/faering-store ]", binds={"/new": new})
-
-    files = set(laptop.sh("dpkg --listfiles faering-cli").split())
-    laptop.sh(f"cd /new; {INSTALL} ./faering_*.deb ./faering-docker_*.deb; [ ! -e /var/lib/dpkg/info/faering-cli.list ]", binds={"/new": new}, network=True)
-    assert [name for name in files - set(laptop.sh("dpkg --listfiles faering").split()) if "/doc/faering-cli" not in name] == []
-
-    # The store's user stays behind, and must not pass for the daemons.
-    laptop.sh(f"{INSTALL} /new/faering-cli_*.deb; getent passwd faering-store", binds={"/new": new})
-    refuses_and_changes_nothing()
