@@ -2,6 +2,7 @@
 import re
 import shutil
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from debian_hosts import DebianHost, DebianHosts
@@ -66,10 +67,11 @@ def test_packages_that_cannot_be_used_change_nothing(hosts: DebianHosts, termina
     assert upgraded(hosts) == [False] * 3 and not hosts[0].path("/var/backups/faering").exists()
 
 
-def test_a_clone_without_git_on_a_drive_of_windows_and_a_build_that_fails(hosts: DebianHosts, terminal: Terminal) -> None:
+def test_a_clone_without_git_on_a_drive_of_windows_and_a_build_that_fails(hosts: DebianHosts, terminal: Terminal, tmp_path: Path) -> None:
     """In the place of the build stands a script that shows what has arrived."""
     computer = hosts[5]
-    run("git", "clone", "--quiet", "--depth=1", "--config=core.autocrlf=true", f"file://{ROOT}", computer.path("/srv/clone"))
+    run("git", "clone", "--quiet", "--depth=1", "--config=core.autocrlf=true", f"file://{ROOT}", tmp_path / "clone")
+    run("cp", "-rT", tmp_path / "clone", computer.path("/srv/clone"))
     computer.write("/srv/clone/tools/build-debs", '#!/bin/sh\ncd "${0%/*}/.."; stat -c "%n %a" debian/rules debian/faering.install; cat src/base/commit; exit 1\n')
     computer.sh("chmod -R 777 /srv/clone")
     said = terminal.ends_with(1, "/srv/clone/setup --yes root@m4")

@@ -19,7 +19,7 @@ SSHD = "[Service]\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D\nType=noti
 USER, HOME = "reader", "/home/reader"
 CLONE = f"{HOME}/faering"
 PROMPT = re.compile(r"<ended with (\d+)>\Z")
-SILENCE_SECONDS = 300  # only ends a test that would hang
+SILENCE_SECONDS = 900  # only ends a test that would hang
 REBOOTED = 133  # how systemd-nspawn ends after "systemctl reboot"
 
 

@@ -46,6 +46,19 @@ def states(host: Host) -> list[str]:
 
 
 @pytest.mark.variant
+def test_machines_with_only_ipv6(tmp_path: Path) -> None:
+    """It comes first, because a process can have only one set of hosts at a time."""
+    with Hosts(tmp_path, 3, ipv6=True) as hosts:
+        hosts.power_on()
+        prepare_computer(hosts[2], hosts.hosts[:2])
+        hosts[2].sh(LINK_BUSYBOX)
+        terminal = Terminal(hosts[2])
+        assert f"'root@[{hosts[0].address}]:'" in terminal.ok(f"{BUSYBOX} --yes root@{hosts[0].address}")
+        terminal.ok(f"./setup --yes root@m1 'root@[{hosts[1].address}]:22'")
+        assert terminal.ok("faering status --check").count(" up ") == 2
+
+
+@pytest.mark.variant
 def test_nothing_changes_without_a_yes(hosts: Hosts, terminal: Terminal) -> None:
     assert "create the cluster" in terminal.ok(f"./setup --dry-run {ALL}")
     assert "--yes goes on" in terminal.ends_with(1, f"./setup {ALL} </dev/null")
@@ -174,15 +187,3 @@ def test_no_voter_is_rebooted_while_another_is_down(hosts: Hosts, terminal: Term
     assert "one failure away" in terminal.ends_with(1, "./setup --yes --reboot root@m1 root@m2")
     append(hosts[3], f"{HOME}/.ssh/config", "Host m3\nConnectTimeout 1\n")
     assert "root@m3 does not answer" in terminal.ends_with(1, f"./setup --yes --reboot {ALL}")
-
-
-@pytest.mark.variant
-def test_machines_with_only_ipv6(tmp_path: Path) -> None:
-    with Hosts(tmp_path, 3, ipv6=True) as hosts:
-        hosts.power_on()
-        prepare_computer(hosts[2], hosts.hosts[:2])
-        hosts[2].sh(LINK_BUSYBOX)
-        terminal = Terminal(hosts[2])
-        assert f"'root@[{hosts[0].address}]:'" in terminal.ok(f"{BUSYBOX} --yes root@{hosts[0].address}")
-        terminal.ok(f"./setup --yes root@m1 'root@[{hosts[1].address}]:22'")
-        assert terminal.ok("faering status --check").count(" up ") == 2
