@@ -81,7 +81,7 @@ def build() -> None:
     say("Building release binaries")
     begun = time.monotonic()
     if not (BUILD / "build.ninja").exists():
-        run("meson", "setup", *RELEASE_OPTIONS, str(BUILD), str(ROOT), quiet=True)
+        run("meson", "setup", *RELEASE_OPTIONS, "-Dwerror=false", str(BUILD), str(ROOT), quiet=True)
     progress = None if sys.stdout.isatty() else subprocess.DEVNULL
     if subprocess.run(["ninja", "-C", str(BUILD)], stdout=progress).returncode:
         raise Failure("the build failed: run ninja -C build to see why")
