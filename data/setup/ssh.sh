@@ -1,7 +1,7 @@
 #!/bin/sh
 # How setup reaches its machines, which are numbered in the order of the command line. Their logins are in $WORK/logins.
 #
-# The remote command is always the same few words. The step, its arguments and its input travel on standard input, behind machine.sh.
+# The remote command is always the same few words. The step, its arguments and its input travel on standard input, behind the script.
 # So no secret is in a command line or in sudo's log, and the user's login shell has nothing to misread.
 
 # sudo takes the line with its password. If it did not want one after all, that line is skipped.
@@ -106,7 +106,7 @@ connect_with_password() {
 }
 
 refuse_login() {
-    # shellcheck disable=SC2034 # main.sh reads it
+    # shellcheck disable=SC2034 # facts.sh reads it
     REFUSAL=$1
     return 1
 }
@@ -117,14 +117,14 @@ quote() {
     done
 }
 
-# Usage: feed MACHINE STEP [ARGUMENT…]. Runs a step of machine.sh, which gets this standard input. ssh's own failures end with 255.
+# Usage: feed MACHINE STEP [ARGUMENT…]. Runs a step of machine-*.sh, which gets this standard input. ssh's own failures end with 255.
 feed() (
     machine=$1 step=$2
     shift 2
     {
         eval "printf '%s\n' \"\${PASSWORD_$machine:-}\""
         echo SCRIPT
-        cat "$SETUP_FOLDER/machine.sh"
+        (cd "$SETUP_FOLDER" && cat machine.sh machine-look.sh machine-packages.sh machine-cluster.sh machine-wait.sh)
         printf 'step_%s%s\nINPUT\n' "$step" "$(quote "$@")"
         cat
     } | run_ssh "$machine" "$(cat "$WORK/sudo-$machine") $LOADER"

@@ -1,0 +1,86 @@
+#!/bin/sh
+# Reads and checks the command line. It sets a variable for each option, and numbers the machines.
+# shellcheck disable=SC2034 # the other files use the variables
+
+print_help() {
+    cat <<END
+Usage: $PROGRAM [OPTIONS] [USER@]HOST[:PORT]…
+
+make a cluster of these machines over ssh, or add those that are new, and upgrade the others
+
+Options:
+      --packages DIR       take the packages from DIR (default: build this clone on a machine)
+      --network NETWORK    the machines reach each other in this range, or by this interface
+      --vote-only LOGIN    add a small machine that votes and runs no services; can be repeated
+      --reboot             reboot the cluster's machines, one after the other
+      --wait TIME          how long a machine and its services may take to be back (default: 10m)
+      --accept-problems    go on although the last run has stopped at a new problem
+      --context NAME       name of the context that is added (default: the cluster's name)
+      --dry-run            only check the machines and show the plan
+  -y, --yes                do not ask
+  -h, --help               print this help
+
+Example:
+  $PROGRAM root@m1 root@m2 root@m3
+END
+}
+
+add_machine() {
+    parse_login "$1" || refuse "\"$1\" is not a login such as root@m1 or admin@10.0.0.1:2222"
+    printf '%s\n' "$1" >>"$WORK/logins"
+    COUNT=$((COUNT + 1))
+    printf '%s login %s\n%s wish %s\n' "$COUNT" "$1" "$COUNT" "$2" >>"$WORK/facts"
+}
+
+set_wait() {
+    case $1 in
+        *m | *min) WAIT=${1%m*} factor=60 ;;
+        *h) WAIT=${1%h} factor=3600 ;;
+        *) WAIT=${1%s} factor=1 ;;
+    esac
+    case $WAIT in '' | 0* | *[!0-9]* | ???????*) refuse "--wait needs a time such as 90s or 20m, not \"$1\"" ;; esac
+    WAIT=$((WAIT * factor))
+}
+
+set_option() {
+    [ -n "$2" ] || refuse "$1 needs a value"
+    case $1 in
+        --packages) PACKAGES=$2 ;;
+        --network) NETWORK=$2 ;;
+        --vote-only) add_machine "$2" vote-only ;;
+        --wait) set_wait "$2" ;;
+        --context) CONTEXT=$2 ;;
+    esac
+}
+
+read_arguments() {
+    COUNT=0 PACKAGES='' NETWORK='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
+    while [ $# -gt 0 ]; do
+        case $1 in
+            --packages=* | --network=* | --vote-only=* | --wait=* | --context=*) set_option "${1%%=*}" "${1#*=}" ;;
+            --packages | --network | --vote-only | --wait | --context)
+                set_option "$1" "${2:-}"
+                shift
+                ;;
+            --reboot) REBOOT=yes ;;
+            --accept-problems) ACCEPT=yes ;;
+            --dry-run) DRY_RUN=yes ;;
+            -y | --yes) YES=yes ;;
+            -h | --help) print_help && exit ;;
+            -*) refuse "unknown option \"$1\"; \"$PROGRAM --help\" lists them. Options for ssh, such as a key, belong in ~/.ssh/config" ;;
+            *) add_machine "$1" ordinary ;;
+        esac
+        shift
+    done
+}
+
+check_arguments() {
+    [ "$COUNT" -gt 0 ] || refuse "name the machines as ssh reaches them, such as: $PROGRAM root@m1 root@m2 root@m3"
+    case $NETWORK in -* | *[!A-Za-z0-9._:/-]*) refuse "--network needs a range such as 10.0.0.0/24, or an interface such as wg0, not \"$NETWORK\"" ;; esac
+    case $CONTEXT in default | [!A-Za-z0-9]* | *[!A-Za-z0-9._-]*) refuse "\"$CONTEXT\" cannot be the name of a context" ;; esac
+    [ -z "$CONTEXT" ] || command -v "$FAERING" >/dev/null || refuse "--context needs the command faering, which this computer does not have"
+    [ -z "$PACKAGES" ] || [ -d "$PACKAGES" ] || refuse "--packages needs a folder with .deb files, and \"$PACKAGES\" is no folder"
+    for program in ssh tar; do
+        command -v "$program" >/dev/null || fail "this computer has no $program: install it, and run the command again"
+    done
+}
