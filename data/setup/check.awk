@@ -1,7 +1,7 @@
 # Reads the facts of setup, and finds what speaks against going on. plan.awk calls check_all(), and decides the rest.
 #
 # A line of input is "MACHINE KEY VALUE…", where machine 0 is this computer with its options. The lines of output are:
-#     ask STEP MACHINE ARGUMENT…    more facts are needed; main.sh fetches them, and runs this again
+#     ask STEP MACHINE ARGUMENT…    more facts are needed; facts.sh fetches them, and runs this again
 #     problem TEXT                  nothing may be changed
 # Both files are POSIX awk. They run no program and read no clock. What a machine says is checked before it goes into a step.
 
@@ -69,14 +69,16 @@ function check_system(m,    parts) {
     else if (parts[1] == "debian" && parts[2] ~ /^[0-9]+$/ && parts[2] + 0 < 12)
         problem(login(m) " runs Debian " parts[2] ", and Faering needs Debian 12 or later.")
     else if (fact[m, "system"] == "ubuntu-22.04" && !is_member(m))
-        note(name(m) " runs Ubuntu 22.04, whose own HAProxy and meson are too old, so the installation will fail unless you have newer ones. See docs/install.md.")
+        note(name(m) " runs Ubuntu 22.04, whose own HAProxy and meson are too old, so the installation will fail unless you have newer ones. " \
+            "See docs/install.md.")
     else if (parts[1] != "debian" && !is_member(m))
         note(name(m) " runs " fact[m, "system"] ". Faering is tested only on Debian 12 and 13.")
 }
 
 function check_name(m) {
     if (name(m) !~ /^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?$/ || length(name(m)) > NAME_LENGTH || tolower(name(m)) == "localhost")
-        problem(login(m) " is called \"" name(m) "\", but a name has up to " NAME_LENGTH " letters, digits and inner hyphens, and is not localhost. Run \"hostnamectl hostname NAME\" there.")
+        problem(login(m) " is called \"" name(m) "\", but a name has up to " NAME_LENGTH " letters, digits and inner hyphens, and is not localhost. " \
+            "Run \"hostnamectl hostname NAME\" there.")
     if (fact[m, "id"] !~ /^[0-9a-f]+$/)
         problem(login(m) " has no ID in /etc/machine-id. Run \"systemd-machine-id-setup\" there.")
 }
@@ -90,7 +92,8 @@ function check_membership(m,    verb) {
     else if (!has[m, "certificate"] && has[m, "assembly"])
         problem(login(m) " is creating or joining the cluster of its cloud-config. \"journalctl -u faering-assemble\" there says what it waits for.")
     else if (!has[m, "certificate"] && verb == "" && has[m, "store-data"])
-        problem(login(m) " has a store's data in /var/lib/faering/store, which \"faering cluster\" did not make. If nobody needs it, stop that store and move the folder away.")
+        problem(login(m) " has a store's data in /var/lib/faering/store, which \"faering cluster\" did not make. " \
+            "If nobody needs it, stop that store and move the folder away.")
     if (fact[m, "wish"] == "vote-only" && has[m, "certificate"] && !has[m, "vote-only"])
         problem(login(m) " has joined as a machine that runs services, and --vote-only is for new ones. Name it without the option.")
 }
@@ -100,7 +103,8 @@ function check_ports(m,    ports, i, taken) {
         return
     for (i = split(CLUSTER_PORTS, ports, " "); i > 0; i--)
         if ((m, ports[i]) in listener)
-            problem("On " login(m) ", " listener[m, ports[i]] " has the port " substr(ports[i], 5) ", which the cluster needs. Stop it, or move it to another port.")
+            problem("On " login(m) ", " listener[m, ports[i]] " has the port " substr(ports[i], 5) ", which the cluster needs. " \
+                "Stop it, or move it to another port.")
     taken = (m, "tcp/80") in listener ? "tcp/80" : "tcp/443"
     if ((m, taken) in listener && !is_small(m))
         note("On " name(m) ", " listener[m, taken] " has the port " substr(taken, 5) ". That machine cannot serve published names until the port is free.")
@@ -114,11 +118,13 @@ function check_pair(a, b) {
     if (is_same_machine(a, b))
         return problem(login(a) " and " login(b) " are the same machine. Name it once.")
     if (fact[a, "id"] == fact[b, "id"])
-        problem(login(a) " and " login(b) " have the same /etc/machine-id, so one is a copy. On the new one, run: rm -f /var/lib/dbus/machine-id; systemd-id128 new >/etc/machine-id; reboot")
+        problem(login(a) " and " login(b) " have the same /etc/machine-id, so one is a copy. " \
+            "On the new one, run: rm -f /var/lib/dbus/machine-id; systemd-id128 new >/etc/machine-id; reboot")
     if (tolower(name(a)) == tolower(name(b)))
         problem(login(a) " and " login(b) " are both called " name(b) ". Run \"hostnamectl hostname NAME\" on the new one.")
     if (fact[a, "cluster"] != "" && fact[b, "cluster"] != "" && fact[a, "cluster"] != fact[b, "cluster"])
-        problem(login(a) " belongs to the cluster \"" fact[a, "cluster"] "\", and " login(b) " to \"" fact[b, "cluster"] "\". Name the machines of one cluster.")
+        problem(login(a) " belongs to the cluster \"" fact[a, "cluster"] "\", and " login(b) " to \"" fact[b, "cluster"] "\". " \
+            "Name the machines of one cluster.")
 }
 
 function check_clocks(    m, early, late, spread, text) {
@@ -128,7 +134,8 @@ function check_clocks(    m, early, late, spread, text) {
         late = offset[m] > offset[late] ? m : late
     }
     spread = offset[late] - offset[early]
-    text = "The clock of " name(late) " is " spread " seconds ahead of that of " name(early) ". Certificates and schedules need the right time: \"timedatectl set-ntp true\" keeps it."
+    text = "The clock of " name(late) " is " spread " seconds ahead of that of " name(early) ". " \
+        "Certificates and schedules need the right time: \"timedatectl set-ntp true\" keeps it."
     if (spread > CLOCK_PROBLEM_SECONDS)
         problem(text)
     else if (spread > CLOCK_NOTE_SECONDS)
@@ -164,7 +171,8 @@ function check_roster(m,    other, known) {
             return problem("The cluster of " name(other) " does not list " login(m) " as it lists itself. \"faering cluster status\" on both says more.")
     known = roster_address[voter, tolower(name(m))]
     if (!has[m, "certificate"] && fact[m, "unfinished"] == "" && known != "")
-        problem("The cluster has another machine called " name(m) ", at " known ". If " login(m) " replaces it, first run \"faering machine remove " name(m) "\" on " name(voter) ". Otherwise rename it.")
+        problem("The cluster has another machine called " name(m) ", at " known ". " \
+            "If " login(m) " replaces it, first run \"faering machine remove " name(m) "\" on " name(voter) ". Otherwise rename it.")
 }
 
 # ---- addresses ----
@@ -181,7 +189,8 @@ function choose_address(m,    network) {
     else
         address[m] = fact[m, "route"]
     if (has[m, "certificate"] && network != "" && !is_candidate[m, address[m]])
-        problem(name(m) " is in the cluster as " address[m] ", which is not in " network ". Leave --network out, or move the machine with \"faering cluster readdress\".")
+        problem(name(m) " is in the cluster as " address[m] ", which is not in " network ". " \
+            "Leave --network out, or move the machine with \"faering cluster readdress\".")
     else if (!is_address(address[m]) && network != "")
         problem(login(m) " has no address in " network ". It has: " interfaces[m] ".")
     else if (!is_address(address[m]))
@@ -192,9 +201,11 @@ function check_addresses(    a, b) {
     for (a = 1; a <= count; a++)
         for (b = a + 1; b <= count; b++)
             if (address[a] == address[b])
-                problem(name(a) " and " name(b) " both have the address " address[a] ". Choose a network that they share with --network; behind NAT they need a VPN.")
+                problem(name(a) " and " name(b) " both have the address " address[a] ". " \
+                    "Choose a network that they share with --network; behind NAT they need a VPN.")
             else if ((address[a] ~ /:/) != (address[b] ~ /:/))
-                problem(name(a) " has " address[a] " and " name(b) " has " address[b] ", but a cluster needs one version of IP. Choose their network with --network.")
+                problem(name(a) " has " address[a] " and " name(b) " has " address[b] ", but a cluster needs one version of IP. " \
+                    "Choose their network with --network.")
 }
 
 # The addresses that `m` must reach and has never had to: all members if it is new, and otherwise the new machines.
@@ -267,6 +278,7 @@ function check_all(    m, other) {
     for (m = 1; m <= count; m++)
         check_reach(m)
     if (is_walled)
-        problem("Between the machines, open these ports and UDP port 2372; see docs/ports.md. Or choose another network with --network; behind NAT they need a VPN.")
+        problem("Between the machines, open these ports and UDP port 2372; see docs/ports.md. " \
+            "Or choose another network with --network; behind NAT they need a VPN.")
     return !problems && !questions
 }

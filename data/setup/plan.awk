@@ -1,6 +1,6 @@
 # Decides what setup does, once check.awk has found nothing against it. Beside that file's lines it prints:
 #     say TEXT                       a line of the plan
-#     step STEP MACHINE ARGUMENT…    what main.sh then does, in this order
+#     step STEP MACHINE ARGUMENT…    what steps.sh then does, in this order
 #     changes yes                    some step changes a machine, so the user is asked
 #     voter MACHINE, here MACHINE    through which machine the user can deploy, and which one this computer is
 
@@ -51,12 +51,14 @@ function find_offer(m,    first) {
         if (!has[first, "inspect"])
             return first == m ? ask("inspect", m, kind(m)) : 0
         if (fact[first, "offer"] == "")
-            return problem(fact[0, "folder"] " has no file faering_*_" fact[m, "architecture"] ".deb for " name(m) ", neither by itself nor in a folder " fact[m, "system"] ".")
+            return problem(fact[0, "folder"] " has no file faering_*_" fact[m, "architecture"] ".deb for " name(m) ", " \
+                "neither by itself nor in a folder " fact[m, "system"] ".")
         offer[m] = word(fact[first, "offer"], 1)
         is_current[m] = (fact[m, "digest"] "") == word(fact[first, "offer"], 2)
     } else if (fact[0, "version"] != "") {
         offer[m] = fact[0, "version"]
-        is_current[m] = fact[m, "digest"] != "" && offer[m] == fact[m, "version"] && (fact[0, "commit"] == "unknown" || is_same_commit(fact[0, "commit"], fact[m, "commit"]))
+        is_current[m] = fact[m, "digest"] != "" && offer[m] == fact[m, "version"] &&
+            (fact[0, "commit"] == "unknown" || is_same_commit(fact[0, "commit"], fact[m, "commit"]))
     } else {
         offer[m] = fact[fact[m, "digest"] == "" ? voter : m, "version"]
         is_current[m] = fact[m, "digest"] != ""
@@ -99,8 +101,11 @@ function find_giver(m,    giver) {
     return 0
 }
 
-# A machine without services is best, then the one with the most memory. Clouds give machines of one size slightly different amounts.
-function fitness(m) { return (fact[m, "disk"] + 0 >= BUILD_MEGABYTES) * 8e6 + !is_worker(m) * 4e6 + !is_small(m) * 2e6 + !is_member(m) * 1e6 + int(fact[m, "memory"] / 512) }
+# In this order: room, trust, a full size, no services yet, and memory. Clouds give machines of one size slightly different amounts of that.
+function fitness(m,    has_room) {
+    has_room = fact[m, "disk"] + 0 >= BUILD_MEGABYTES
+    return has_room * 8e6 + !is_worker(m) * 4e6 + !is_small(m) * 2e6 + !is_member(m) * 1e6 + int(fact[m, "memory"] / 512)
+}
 
 function plan_build(m,    other, builder) {
     builder = m
@@ -287,7 +292,8 @@ function note_cluster(    m, i, row, members, is_named, others, rebooted) {
             members += row[3] != "worker"
         }
     if (rebooted)
-        note("The machines reboot one after the other. A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : "."))
+        note("The machines reboot one after the other. " \
+            "A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : "."))
     if (others != "" && turns)
         note("These machines of the cluster are not named, and stay as they are: " others ".")
     if (founder)

@@ -45,7 +45,8 @@ def terminal_fixture(hosts: DebianHosts) -> Iterator[Terminal]:
 
 
 def installed(host: DebianHost) -> dict[str, str]:
-    rows = [line.split() for line in host.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package} ${Version}\n", "faering*").stdout.splitlines()]
+    listing = host.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package} ${Version}\n", "faering*").stdout
+    rows = [line.split() for line in listing.splitlines()]
     return {row[1]: row[2] for row in rows if row[0] == "installed"}
 
 
@@ -72,7 +73,8 @@ def test_a_clone_without_git_on_a_drive_of_windows_and_a_build_that_fails(hosts:
     computer = hosts[5]
     run("git", "clone", "--quiet", "--depth=1", "--config=core.autocrlf=true", f"file://{ROOT}", tmp_path / "clone")
     run("cp", "-rT", tmp_path / "clone", computer.path("/srv/clone"))
-    computer.write("/srv/clone/tools/build-debs", '#!/bin/sh\ncd "${0%/*}/.."; stat -c "%n %a" debian/rules debian/faering.install; cat src/base/commit; exit 1\n')
+    computer.write("/srv/clone/tools/build-debs",
+                   '#!/bin/sh\ncd "${0%/*}/.."; stat -c "%n %a" debian/rules debian/faering.install; cat src/base/commit; exit 1\n')
     computer.sh("chmod -R 777 /srv/clone")
     said = terminal.ends_with(1, "/srv/clone/setup --yes root@m4")
     assert f"  debian/rules 755\n  debian/faering.install 644\n  {run('git', 'rev-parse', 'HEAD', cwd=ROOT)[:8]}\n" in said and "stopped at root@m4" in said
@@ -144,7 +146,8 @@ def test_faering_setup_adds_a_machine_with_docker_although_the_connection_is_los
 def test_another_build_is_installed_and_the_machine_rebooted(hosts: DebianHosts, terminal: Terminal) -> None:
     """The folder has the older packages, too, and the system's own folder counts before it."""
     four = hosts[3]
-    hosts[5].sh(f"""mkdir -p /srv/debs/debian-$(. /etc/os-release; echo $VERSION_ID); cd /srv/debs/debian-*; cp /old/*.deb ..; cp /old/*.deb /new/faering-*.deb .
+    hosts[5].sh(f"""mkdir -p /srv/debs/debian-$(. /etc/os-release; echo $VERSION_ID); cd /srv/debs/debian-*
+        cp /old/*.deb ..; cp /old/*.deb /new/faering-*.deb .
         dpkg-deb -R /new/faering_*.deb /tmp/deb; echo new >/tmp/deb/usr/share/faering/mark
         (cd /tmp/deb; md5sum usr/share/faering/mark >>DEBIAN/md5sums); dpkg-deb -Zgzip -b /tmp/deb .; chmod -R a+rX /srv/debs {CLONE}""")
     with Firmware(hosts) as firmware:

@@ -13,7 +13,8 @@ LINK_BUSYBOX = "mkdir /opt/busybox; busybox --install -s /opt/busybox; ln -s /us
 BUSYBOX = "PATH=/opt/busybox /opt/busybox/sh ./setup"  # with ssh, and otherwise only busybox's own programs
 # Each minds its file only at its next start.
 FRAGILE = "[Service]\nExecStartPre=/bin/test ! -e /srv/broken\nExecStart=/bin/sleep 1d\n[X-Fleet]\nGlobal=true\n"
-SLOW = "[Service]\nExecStartPre=/bin/sh -c 'until [ ! -e /srv/slow ]; do sleep 0.2; done'\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/data\nMachineName=m1\n"
+SLOW = "[Service]\nExecStartPre=/bin/sh -c 'until [ ! -e /srv/slow ]; do sleep 0.2; done'\nExecStart=/bin/sleep 1d\n" \
+       "[X-Fleet]\nVolume=/srv/data\nMachineName=m1\n"
 
 
 @pytest.fixture(scope="module", name="hosts")
@@ -74,11 +75,13 @@ def test_all_problems_are_named_before_anything_changes(hosts: Hosts, terminal: 
     three.write("/usr/local/bin/date", '#!/bin/sh\nexec /bin/date -d "+1 hour" "$@"\n', 0o755)
     wait_until("the port is taken", lambda: ":2379" in two.ok("ss", "-ltn"))
     said = terminal.ends_with(1, f"./setup {ALL} root@{one.address}")
-    assert "both called m1" in said and "busybox has the port 2379" in said and "are the same machine" in said and re.search(r"m3 is 3[56]\d\d seconds ahead", said)
+    assert "both called m1" in said and "busybox has the port 2379" in said and "are the same machine" in said
+    assert re.search(r"m3 is 3[56]\d\d seconds ahead", said)
     two.sh("hostname m2; systemctl stop squatter")
     three.sh("rm /usr/local/bin/date")
 
-    two.nft("table inet wall { chain input { type filter hook input priority 0; tcp dport 2380 drop; tcp dport 49154 reject with icmpx admin-prohibited; }; }\n")
+    rules = "tcp dport 2380 drop; tcp dport 49154 reject with icmpx admin-prohibited"
+    two.nft(f"table inet wall {{ chain input {{ type filter hook input priority 0; {rules}; }}; }}\n")
     assert f"m3 cannot reach m2 at {two.address} on these TCP ports: 2380, 49154." in terminal.ends_with(1, f"./setup {ALL}")
     two.nft("delete table inet wall\n")
     assert f"no address in 192.168.0.0/16. It has: {one.address}/24 on host0" in terminal.ends_with(1, "./setup root@m1 --network 192.168.0.0/16")

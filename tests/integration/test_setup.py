@@ -34,7 +34,7 @@ def without(facts: list[str], start: str) -> list[str]:
 
 def run_awk(awk: list[str], lines: list[str]) -> str:
     files = [word for name in ("check.awk", "plan.awk") for word in ("-f", str(ROOT / "data/setup" / name))]
-    return subprocess.run([*awk, *files], input="\n".join(lines) + "\n", capture_output=True, text=True, check=True, env={"LC_ALL": "C", "PATH": "/usr/bin"}).stdout
+    return subprocess.check_output([*awk, *files], input="\n".join(lines) + "\n", text=True, env={"LC_ALL": "C", "PATH": "/usr/bin"})
 
 
 class Plan:
@@ -120,8 +120,9 @@ def test_an_interrupted_creation_goes_on_where_it_began() -> None:
     (fresh(2, "name a_b"), "hostnamectl"), (fresh(2, "name " + "x" * 58), "up to 57"), (fresh(2, "id 1a"), "same /etc/machine-id"),
     (fresh(2, "boot b1", "id 1a"), "same machine"), (fresh(2, "clock 1400 1000"), "m2 is 400 seconds ahead"), (fresh(2, "disk 100"), "100 MB free"),
     (fresh(2, "listens tcp/2379 etcd"), "etcd has the port 2379"), (without(fresh(2), "candidate"), "--network"),
-    ([*without(fresh(2), "candidate"), "candidate 10.0.0.1"], "both have the address"), ([*without(fresh(2), "candidate"), "candidate fd00::2"], "version of IP"),
-    ([*without(fresh(2), "candidate"), "candidate $(id)"], "--network"), (fresh(2, "asked knock", "closed 10.0.0.1 2380", "closed 10.0.0.1 2378"), "ports: 2378, 2380."),
+    ([*without(fresh(2), "candidate"), "candidate 10.0.0.1"], "both have the address"),
+    ([*without(fresh(2), "candidate"), "candidate fd00::2"], "version of IP"), ([*without(fresh(2), "candidate"), "candidate $(id)"], "--network"),
+    (fresh(2, "asked knock", "closed 10.0.0.1 2380", "closed 10.0.0.1 2378"), "ports: 2378, 2380."),
     (fresh(2, "version 0.5.0", "digest 1"), "Take newer ones"), (fresh(2, "version 0.2.0", "has own-programs"), "0.4.0 or later")])
 def test_refusals(second: list[str], text: str) -> None:
     assert text in Plan(fresh(1), second).problems
