@@ -336,11 +336,13 @@ class Host:
 
     def pull_plug(self) -> None:
         """All its processes end at once. What was not synced stays in this machine's memory: the disk forgets nothing."""
+        assert self.leader, f"{self.name} is off"  # the number 0 would mean the test's own process group
         os.kill(self.leader, signal.SIGKILL)
         self.ended()
 
     def power_off(self) -> None:
         """In order: units are stopped."""
+        assert self.leader, f"{self.name} is off"
         os.kill(self.leader, signal.SIGRTMIN + 4)
         self.ended()
 

@@ -73,6 +73,11 @@ class Terminal:
         self.run("set -o pipefail +H")
         self.transcript = ""
 
+    def leave(self) -> None:
+        """An interactive shell would hold up its host's shutdown."""
+        self.send("exit\n")
+        self.process.wait()
+
     def send(self, text: str) -> None:
         os.write(self.fd, text.encode())
 

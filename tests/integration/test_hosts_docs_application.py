@@ -47,8 +47,9 @@ def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsRe
         yield made
 
 
-def test_the_first_application(reader: HostsReader) -> None:
+def test_the_first_application(reader: ReaderWithImages) -> None:
     reader.follow("first-application")
+    reader.terminal.leave()
     assert [host.failed_units() + host.ok("docker", "ps", "-aq") + host.ok("docker", "volume", "ls", "-q") for host in reader.hosts] == ["", "", ""]
 
 
