@@ -180,7 +180,7 @@ function check_roster(m,    other, known) {
 # Without --network, a new machine joins by the address from which it reaches the cluster.
 function choose_address(m,    network) {
     network = fact[0, "network"]
-    if (has[m, "certificate"])
+    if (is_member(m) || roster_address[m, tolower(name(m))] != "")
         address[m] = roster_address[m, tolower(name(m))]
     else if (network != "" || founder)
         address[m] = candidate[m]

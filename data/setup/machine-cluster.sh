@@ -3,10 +3,19 @@
 
 BACKUPS=/var/backups/faering
 
+begin_arrival() {
+    lock
+    ! is_undoing_arrival || faering cluster leave >/dev/null
+    mkdir -p "$CACHE"
+    echo "$1" >"$CACHE/arriving"
+    sync "$CACHE/arriving" "$CACHE"
+}
+
 # init prints a token, which nobody needs.
 step_create() {
-    lock
+    begin_arrival init
     faering cluster init --address "$1" >/dev/null
+    rm "$CACHE/arriving"
 }
 
 step_token() {
@@ -19,8 +28,9 @@ END
 # Standard input has a member's address and the token.
 step_join() {
     read -r member token
-    lock
+    begin_arrival join
     said=$(echo "$token" | faering cluster join "$@" "$member" -) || fail "$said"
+    rm "$CACHE/arriving"
     echo "$said" | sed '/^$/d; s/^/  /'
 }
 

@@ -75,6 +75,10 @@ probe_programs() {
 
 # Anything that may be a part of a cluster counts, also where Faering's programs are gone.
 probe_membership() {
+    if is_undoing_arrival; then
+        fact unfinished "$(cat "$CACHE/arriving")"
+        return
+    fi
     fact unfinished "$(cut -d ' ' -f 1 /etc/faering/unfinished 2>/dev/null)"
     [ ! -e /var/lib/faering/store ] || fact has store-data
     ! systemctl is-active faering-assemble.service 2>/dev/null | grep -q '^activ' || fact has assembly
@@ -100,7 +104,7 @@ step_probe() {
     probe_network "$1"
     probe_programs
     probe_membership
-    [ ! -e /etc/faering/cluster/machine.pem ] || probe_cluster
+    [ ! -e /etc/faering/cluster/machine.pem ] || is_undoing_arrival || probe_cluster
     fact has answered
 }
 

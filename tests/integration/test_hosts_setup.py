@@ -11,6 +11,7 @@ pytestmark = [*needs_ssh, pytest.mark.in_order]
 ALL = "root@m1 root@m2 root@m3"
 LINK_BUSYBOX = "mkdir /opt/busybox; busybox --install -s /opt/busybox; ln -s /usr/bin/ssh /opt/busybox"
 BUSYBOX = "PATH=/opt/busybox /opt/busybox/sh ./setup"  # with ssh, and otherwise only busybox's own programs
+HOLD = "+/bin/sh -c 'touch /run/held; sleep 1d'"
 # Each minds its file only at its next start.
 FRAGILE = "[Service]\nExecStartPre=/bin/test ! -e /srv/broken\nExecStart=/bin/sleep 1d\n[X-Fleet]\nGlobal=true\n"
 SLOW = "[Service]\nExecStartPre=/bin/sh -c 'until [ ! -e /srv/slow ]; do sleep 0.2; done'\nExecStart=/bin/sleep 1d\n" \
@@ -144,20 +145,25 @@ def test_further_machines_join_and_no_command_line_has_a_secret(hosts: Hosts, te
 
 
 @pytest.mark.variant
-def test_a_join_that_was_cut_short_is_finished(hosts: Hosts, terminal: Terminal) -> None:
+@pytest.mark.parametrize("held, unfinished", [({"fleet": f"ExecStartPre={HOLD}"}, "join"),
+                                              ({"fleet": "ExecStartPre=/bin/false", "store": f"ExecStopPost={HOLD}"}, "leave")],
+                         ids=["going-on", "going-back"])
+def test_a_join_that_was_cut_short_is_finished(hosts: Hosts, terminal: Terminal, held: dict[str, str], unfinished: str) -> None:
+    """The join is stopped before the plug is pulled. It could otherwise outlive its systemd for a moment, and act on that."""
     three = hosts[2]
     three.ok("faering", "cluster", "leave", "--yes")
-    three.write("/etc/systemd/system/faering-fleet.service.d/hold.conf", "[Service]\nExecStartPre=/bin/sh -c 'touch /run/held; sleep 1d'\n")
+    for daemon, line in held.items():
+        three.write(f"/run/systemd/system/faering-{daemon}.service.d/hold.conf", f"[Service]\n{line}\n")
     three.ok("systemctl", "daemon-reload")
     terminal.begin(f"./setup --yes {ALL}")
-    wait_until("the join starts fleet", three.path("/run/held").exists)
+    wait_until("the join is held", lambda: three.path("/run/held").exists() and three.read("/etc/faering/unfinished").startswith(unfinished))
     terminal.send("\x03")
     assert "interrupted" in terminal.finish().stdout
-    three.sh("rm -r /etc/systemd/system/faering-fleet.service.d")
+    three.sh("kill -STOP $(pgrep -f '^faering cluster join')")
     three.pull_plug()
     three.power_on()
     assert "Name one of that cluster's voters" in terminal.ends_with(1, "./setup --yes root@m3")
-    assert "Finishing the earlier attempt" in terminal.ok(f"./setup --yes {ALL}") and states(three) == ["up"] * 3
+    assert ("Finishing the earlier attempt" in terminal.ok(f"./setup --yes {ALL}")) == (unfinished == "join") and states(three) == ["up"] * 3
 
 
 @pytest.mark.variant

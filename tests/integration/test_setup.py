@@ -107,6 +107,7 @@ def test_no_cluster_is_created_beside_any_sign_of_one(sign: str) -> None:
 
 
 def test_an_interrupted_creation_goes_on_where_it_began() -> None:
+    assert Plan(member(1, size=2), member(3, "unfinished join", size=2)).only("join") == ["join 2 1 --address 10.0.0.3"]  # it was taken back
     assert Plan(fresh(2), member(1, "unfinished init", size=1)).only("create", "join") == ["create 2 10.0.0.1", "join 1 2 --address 10.0.0.2"]
     assert Plan(fresh(1, "unfinished init"), fresh(2, "unfinished init")).only("create") == ["create 2 10.0.0.2"]
     assert Plan(member(1), member(2, "unfinished join"), fresh(3, "unfinished join")).only("join") == ["join 2 1 --address 10.0.0.2",
