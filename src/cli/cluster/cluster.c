@@ -12,7 +12,7 @@
 
 const Verb cluster_verbs[] = {
         {"init", "", "start a cluster on this machine", cluster_verb_init, "init --address 10.0.0.1", 0},
-        {"join", "MACHINE TOKEN", "add this machine to the cluster that MACHINE, an address, belongs to; TOKEN -: standard input",
+        {"join", "MACHINE TOKEN", "join the cluster of MACHINE, an address; a TOKEN of - is read from standard input",
          cluster_verb_join, "join 10.0.0.1 FJ1-7c1e…-9b02…", 0},
         {"token", "", "print the command that adds a machine", cluster_verb_token, "token --worker --ttl 24h", 0},
         {"assemble", "", "create or join the cluster that this machine's cloud-config describes", cluster_verb_assemble,
