@@ -72,7 +72,7 @@ build() {
     if [ "$1" = unknown ] || [ "$(cat "$CACHE/source/stamp" 2>/dev/null)" != "$stamp" ]; then
         rm -rf "$CACHE/source"
         echo "$stamp" >"$incoming/stamp"
-        grep -qv '^\$' "$incoming/src/base/commit" || echo "$1" >"$incoming/src/base/commit"
+        echo "$1" >"$incoming/src/base/commit"
         mend_modes "$incoming"
         mv "$incoming" "$CACHE/source"
     fi

@@ -26,7 +26,7 @@ find_source() {
     done
     [ -n "$SOURCE" ] || return 0
     if is_git_clone; then
-        COMMIT=$(git -C "$SOURCE" rev-parse --short HEAD)
+        COMMIT=$(git -C "$SOURCE" rev-parse --short=8 HEAD)
         git -C "$SOURCE" diff --quiet HEAD -- || echo '0 has changes'
     else
         COMMIT=$(read_commit)
