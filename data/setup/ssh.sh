@@ -12,6 +12,9 @@ ACCESS_TEST='sh -c '\''if [ "$(id -u)" = 0 ]; then echo access root; elif sudo -
     elif command -v sudo >/dev/null; then echo access password; else echo access none; fi'\'
 ACCESS_TEST=$(printf '%s' "$ACCESS_TEST" | tr '\n' ' ')
 
+# Desktops export TERMINAL. An exported PASSWORD would also pass what is typed here on to ssh.
+unset PASSWORD TERMINAL
+
 login_of() {
     sed -n "$1p" "$WORK/logins"
 }
@@ -82,6 +85,7 @@ restore_terminal() {
 
 # Logs in and finds the way to root. If there is none, it sets REFUSAL and fails.
 connect() {
+    unset "PASSWORD_$1"
     choose_options "$1"
     case $(run_ssh "$1" "$ACCESS_TEST" </dev/null | sed -n 's/.*access //p' | tail -n 1) in
         root) : >"$WORK/sudo-$1" ;;

@@ -241,3 +241,10 @@ def test_faering_setup_is_the_same_script() -> None:
     assert texts[0].replace("./setup", "faering setup") == texts[1] != texts[0]
     manual = (ROOT / "docs/setup.md").read_text()
     assert [word for word in texts[0].split() if word.startswith("--") and word != "--help" and f"| `{word}" not in manual] == []
+
+
+@pytest.mark.parametrize("shell", SHELLS, ids=lambda shell: shell[0])
+def test_variables_of_the_user_do_not_count(shell: list[str]) -> None:
+    env = {"PATH": "/usr/bin", **dict.fromkeys(["TERMINAL", "PASSWORD", "COUNT", "WORK"], "xterm")}
+    done = subprocess.run([*shell, ROOT / "setup", "--help"], capture_output=True, text=True, env=env, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
