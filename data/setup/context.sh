@@ -44,7 +44,6 @@ add_context() {
 
 say_how_to_deploy() {
     voter=$(lines_of voter)
-    [ -n "$voter" ] || return 0
     if grep -q '^here ' "$WORK/plan"; then
         echo 'This computer belongs to the cluster. As root, "faering deploy" runs a Compose file on it.'
     elif ! command -v "$FAERING" >/dev/null || ! add_context "$voter"; then

@@ -10,19 +10,6 @@
 #include "context/context.h"
 #include "os/file.h"
 
-/* It is installed, or in the build tree. NULL if it is in neither place. The caller frees. */
-static char *find_script(const char *programs) {
-        static const char *const folders[] = {"../share/faering/setup", "../../data/setup"};
-
-        for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
-                _cleanup_free_ char *path = str_printf("%s/%s/main.sh", programs, folders[i]);
-
-                if (path && access(path, R_OK) == 0)
-                        return take_ptr(path);
-        }
-        return NULL;
-}
-
 /* main() has taken --context away. Here it names the context that is added. */
 static int make_command(const char *script, int argc, char **argv, StringList *ret) {
         const char *context = context_from_option();
@@ -38,9 +25,9 @@ static int make_command(const char *script, int argc, char **argv, StringList *r
 }
 
 int setup_main(const char *program, int argc, char **argv) {
-        _cleanup_free_ char *programs = file_program_folder();
-        _cleanup_free_ char *script = programs ? find_script(programs) : NULL;
-        _cleanup_free_ char *own = programs ? str_printf("%s/faering", programs) : NULL;
+        static const char *const places[] = {"../share/faering/setup/main.sh", "../../data/setup/main.sh"};
+        _cleanup_free_ char *script = file_beside_program(places, ARRAY_SIZE(places));
+        _cleanup_free_ char *own = file_own_program();
         _cleanup_string_list_ StringList command = {0};
 
         if (!script)
