@@ -118,7 +118,7 @@ static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
 
-        if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_ROUTES || str_equals(leader, engine->config.machine) ||
+        if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_NEWEST || str_equals(leader, engine->config.machine) ||
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
         if (machine->record.applications >= APPLICATIONS_KEYS)

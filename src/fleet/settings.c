@@ -376,7 +376,7 @@ static int settle_machine(FleetSettings *s, Error *error) {
         (void)gethostname(name, sizeof(name) - 1); /* people can do without */
         machine->hostname = strdup(name);
         machine->version = str_printf(FAERING_VERSION "+%s", version_commit); /* builds between two releases differ, too */
-        machine->applications = APPLICATIONS_ROUTES;
+        machine->applications = APPLICATIONS_NEWEST;
         if (*s->machine_id)
                 machine->id = strdup(s->machine_id);
         else if ((r = read_machine_id(&machine->id, error)) < 0)

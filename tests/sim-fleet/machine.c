@@ -500,7 +500,7 @@ void machine_init(Machine *machine, World *world, int index) {
                                           .cpu = 4000,
                                           .metadata = &machine->zone,
                                           .n_metadata = 1,
-                                          .applications = APPLICATIONS_ROUTES};
+                                          .applications = APPLICATIONS_NEWEST};
         fake_volume_disk_init(&machine->disk);
         machine->pace = (int64_t)random_below(&world->chance, 18001) - 9000;
         machine->retry = TIMER_INIT(on_retry);

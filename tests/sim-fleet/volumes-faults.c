@@ -66,7 +66,7 @@ static void change_release(World *world, Machine *machine, bool old, bool reboot
                 switch_off(world, machine, world->plan.ttl);
         machine_crash(machine);
         machine->old = old;
-        machine->record.applications = old ? 0 : APPLICATIONS_ROUTES;
+        machine->record.applications = old ? 0 : APPLICATIONS_NEWEST;
         machine->was_old = world->now;
         machine_start_daemon(machine);
 }

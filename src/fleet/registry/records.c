@@ -267,7 +267,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_ROUTES);
+        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_NEWEST);
         record.only_votes = json_is_true(json_object_get(object, "VoteOnly"));
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");

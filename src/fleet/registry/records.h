@@ -18,7 +18,7 @@ typedef struct MachineRecord {
         uint64_t memory, cpu; /* for units: bytes, thousandths of a CPU; 0: not told */
         MetadataPair *metadata;
         size_t n_metadata;
-        unsigned applications; /* what its release knows: 0, or up to APPLICATIONS_ROUTES */
+        unsigned applications; /* what its release knows: 0, or up to APPLICATIONS_NEWEST */
         bool only_votes;       /* it takes no units, no copies and no images */
 } MachineRecord;
 

@@ -12,6 +12,7 @@ typedef struct CopyGroup {
         Usec every;         /* the shortest CopyEvery=; 0: no copies are asked for */
         Usec keep, pause;   /* the longest that is said, or the default */
         StringList to;      /* all of CopyTo= */
+        Usec recover_after; /* the longest RecoverAfter=; 0: the group is not guarded, and a person recovers it */
 } CopyGroup;
 
 void copy_group_deinit(CopyGroup *group);

@@ -28,6 +28,8 @@ enum {
         APPLICATIONS_NETWORK = 3, /* the keys of network-keys.h */
         APPLICATIONS_PATHS = 4,   /* NeedsPath= */
         APPLICATIONS_ROUTES = 5,  /* Redirect=, and wildcards, TCP ports and options in Publish= */
+        APPLICATIONS_RECOVER = 6, /* RecoverAfter=, drills, and addresses of the entrance */
+        APPLICATIONS_NEWEST = APPLICATIONS_RECOVER,
 };
 
 typedef struct PictureMachine PictureMachine;

@@ -1,5 +1,5 @@
 /*
- * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, NeedsPath=, Once=, the keys that begin with Copy, and those of
+ * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, NeedsPath=, Once=, the keys about copies, and those of
  * network-keys.h. The API refuses a unit with an invalid one. An older release may have stored it all the same, so the
  * fault is kept, and such a unit is placed nowhere.
  */
@@ -120,6 +120,7 @@ int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error 
                 [UNIT_COPY_EVERY] = {USEC_PER_SEC, COPY_TIME_MAX, "from 1s to 100y, such as 1h or 30min"},
                 [UNIT_COPY_KEEP] = {USEC_PER_SEC, COPY_TIME_MAX, "from 1s to 100y, such as 7d"},
                 [UNIT_COPY_PAUSE] = {100 * USEC_PER_MSEC, 600 * USEC_PER_SEC, "from 100ms to 10min, such as 10s"},
+                [UNIT_RECOVER_AFTER] = {UNIT_RECOVER_AFTER_MIN, COPY_TIME_MAX, "from 20s to 100y, such as 5min"},
         };
         size_t length = strlen(text);
         Usec time;
@@ -144,6 +145,10 @@ static int read_copy_keep(const char *line, UnitRequirements *to, Error *error) 
 
 static int read_copy_pause(const char *line, UnitRequirements *to, Error *error) {
         return unit_copy_time_parse(UNIT_COPY_PAUSE, line, &to->copying.pause, error);
+}
+
+static int read_recover_after(const char *line, UnitRequirements *to, Error *error) {
+        return unit_copy_time_parse(UNIT_RECOVER_AFTER, line, &to->copying.recover_after, error);
 }
 
 static int read_copy_to(const char *word, UnitRequirements *to, Error *error) {
@@ -192,6 +197,7 @@ static const ApplicationKey keys[] = {
         {"CopyPause", read_copy_pause, false},
         {"CopyTo", read_copy_to, true},
         {"CopyBefore", read_copy_before, false},
+        {"RecoverAfter", read_recover_after, false},
         {"Network", read_network, false},
         {"InternalNetwork", read_internal_network, false},
         {"Publish", read_publish, false},
@@ -243,6 +249,8 @@ const char *unit_copy_key(const UnitCopying *copying) {
                 return "CopyPause=";
         if (copying->to.length > 0)
                 return "CopyTo=";
+        if (copying->recover_after > 0)
+                return "RecoverAfter=";
         return copying->before ? "CopyBefore=" : NULL;
 }
 

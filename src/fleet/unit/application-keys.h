@@ -22,16 +22,17 @@ int unit_text_has_paths(Slice text);
 /* The first of the keys of network-keys.h that the unit uses; NULL: none. */
 const char *unit_network_key(const UnitRequirements *requirements);
 
-/* The first key beginning with Copy that is said, such as "CopyEvery="; NULL: none. */
+/* The first key about copies that is said, such as "CopyEvery="; NULL: none. */
 const char *unit_copy_key(const UnitCopying *copying);
 
 typedef enum UnitCopyTime {
         UNIT_COPY_EVERY,
         UNIT_COPY_KEEP,
         UNIT_COPY_PAUSE,
+        UNIT_RECOVER_AFTER,
 } UnitCopyTime;
 
-/* Parses a value of CopyEvery=, CopyKeep= or CopyPause=, and checks its range. -EINVAL. */
+/* Parses a value of CopyEvery=, CopyKeep=, CopyPause= or RecoverAfter=, and checks its range. -EINVAL. */
 int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error);
 /* Checks one value of MachineName= or CopyTo=. -EINVAL. */
 int unit_host_name_check(const char *word, Error *error);

@@ -66,6 +66,7 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
         to->copying.every = from->copying.every;
         to->copying.keep = from->copying.keep;
         to->copying.pause = from->copying.pause;
+        to->copying.recover_after = from->copying.recover_after;
         to->ports = from->n_ports ? calloc(from->n_ports, sizeof(*to->ports)) : NULL;
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
@@ -297,6 +298,7 @@ static const KeySpellings spellings_copy_keep = {{"CopyKeep"}};
 static const KeySpellings spellings_copy_pause = {{"CopyPause"}};
 static const KeySpellings spellings_copy_to = {{"CopyTo"}};
 static const KeySpellings spellings_copy_before = {{"CopyBefore"}};
+static const KeySpellings spellings_recover_after = {{"RecoverAfter"}};
 static const KeySpellings spellings_network = {{"Network"}};
 static const KeySpellings spellings_internal = {{"InternalNetwork"}};
 static const KeySpellings spellings_publish = {{"Publish"}};
@@ -311,7 +313,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_name,           &spellings_files,    &spellings_needs,     &spellings_once,
         &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep, &spellings_copy_pause,
         &spellings_copy_before,    &spellings_network,  &spellings_internal,  &spellings_publish,
-        &spellings_path,           &spellings_redirect,
+        &spellings_path,           &spellings_redirect, &spellings_recover_after,
 };
 
 bool unit_requirement_is_known(const char *key) {

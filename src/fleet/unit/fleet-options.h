@@ -36,8 +36,10 @@ typedef struct UnitCopying {
         Usec every, keep, pause; /* CopyEvery=, CopyKeep=, CopyPause=; 0: not said */
         StringList to;           /* CopyTo=: host names, as in MachineName= */
         char *before;            /* CopyBefore=: a command for /bin/sh; NULL: none */
+        Usec recover_after;      /* RecoverAfter=; 0: a person recovers the data */
 } UnitCopying;
 
+#define UNIT_RECOVER_AFTER_MIN (20 * USEC_PER_SEC)
 #define UNIT_COPY_KEEP_DEFAULT (7 * 24 * 3600 * USEC_PER_SEC)
 #define UNIT_COPY_PAUSE_DEFAULT (10 * USEC_PER_SEC)
 
