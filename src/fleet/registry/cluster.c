@@ -71,6 +71,9 @@ static int update_machine(Cluster *cluster, const char *id) {
                 r = picture_set_paths(&cluster->picture, id, machine->record.applications >= APPLICATIONS_PATHS ? &machine->paths : NULL);
         if (r < 0)
                 return r;
+        r = picture_set_lacks_fence(&cluster->picture, id, machine->record.applications < APPLICATIONS_RECOVER);
+        if (r < 0)
+                return r;
         r = picture_set_only_votes(&cluster->picture, id, machine->record.only_votes);
         return r < 0 ? r : picture_set_cordon(&cluster->picture, id, machine->rebooting ? CORDON_DRAINING : machine->cordon);
 }

@@ -8,12 +8,13 @@
 #define METADATA "\nMachineMetadata=" TEXT_GUARD_METADATA "=1\n"
 #define GUARD(what) "\n[Unit]" ASSERTION what "\n[X-Fleet]" METADATA
 #define PATHS_METADATA "\nMachineMetadata=" TEXT_GUARD_PATHS "=1\n"
-#define PATHS_GUARD "\n[Unit]" ASSERTION "paths\n[X-Fleet]" PATHS_METADATA GUARD("applications")
+#define LATER_GUARD(what) "\n[Unit]" ASSERTION what "\n[X-Fleet]" PATHS_METADATA GUARD("applications")
 
 static const struct {
         const char *whole, *assertion;
 } guards[] = {
-        {PATHS_GUARD, ASSERTION "paths\n"}, /* first, since it ends like the last */
+        {LATER_GUARD("paths"), ASSERTION "paths\n"}, /* these two first, since they end like the last */
+        {LATER_GUARD("recovery"), ASSERTION "recovery\n"},
         {GUARD("volumes"), ASSERTION "volumes\n"},
         {GUARD("applications"), ASSERTION "applications\n"},
 };
@@ -21,11 +22,14 @@ static const struct {
 char *text_guard_add(const char *text) {
         _cleanup_string_list_ StringList volumes = {0};
         int keys = unit_text_has_application_keys(slice_from(text)), paths = unit_text_has_paths(slice_from(text));
+        const int recovers = unit_text_has_recovery(slice_from(text));
 
-        if (keys < 0 || paths < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
+        if (keys < 0 || paths < 0 || recovers < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
                 return NULL;
+        if (recovers)
+                return str_printf("%s%s", text, LATER_GUARD("recovery"));
         if (paths || keys)
-                return str_printf("%s%s", text, paths ? PATHS_GUARD : GUARD("applications"));
+                return str_printf("%s%s", text, paths ? LATER_GUARD("paths") : GUARD("applications"));
         return str_printf("%s%s", text, volumes.length > 0 ? GUARD("volumes") : "");
 }
 

@@ -10,7 +10,7 @@
 
 /* The metadata that such machines show to old engines, with the value "1". */
 #define TEXT_GUARD_METADATA "applications"
-/* The same for machines that know NeedsPath=. Such a unit has two more lines, which 0.3.0 leaves in. */
+/* The same for machines that know NeedsPath= and RecoverAfter=. Such a unit has two more lines, which 0.3.0 leaves in. */
 #define TEXT_GUARD_PATHS "faering-paths"
 
 /* The text as it is to be stored: a heap string, guarded if it has such keys. NULL without memory. */

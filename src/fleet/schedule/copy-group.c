@@ -80,11 +80,12 @@ static int follow_unit(const Picture *picture, CopyGroup *group, Map *known, con
                                      : 0;
 }
 
-int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group) {
+/* `first` may be NULL if the group has a volume already. */
+static int gather(const Picture *picture, PictureUnit *first, CopyGroup *group) {
         _cleanup_map_ Map known = {0};
         size_t volumes = 0, users = 0;
 
-        if (string_list_add(&group->volumes, volume) < 0)
+        if (first && add_user(group, &known, first) < 0)
                 return -ENOMEM;
         while (volumes < group->volumes.length || users < group->users.length) {
                 int r = volumes < group->volumes.length
@@ -98,6 +99,14 @@ int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group) 
         group->keep = group->keep ?: UNIT_COPY_KEEP_DEFAULT;
         group->pause = group->pause ?: UNIT_COPY_PAUSE_DEFAULT;
         return 0;
+}
+
+int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group) {
+        return string_list_add(&group->volumes, volume) < 0 ? -ENOMEM : gather(picture, NULL, group);
+}
+
+int copy_group_of_unit(const Picture *picture, const char *unit, CopyGroup *group) {
+        return gather(picture, picture_unit(picture, unit), group);
 }
 
 int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const char *machine, Buffer *why) {

@@ -20,6 +20,8 @@ void copy_group_deinit(CopyGroup *group);
 
 /* Fills a zeroed group. Volumes without a home are left out, but for `volume` itself. -ENOMEM. */
 int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group);
+/* The same for the group of a unit. It has no volumes if the unit is unknown, or tied to none. */
+int copy_group_of_unit(const Picture *picture, const char *unit, CopyGroup *group);
 
 enum { MISFIT_OTHER = 1, MISFIT_APART /* it is an application's, and is kept apart from a unit there */ };
 

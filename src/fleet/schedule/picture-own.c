@@ -156,6 +156,16 @@ int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, boo
         return 0;
 }
 
+int picture_set_lacks_fence(Picture *picture, const char *id, bool lacks_fence) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        machine->lacks_fence = lacks_fence;
+        picture_touch_machine(picture, machine);
+        return 0;
+}
+
 /* ---- bans ---- */
 
 void picture_bans_free(PictureBan *bans, size_t count) {
@@ -232,6 +242,9 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
                 r = picture_set_disk_full(to, machine->id, machine->disk_full);
         if (r >= 0)
                 r = picture_set_paths(to, machine->id, machine->knows_paths ? &machine->paths : NULL);
+        if (r < 0)
+                return r;
+        r = picture_set_lacks_fence(to, machine->id, machine->lacks_fence);
         if (r < 0)
                 return r;
         r = picture_set_only_votes(to, machine->id, machine->only_votes);

@@ -528,6 +528,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
                 picture_units_remove(&picture->with_volumes, unit);
         picture->with_keys -= unit_application_key(unit->requirements) != NULL;
         picture->with_paths -= unit->requirements->paths.length > 0;
+        picture->with_guards -= unit->requirements->copying.recover_after > 0;
         picture->with_routes -= unit_networking_new_form(&unit->requirements->networking) != NULL;
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
@@ -552,6 +553,7 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
         }
         picture->with_keys += unit_application_key(unit->requirements) != NULL;
         picture->with_paths += unit->requirements->paths.length > 0;
+        picture->with_guards += unit->requirements->copying.recover_after > 0;
         picture->with_routes += unit_networking_new_form(&unit->requirements->networking) != NULL;
         if (picture_join_team(picture, unit) < 0)
                 return -ENOMEM;

@@ -73,6 +73,7 @@ struct PictureMachine {
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
+        bool lacks_fence;   /* its release does not know RecoverAfter= */
         bool knows_keys;    /* and those of application-keys.h */
         bool knows_paths;   /* and NeedsPath= */
         PathFindings paths; /* what it has reported of those */
@@ -185,6 +186,7 @@ typedef struct Picture {
         Map teams;               /* word of Together= → PictureTeam */
         size_t with_keys;        /* units that use a key of application-keys.h */
         size_t with_paths;        /* units with NeedsPath= */
+        size_t with_guards;       /* units with RecoverAfter= */
         size_t with_routes;       /* units that need APPLICATIONS_ROUTES */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
@@ -246,6 +248,7 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
 int picture_set_capacity(Picture *picture, const char *id, uint64_t memory, uint64_t cpu);
 int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon);
 int picture_set_only_votes(Picture *picture, const char *id, bool only_votes);
+int picture_set_lacks_fence(Picture *picture, const char *id, bool lacks_fence);
 
 /* Copies `why`, which is NULL for a machine with room. -ENOENT: no such machine. */
 int picture_set_disk_full(Picture *picture, const char *id, const char *why);

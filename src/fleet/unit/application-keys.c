@@ -148,6 +148,7 @@ static int read_copy_pause(const char *line, UnitRequirements *to, Error *error)
 }
 
 static int read_recover_after(const char *line, UnitRequirements *to, Error *error) {
+        to->networking.is_guarded = true;
         return unit_copy_time_parse(UNIT_RECOVER_AFTER, line, &to->copying.recover_after, error);
 }
 
@@ -249,8 +250,6 @@ const char *unit_copy_key(const UnitCopying *copying) {
                 return "CopyPause=";
         if (copying->to.length > 0)
                 return "CopyTo=";
-        if (copying->recover_after > 0)
-                return "RecoverAfter=";
         return copying->before ? "CopyBefore=" : NULL;
 }
 
@@ -263,6 +262,8 @@ const char *unit_network_key(const UnitRequirements *requirements) {
 }
 
 const char *unit_application_key(const UnitRequirements *requirements) {
+        if (requirements->copying.recover_after > 0)
+                return "RecoverAfter=";
         if (unit_network_key(requirements))
                 return unit_network_key(requirements);
         if (requirements->together.length > 0)
@@ -311,6 +312,13 @@ int unit_text_has_paths(Slice text) {
         const int r = read_text(text, &requirements);
 
         return r < 0 ? r : requirements.paths.length > 0;
+}
+
+int unit_text_has_recovery(Slice text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        const int r = read_text(text, &requirements);
+
+        return r < 0 ? r : requirements.copying.recover_after > 0;
 }
 
 bool machine_names_admit(const StringList *names, const char *hostname) {

@@ -16,13 +16,14 @@ bool application_key_is_known(const char *key);
 const char *unit_application_key(const UnitRequirements *requirements);
 /* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
 int unit_text_has_application_keys(Slice text);
-/* Likewise for NeedsPath=, which 0.3.0 does not know. */
+/* Likewise for NeedsPath= and RecoverAfter=, which 0.3.0 does not know. */
 int unit_text_has_paths(Slice text);
+int unit_text_has_recovery(Slice text);
 
 /* The first of the keys of network-keys.h that the unit uses; NULL: none. */
 const char *unit_network_key(const UnitRequirements *requirements);
 
-/* The first key about copies that is said, such as "CopyEvery="; NULL: none. */
+/* The first key beginning with Copy that is said, such as "CopyEvery="; NULL: none. */
 const char *unit_copy_key(const UnitCopying *copying);
 
 typedef enum UnitCopyTime {

@@ -305,14 +305,14 @@ static const KeySpellings spellings_publish = {{"Publish"}};
 static const KeySpellings spellings_redirect = {{"Redirect"}};
 
 static const KeySpellings *const spellings_all[] = {
-        &spellings_machine,        &spellings_peers,    &spellings_conflicts, &spellings_replaces,
-        &spellings_metadata,       &spellings_global,   &spellings_avoids,    &spellings_spread,
-        &spellings_memory,         &spellings_cpu,      &spellings_move,      &spellings_within,
-        &spellings_partition,      &spellings_overlap,  &spellings_health,    &spellings_health_interval,
-        &spellings_health_timeout, &spellings_volume,   &spellings_together,  &spellings_port,
-        &spellings_name,           &spellings_files,    &spellings_needs,     &spellings_once,
-        &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep, &spellings_copy_pause,
-        &spellings_copy_before,    &spellings_network,  &spellings_internal,  &spellings_publish,
+        &spellings_machine,        &spellings_peers,    &spellings_conflicts,     &spellings_replaces,
+        &spellings_metadata,       &spellings_global,   &spellings_avoids,        &spellings_spread,
+        &spellings_memory,         &spellings_cpu,      &spellings_move,          &spellings_within,
+        &spellings_partition,      &spellings_overlap,  &spellings_health,        &spellings_health_interval,
+        &spellings_health_timeout, &spellings_volume,   &spellings_together,      &spellings_port,
+        &spellings_name,           &spellings_files,    &spellings_needs,         &spellings_once,
+        &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep,     &spellings_copy_pause,
+        &spellings_copy_before,    &spellings_network,  &spellings_internal,      &spellings_publish,
         &spellings_path,           &spellings_redirect, &spellings_recover_after,
 };
 

@@ -4,6 +4,7 @@ fleet_unit_sources = files(
   'docker-call.c',
   'fleet-options.c',
   'glob.c',
+  'guarded.c',
   'health-check.c',
   'host-name.c',
   'lint-fleet.c',

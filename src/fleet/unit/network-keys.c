@@ -56,6 +56,7 @@ static int append_published(UnitNetworking *to, const UnitPublished *from) {
 }
 
 int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to) {
+        to->is_guarded = from->is_guarded;
         for (size_t i = 0; i < from->n_networks; i++) {
                 UnitNetwork *network = append_network(to, from->networks[i].name, from->networks[i].internal);
 

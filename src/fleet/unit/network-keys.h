@@ -42,6 +42,7 @@ typedef struct UnitNetworking {
         size_t n_networks;
         UnitPublished *published;
         size_t n_published;
+        bool is_guarded; /* the unit has RecoverAfter=, so its link needs a lease */
 } UnitNetworking;
 
 void unit_networking_deinit(UnitNetworking *networking);

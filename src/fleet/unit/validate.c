@@ -5,6 +5,7 @@
 #include "base/encode.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/glob.h"
+#include "fleet/unit/guarded.h"
 #include "fleet/unit/health-check.h"
 
 /* Go's %q: a string in double quotes, or a character in single ones, with escapes. What is not ASCII is printed as it
@@ -181,6 +182,12 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
         if (requirements->health_check && str_starts_with(requirements->health_check, "container:") &&
             health_check_parse(requirements->health_check, &check, error) < 0)
                 return error_prefix(error, -EINVAL, "HealthCheck=%.200s", requirements->health_check);
+        if (requirements->copying.recover_after > 0) {
+                const int r = unit_check_guarded(file, name, requirements, error);
+
+                if (r < 0)
+                        return r;
+        }
         return unit_networking_check(&requirements->networking, error);
 }
 
