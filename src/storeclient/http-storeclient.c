@@ -428,3 +428,17 @@ StoreClient *http_storeclient_free(StoreClient *client) {
                 free(store);
         return NULL;
 }
+
+int http_storeclient_get(StoreClient *client, const char *target, Usec timeout, const HttpCallOps *ops, void *userdata) {
+        const HttpStore *store = container_of(client, HttpStore, client);
+        const HttpCallSpec spec = {.url = &store->endpoints[store->current],
+                                   .method = "GET",
+                                   .target = target,
+                                   .headers = store->headers,
+                                   .connect_timeout = timeout,
+                                   .head_timeout = timeout,
+                                   .idle_timeout = timeout};
+        HttpCall *call;
+
+        return http_client_call(store->http, &spec, ops, userdata, &call);
+}

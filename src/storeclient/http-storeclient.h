@@ -2,6 +2,7 @@
 /* A StoreClient that speaks to servers over HTTP. */
 #include <uv.h>
 
+#include "net/http-client.h"
 #include "net/tls.h"
 #include "net/url.h"
 #include "storeclient/storeclient.h"
@@ -23,3 +24,6 @@ void http_storeclient_set_tls(StoreClient *client, TlsContext *tls);
 
 /* Who asks, for a store that wants to know: goes with each request. -ENOMEM. */
 int http_storeclient_set_user(StoreClient *client, const char *user, const char *password);
+
+/* A GET of a route beside the keys, at the endpoint that answered last. Errors as of http_client_call(). */
+int http_storeclient_get(StoreClient *client, const char *target, Usec timeout, const HttpCallOps *ops, void *userdata);

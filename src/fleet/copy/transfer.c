@@ -8,6 +8,9 @@
 
 enum { ATTEMPTS_MAX = 1000 };
 
+/* Of a recovery by itself until the old home is fenced for good. Version 0.3.0 would go on without checking that. */
+enum { UNFENCED_FORMAT = 2 };
+
 const char *const transfer_kind_names[TRANSFER_KINDS] = {
         [TRANSFER_COPY] = "copy",       [TRANSFER_MOVE] = "move",       [TRANSFER_REWIND] = "rewind",
         [TRANSFER_RECOVER] = "recover", [TRANSFER_DISCARD] = "discard",
@@ -63,9 +66,11 @@ int transfer_read(const char *text, Transfer *ret) {
                 .problem = json_text(json, "problem"),
                 .by = json_text(json, "by"),
                 .volumes = json_object_get(json, "volumes"),
+                .lost_from = json_amount(json, "lostFromMsec"),
+                .lost_until = json_amount(json, "lostUntilMsec"),
         };
 
-        if (json_amount(json, "format") > COPY_FORMAT)
+        if (json_amount(json, "format") > (transfer_is_automatic(&transfer) ? UNFENCED_FORMAT : COPY_FORMAT))
                 return -EPROTONOSUPPORT;
         if (!is_sound(&transfer))
                 return -EBADMSG;
@@ -76,12 +81,14 @@ int transfer_read(const char *text, Transfer *ret) {
 
 int transfer_write(const Transfer *transfer, Buffer *to) {
         _cleanup_free_ char *volumes = json_dumps(transfer->volumes, JSON_COMPACT);
+        const bool is_unfenced =
+                transfer_is_automatic(transfer) && (transfer->step == STEP_QUEUED || transfer->step == STEP_STOPPING);
         JsonWriter json = json_writer(to);
 
         if (!volumes)
                 return -ENOMEM;
         json_begin_object(&json);
-        json_field_u64(&json, "format", COPY_FORMAT);
+        json_field_u64(&json, "format", is_unfenced ? UNFENCED_FORMAT : COPY_FORMAT);
         json_field_string(&json, "id", transfer->id);
         json_field_string(&json, "kind", transfer_kind_names[transfer->kind]);
         json_field_string(&json, "step", transfer_step_names[transfer->step]);
@@ -94,6 +101,10 @@ int transfer_write(const Transfer *transfer, Buffer *to) {
         json_field_u64(&json, "attempts", transfer->attempts);
         json_field_string(&json, "problem", transfer->problem);
         json_field_string(&json, "by", transfer->by ?: "");
+        if (transfer_is_automatic(transfer)) {
+                json_field_u64(&json, "lostFromMsec", transfer->lost_from);
+                json_field_u64(&json, "lostUntilMsec", transfer->lost_until);
+        }
         json_key(&json, "volumes");
         json_write_raw(&json, slice_from(volumes));
         json_end_object(&json);

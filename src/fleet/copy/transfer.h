@@ -52,6 +52,8 @@ typedef struct Transfer {
         const char *problem;
         const char *by;  /* who ordered it; NULL is written as "" */
         json_t *volumes; /* name → its record before the transfer; empty objects while it is queued */
+        /* Of a recovery by itself, the span of the writes that it gives up, in milliseconds since 1970. Otherwise 0. */
+        uint64_t lost_from, lost_until;
 } Transfer;
 
 /* -EBADMSG; -EPROTONOSUPPORT: a later release wrote it. */
@@ -67,6 +69,10 @@ const char *transfer_former_home(const Transfer *transfer);
 
 /* The machine that has a job in the present step; "": none has. Borrowed. */
 const char *transfer_worker(const Transfer *transfer);
+
+static inline bool transfer_is_automatic(const Transfer *transfer) {
+        return transfer->lost_until > 0;
+}
 
 static inline bool transfer_has_ended(const Transfer *transfer) {
         return transfer->step >= STEP_DONE;

@@ -10,10 +10,12 @@
 
 #include "app/model/instance.h"
 #include "base/array.h"
+#include "base/guarded.h"
 #include "base/json-write.h"
 #include "base/json.h"
 #include "fleet/network/tunnel-mtu.h"
 #include "fleet/registry/host-names.h"
+#include "fleet/registry/volumes.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
@@ -43,7 +45,8 @@ typedef struct Draft {
         JsonWriter json;
         Map peers; /* their IDs */
         Map services;
-        Map replicated; /* the templates of applications that have several instances → one of these */
+        Map replicated;      /* the templates of applications that have several instances → one of these */
+        StringList outdated; /* the addresses of containers whose data has gone to another machine */
         Member *members;
         Offer *offers;
         size_t n_members, members_capacity, n_offers, offers_capacity;
@@ -53,6 +56,7 @@ static void draft_deinit(Draft *draft) {
         map_deinit(&draft->peers);
         map_deinit(&draft->services);
         map_deinit(&draft->replicated);
+        string_list_deinit(&draft->outdated);
         free(draft->members);
         free(draft->offers);
 }
@@ -166,8 +170,39 @@ static int write_machines(Draft *draft) {
 
 /* ---- members ---- */
 
+/* A former home replaces its report only when its units have stopped. It can name none but its own addresses there. */
+static int add_outdated(Draft *draft, const RegistryMachine *machine, const RegistryReport *told) {
+        const StringList *addresses = &told->report.fence.addresses;
+        const RegistryVolume *volume = addresses->length > 0 ? registry_volume(draft->registry, told->name) : NULL;
+
+        if (!volume || str_equals(volume->record.machine, machine->id) || str_equals(machine->id, draft->machine))
+                return 0;
+        for (size_t i = 0; i < addresses->length; i++)
+                if (registry_machine_owns(draft->registry, machine->id, address_from_text(addresses->items[i])) &&
+                    !string_list_contains(&draft->outdated, addresses->items[i]) &&
+                    string_list_add(&draft->outdated, addresses->items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int write_outdated(Draft *draft) {
+        map_foreach (registry_machines(draft->registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                map_foreach (&machine->reports, report)
+                        if (add_outdated(draft, machine, report->value) < 0)
+                                return -ENOMEM;
+        }
+        string_list_sort(&draft->outdated);
+        if (draft->outdated.length > 0)
+                json_field_strings(&draft->json, "outdated", &draft->outdated);
+        return 0;
+}
+
 static int add_member(Draft *draft, const char *machine, Member member) {
         if (member.networking->n_networks == 0 || !registry_machine_owns(draft->registry, machine, member.address))
+                return 0;
+        if (draft->outdated.length > 0 && string_list_contains(&draft->outdated, address_text(member.address, 0).text))
                 return 0;
         if (array_reserve(&draft->members, &draft->members_capacity, draft->n_members + 1) < 0)
                 return -ENOMEM;
@@ -285,7 +320,11 @@ static void write_member(Draft *draft, const Member *member) {
         if (member->unit)
                 write_identity(draft, member);
         if (member->own) {
-                json_field_string(json, "unit", member->own->unit);
+                char unit[sizeof(GUARDED_UNIT_PREFIX) + UNIT_NAME_MAX];
+
+                (void)snprintf(unit, sizeof(unit), "%s%s", networking->is_guarded ? GUARDED_UNIT_PREFIX : "",
+                               member->own->unit);
+                json_field_string(json, "unit", unit);
                 json_field_bool(json, "internal", internal);
                 json_field_array(json, "names");
                 for (size_t i = 0; i < networking->n_networks; i++)
@@ -462,6 +501,8 @@ int document_write(const Directory *directory, const char *machine, const Map *o
         json_field_string(json, "range", address_text(plan->start, plan->prefix).text);
         json_field_u64(json, "port", plan->port);
         json_field_u64(json, "mtu", tunnel_mtu_in_force(registry_network(directory->registry)));
+        if (write_outdated(&draft) < 0)
+                return -ENOMEM;
         lacks = write_machines(&draft) ?: find_members(&draft, own) ?: find_offers(&draft);
         if (lacks < 0 || find_replicated(&draft) < 0)
                 return -ENOMEM;

@@ -356,6 +356,8 @@ void networking_registry_changed(Networking *networking, RegistryChange change, 
                 networking->told = 0;
         if (change == REGISTRY_LOADED || change == REGISTRY_NETWORK) /* a machine may have come */
                 networking->measure = 0;
+        /* These two decide which addresses are outdated. */
+        networking->changed |= is_in_use_before && (change == REGISTRY_VOLUME || change == REGISTRY_REPORT);
         if (!directory_update(&networking->directory, change, subject))
                 return;
         networking->changed |= change != REGISTRY_MACHINE || is_in_use_before;

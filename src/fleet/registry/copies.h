@@ -17,7 +17,8 @@ typedef struct RegistryTransfer {
         char *id;
         Transfer record; /* zeroed if it cannot be read */
         uint64_t created, index;
-        Usec well_since; /* the engine's: since when the units are healthy; 0: they are not */
+        Usec well_since;   /* the engine's: since when the units are healthy; 0: they are not */
+        Usec failed_since; /* likewise: when it first saw that a recovery by itself has failed */
 } RegistryTransfer;
 
 /* A key of either directory of a machine. */

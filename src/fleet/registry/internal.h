@@ -32,6 +32,7 @@ struct Registry {
         Map volumes;  /* name → RegistryVolume */
         Map transfers, copies, jobs; /* see copies.h */
         RegistryNetwork network;
+        RegistryRoles roles;
         Recorder recorder;
         bool deleting; /* the event that is being mirrored is a deletion, and not an expiry */
         Census census;

@@ -74,6 +74,7 @@ Registry *registry_free(Registry *registry) {
         registry_settle_reaches(registry, UINT64_MAX, -ECANCELED);
         mirror_clear(registry);
         recorder_deinit(registry);
+        string_list_deinit(&registry->roles.trusted);
         free(registry->prefix);
         free(registry);
         return NULL;
@@ -87,6 +88,15 @@ bool registry_is_loaded(const Registry *registry) {
 
 bool registry_is_readable(const Registry *registry) {
         return registry->readable;
+}
+
+const RegistryRoles *registry_roles(const Registry *registry) {
+        return &registry->roles;
+}
+
+void registry_set_roles(Registry *registry, size_t voters, StringList *trusted) {
+        registry->roles.voters = voters;
+        string_list_swap(&registry->roles.trusted, trusted);
 }
 
 const Map *registry_machines(const Registry *registry) {

@@ -157,6 +157,16 @@ const char *registry_leader(const Registry *registry); /* machine ID or NULL */
 const Map *registry_bans(const Registry *registry);  /* "NAME/ID" → RegistryBan */
 const Map *registry_moves(const Registry *registry); /* name → RegistryMove */
 
+/* What fleet/roles.h has learnt of the store's members. */
+typedef struct RegistryRoles {
+        size_t voters;      /* 0: it is not known */
+        StringList trusted; /* the IDs of the machines that are no workers */
+} RegistryRoles;
+
+const RegistryRoles *registry_roles(const Registry *registry);
+/* Swaps `trusted` with the earlier list. */
+void registry_set_roles(Registry *registry, size_t voters, StringList *trusted);
+
 /* A unit file's text by its hash, or NULL. */
 const char *registry_text(const Registry *registry, const char *hash);
 

@@ -109,13 +109,30 @@ const VolumeReport *registry_answer(const Registry *registry, const RegistryMach
         return &told->report;
 }
 
+const VolumeFence *registry_fence(const Registry *registry, const RegistryVolume *volume) {
+        const RegistryMachine *home =
+                volume && volume->record.machine ? registry_machine(registry, volume->record.machine) : NULL;
+        const RegistryReport *told = home ? map_get(&home->reports, slice_from(volume->name)) : NULL;
+
+        if (!told || told->report.fence.ttl_sec == 0 || told->report.found.mark != volume->record.generation ||
+            !str_equals(told->report.epoch, registry_epoch(registry)))
+                return NULL;
+        return &told->report.fence;
+}
+
+/* A home loses its pulse before its leases end. A transfer waits for that, also one that a person has ordered. */
+static bool may_still_answer(const Registry *registry, const RegistryMachine *machine, const RegistryVolume *volume) {
+        return machine->has_key && volume->record.state == VOLUME_HELD &&
+               str_equals(volume->record.machine, machine->id) && registry_fence(registry, volume);
+}
+
 static VolumeWitness witness_of(const Registry *registry, const RegistryMachine *machine,
                                 const RegistryVolume *volume) {
         VolumeWitness witness = {machine->id, registry_hostname(registry, machine), WITNESS_PENDING, {0}, ""};
         const VolumeReport *report = registry_answer(registry, machine, volume);
 
         if (!machine->present) {
-                witness.status = WITNESS_AWAY;
+                witness.status = may_still_answer(registry, machine, volume) ? WITNESS_PENDING : WITNESS_AWAY;
         } else if (!machine->record.applications) {
                 witness.status = WITNESS_OLD;
         } else if (report) {

@@ -38,6 +38,9 @@ uint64_t registry_volume_changes(const Registry *registry);
 const VolumeReport *registry_answer(const Registry *registry, const RegistryMachine *machine,
                                     const RegistryVolume *volume);
 
+/* What the volume's home last declared for this generation, also if it is away. NULL: nothing. `volume` may be NULL. */
+const VolumeFence *registry_fence(const Registry *registry, const RegistryVolume *volume);
+
 /* Everything that the judge needs. -ENOMEM. */
 int registry_volume_case(const Registry *registry, const RegistryVolume *volume, VolumeCase *ret);
 

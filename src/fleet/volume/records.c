@@ -95,7 +95,50 @@ int volume_record_read(const char *text, VolumeRecord *ret) {
 
 /* ---- reports ---- */
 
+bool volume_fence_equals(const VolumeFence *a, const VolumeFence *b) {
+        if (a->ttl_sec == 0 || b->ttl_sec == 0)
+                return a->ttl_sec == b->ttl_sec;
+        if (a->ttl_sec != b->ttl_sec || a->copy_rank != b->copy_rank || a->is_proven != b->is_proven ||
+            a->is_leaving != b->is_leaving || a->addresses.length != b->addresses.length)
+                return false;
+        for (size_t i = 0; i < a->addresses.length; i++)
+                if (!str_equals(a->addresses.items[i], b->addresses.items[i]))
+                        return false;
+        return true;
+}
+
+void volume_fence_deinit(VolumeFence *fence) {
+        string_list_deinit(&fence->addresses);
+}
+
+static void write_fence(JsonWriter *json, const VolumeFence *fence) {
+        json_field_object(json, "fence");
+        json_field_u64(json, "format", FENCE_FORMAT);
+        json_field_u64(json, "ttlSec", fence->ttl_sec);
+        json_field_u64(json, "copyRank", fence->copy_rank);
+        json_field_bool(json, "proven", fence->is_proven);
+        json_field_bool(json, "leaving", fence->is_leaving);
+        json_field_strings(json, "addresses", &fence->addresses);
+        json_end_object(json);
+}
+
+/* A declaration that cannot be read counts as none, so that nothing is recovered by it. */
+static int read_fence(const json_t *object, VolumeFence *fence) {
+        const json_t *addresses = json_object_get(object, "addresses");
+
+        if (json_amount(object, "format") != FENCE_FORMAT || !read_number(object, "ttlSec", INT32_MAX, &fence->ttl_sec))
+                return 0;
+        fence->copy_rank = json_amount(object, "copyRank");
+        fence->is_proven = json_flag(object, "proven");
+        fence->is_leaving = json_flag(object, "leaving");
+        for (size_t i = 0; i < json_array_size(addresses); i++)
+                if (string_list_add(&fence->addresses, json_item(addresses, i)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 void volume_report_deinit(VolumeReport *report) {
+        volume_fence_deinit(&report->fence);
         free((char *)report->epoch);
         free((char *)report->problem);
         *report = (VolumeReport){0};
@@ -112,6 +155,8 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
         json_field_u64(&json, "seen", report->found.seen);
         if (*report->problem)
                 json_field_string(&json, "problem", report->problem);
+        if (report->fence.ttl_sec > 0)
+                write_fence(&json, &report->fence);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -128,7 +173,7 @@ int volume_report_read(const char *text, VolumeReport *ret) {
         report.found.content = (VolumeContent)content;
         report.epoch = strdup(json_text(object, "epoch"));
         report.problem = strdup(json_text(object, "problem"));
-        if (!report.epoch || !report.problem) {
+        if (!report.epoch || !report.problem || read_fence(json_object_get(object, "fence"), &report.fence) < 0) {
                 volume_report_deinit(&report);
                 return -ENOMEM;
         }

@@ -13,6 +13,8 @@
 /* Generations of people's orders are milliseconds since 1970. Anything above this is not one of ours. */
 #define VOLUME_GENERATION_MAX ((uint64_t)1 << 52)
 
+enum { FENCE_FORMAT = 1 };
+
 typedef enum VolumeState {
         VOLUME_OPEN,       /* no home yet: the machines are asked for data */
         VOLUME_RELEASED,   /* no home, and a person has allowed an empty one */
@@ -53,6 +55,19 @@ typedef struct VolumeFinding {
         bool whole;        /* that transfer has brought all of it */
 } VolumeFinding;
 
+/* The home's declaration that all users of the volume go silent with its registration (docs/formats/recovery.md). */
+typedef struct VolumeFence {
+        uint64_t ttl_sec; /* of that registration; 0: nothing is declared */
+        uint64_t
+                copy_rank; /* of the newest whole copy elsewhere, in milliseconds; 0: there is none, or it is overdue */
+        bool is_proven;    /* the units have been healthy on this generation */
+        bool is_leaving;   /* the machine or its daemon is being shut down */
+        StringList addresses; /* of the group's containers, sorted */
+} VolumeFence;
+
+bool volume_fence_equals(const VolumeFence *a, const VolumeFence *b);
+void volume_fence_deinit(VolumeFence *fence);
+
 /* A machine's answer to one version of a record. It also promises that no unit there uses the volume, unless that
  * version makes the machine its settled home. Strings as in VolumeRecord. */
 typedef struct VolumeReport {
@@ -60,6 +75,7 @@ typedef struct VolumeReport {
         const char *epoch;
         VolumeFinding found;
         const char *problem; /* why it could not look, or mark; "": none */
+        VolumeFence fence;
 } VolumeReport;
 
 typedef struct CensusEntry {

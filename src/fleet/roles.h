@@ -1,0 +1,24 @@
+#pragma once
+/* Keeps registry_roles() current. The store has these facts outside fleet's prefix, so the mirror lacks them. */
+#include "fleet/registry/registry.h"
+
+/* Zero it, and set the first four. It must outlive the client. */
+typedef struct Roles {
+        Registry *registry;
+        StoreClient *client; /* of http-storeclient.h */
+        void (*changed)(void *userdata);
+        void *userdata;
+
+        bool is_stale, is_asking;
+        Usec not_before;
+        StringList asked; /* the machines that were listed when the question began */
+        size_t voters;
+} Roles;
+
+void roles_deinit(Roles *roles);
+
+/* A machine registers after it has joined, and loses its keys after it was removed. So it is enough to ask then. */
+void roles_registry_changed(Roles *roles, RegistryChange change);
+
+void roles_run(Roles *roles, Usec now);
+Usec roles_next(const Roles *roles);
