@@ -1,0 +1,49 @@
+#pragma once
+/*
+ * For how long each machine has been without a registration, and when its data may be recovered. Every daemon keeps
+ * this, since any may lead next. A daemon that was not there to see a machine go assumes a power cut of all. Pure.
+ */
+#include "fleet/registry/volumes.h"
+
+/* What a home gets after a clean shutdown or a lost majority. */
+#define RECOVERY_PATIENCE (USEC_PER_SEC * 15 * 60)
+
+typedef struct Absence {
+        char *machine;
+        uint64_t registered; /* the index of the registration that has ended */
+        Usec first_seen;
+        Usec since; /* the same, or when the mirror was last read anew: the machine may have been back unnoticed */
+        bool signed_off;
+} Absence;
+
+/* Zeroed is empty. */
+typedef struct Absences {
+        Map all; /* machine ID → Absence */
+        uint64_t loads;
+} Absences;
+
+void absences_deinit(Absences *absences);
+
+/* Call it after each change of the mirror. Without memory a machine is missing, and is not recovered. */
+void absences_follow(Absences *absences, const Registry *registry, Usec now);
+
+typedef struct RecoveryTerms {
+        Usec after;    /* RecoverAfter= */
+        Usec ttl;      /* of the home's registration */
+        bool is_clean; /* the home has announced its shutdown */
+        Usec regained; /* when this daemon started, or last got the store back after an outage */
+        unsigned drift;
+} RecoveryTerms;
+
+typedef enum Patience {
+        PATIENCE_NONE,
+        PATIENCE_SHUTDOWN,
+        PATIENCE_OUTAGE,
+} Patience;
+
+typedef struct RecoveryDue {
+        Usec at;
+        Patience patience; /* why that is later than RecoverAfter= says */
+} RecoveryDue;
+
+RecoveryDue absence_due(const Absence *absence, const RecoveryTerms *terms);

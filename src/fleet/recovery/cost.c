@@ -1,0 +1,134 @@
+/* Judges each unit that the scheduler's forecast takes from a lost machine, and keeps the worst of each application. */
+#include "fleet/recovery/cost.h"
+
+#include <errno.h>
+
+#include "base/array.h"
+#include "fleet/copy/keep.h"
+#include "fleet/recovery/choice.h"
+#include "fleet/registry/runs.h"
+
+enum { PULSE_SEC = 8, DEFAULT_TTL_SEC = 30 }; /* what "Failover" in a registration stands for */
+
+void costs_deinit(Costs *costs) {
+        free(costs->items);
+}
+
+uint64_t recovery_seconds(const Registry *registry, const CopyGroup *group) {
+        const VolumeFence *fence = registry_fence(registry, registry_volume(registry, group->volumes.items[0]));
+
+        return max_of(group->recover_after / USEC_PER_SEC, fence ? fence->ttl_sec + 1 : 0);
+}
+
+static uint64_t failover_seconds(const MachineRecord *record) {
+        if (machine_record_has_pulse(record))
+                return PULSE_SEC;
+        return record->failover && *record->failover ? strtoull(record->failover, NULL, 10) : DEFAULT_TTL_SEC;
+}
+
+static bool survives(const Loss *loss, const char *id) {
+        const RegistryMachine *machine = id ? registry_machine(loss->registry, id) : NULL;
+
+        return machine && machine->present && !string_list_contains(loss->machines, id);
+}
+
+static bool has_other_instance(const Loss *loss, const char *name) {
+        const size_t template = strcspn(name, "@") + 1;
+
+        map_foreach (registry_units(loss->registry), entry) {
+                const RegistryUnit *other = entry->value;
+
+                if (strncmp(other->name, name, template) == 0 && other->desired == UNIT_LAUNCHED &&
+                    survives(loss, other->machine))
+                        return true;
+        }
+        return false;
+}
+
+/* A person can also recover from a copy that lacks some of the group's volumes, so each is looked at by itself. */
+static uint64_t find_lost_seconds(const Loss *loss, const CopyGroup *group, const char *volume) {
+        Usec age = USEC_INFINITY;
+
+        map_foreach (registry_copies(loss->registry), entry) {
+                const RegistryNote *copy = entry->value;
+
+                if (json_object_get(copy->manifest.volumes, volume) && copy_is_regular(&copy->manifest) &&
+                    survives(loss, copy->machine))
+                        age = min_of(age, copy_age(&copy->manifest, loss->now));
+        }
+        if (age == USEC_INFINITY)
+                return COST_ALL_DATA;
+        age = max_of(age, group->every);
+        return max_of(age / USEC_PER_SEC, (uint64_t)1);
+}
+
+static int judge_data(const Loss *loss, const CopyGroup *group, ForecastRow *row, Cost *cost) {
+        const RegistryNote *copy = NULL;
+
+        for (size_t i = 0; i < group->volumes.length; i++)
+                cost->lost_seconds =
+                        max_of(cost->lost_seconds, find_lost_seconds(loss, group, group->volumes.items[i]));
+        cost->outage = cost->lost_seconds == COST_ALL_DATA ? OUTAGE_MACHINE : OUTAGE_PERSON;
+        if (group->recover_after > 0 && recovery_choose(loss->registry, loss->picture, group, &copy, NULL) == -ENOMEM)
+                return -ENOMEM;
+        if (!copy || !survives(loss, copy->machine))
+                return 0;
+        cost->outage = OUTAGE_RECOVERS;
+        cost->seconds = recovery_seconds(loss->registry, group);
+        free(row->to);
+        free(row->reason);
+        row->to = strdup(copy->machine);
+        row->reason = strdup("its data recovers by itself from the copy there");
+        row->choice = (Choice){.kind = CHOICE_OTHER};
+        row->homeless = false;
+        return row->to && row->reason ? 0 : -ENOMEM;
+}
+
+static int judge_row(const Loss *loss, const RegistryUnit *unit, ForecastRow *row, Cost *cost) {
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (row->homeless && copy_group_of_unit(loss->picture, row->unit, &group) < 0)
+                return -ENOMEM;
+        if (group.volumes.length > 0)
+                return judge_data(loss, &group, row, cost);
+        if (!*cost->application.text || unit->desired != UNIT_LAUNCHED || registry_is_done(loss->registry, unit) ||
+            (!row->homeless && !row->to) || has_other_instance(loss, row->unit)) /* a global unit goes nowhere */
+                return 0;
+        cost->outage = row->homeless ? OUTAGE_MACHINE : OUTAGE_MOVES;
+        cost->seconds = failover_seconds(&registry_machine(loss->registry, row->from)->record);
+        return 0;
+}
+
+static int add_cost(Costs *costs, const Cost *cost) {
+        for (size_t i = 0; i < costs->length; i++) {
+                Cost *known = &costs->items[i];
+
+                if (!str_equals(known->application.text, cost->application.text))
+                        continue;
+                known->outage = max_of(known->outage, cost->outage);
+                known->seconds = max_of(known->seconds, cost->seconds);
+                known->lost_seconds = max_of(known->lost_seconds, cost->lost_seconds);
+                return 0;
+        }
+        if (array_reserve(&costs->items, &costs->capacity, costs->length + 1) < 0)
+                return -ENOMEM;
+        costs->items[costs->length++] = *cost;
+        return 0;
+}
+
+int costs_find(const Loss *loss, Forecast *forecast, Costs *costs) {
+        for (size_t i = 0; i < forecast->length; i++) {
+                ForecastRow *row = &forecast->rows[i];
+                const RegistryUnit *unit = registry_unit(loss->registry, row->unit);
+                const bool was_homeless = row->homeless;
+                Cost cost = {0};
+
+                if (!unit || !row->from || !string_list_contains(loss->machines, row->from))
+                        continue;
+                cost.application = recorder_application_of(unit->text);
+                if (judge_row(loss, unit, row, &cost) < 0 || (*cost.application.text && add_cost(costs, &cost) < 0))
+                        return -ENOMEM;
+                forecast->homeless -= was_homeless && !row->homeless;
+        }
+        return 0;
+}
