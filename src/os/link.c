@@ -5,7 +5,10 @@
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
 #include <linux/ethtool.h>
+#include <linux/if_ether.h>
 #include <linux/if_link.h>
+#include <linux/pkt_cls.h>
+#include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 #include <linux/sockios.h>
 #include <linux/veth.h>
@@ -116,6 +119,47 @@ int link_add_bridge(const char *name, Error *error) {
 
         random_secret(mac + 1, sizeof(mac) - 1);
         return add_link(name, "bridge", mac, error);
+}
+
+static int add_filter(unsigned index, uint32_t direction, int program) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
+        struct tcmsg *filter = mnl_nlmsg_put_extra_header(header, sizeof(*filter));
+        struct nlattr *options;
+
+        filter->tcm_ifindex = (int)index;
+        filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, direction);
+        filter->tcm_info = TC_H_MAKE(1u << 16, htons(ETH_P_ALL)); /* the first priority, and all protocols */
+        mnl_attr_put_strz(header, TCA_KIND, "bpf");
+        options = mnl_attr_nest_start(header, TCA_OPTIONS);
+        mnl_attr_put_u32(header, TCA_BPF_FD, (uint32_t)program);
+        mnl_attr_put_u32(header, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
+        mnl_attr_nest_end(header, options);
+        return message_send(&message);
+}
+
+int link_add_filter(const char *name, int program, Error *error) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL);
+        struct tcmsg *queue = mnl_nlmsg_put_extra_header(header, sizeof(*queue));
+        unsigned index = 0;
+        int r = find_index(name, &index, error);
+
+        if (r < 0)
+                return r;
+        queue->tcm_ifindex = (int)index;
+        queue->tcm_parent = TC_H_CLSACT;
+        queue->tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0);
+        mnl_attr_put_strz(header, TCA_KIND, "clsact");
+        r = message_send(&message);
+        if (r < 0)
+                return error_set_errno(error, r, "cannot filter %s, for which the kernel needs sch_ingress", name);
+        for (uint32_t direction = TC_H_MIN_INGRESS; direction <= TC_H_MIN_EGRESS; direction++) {
+                r = add_filter(index, direction, program);
+                if (r < 0)
+                        return error_set_errno(error, r, "cannot filter %s, for which the kernel needs cls_bpf", name);
+        }
+        return 0;
 }
 
 int link_add_wireguard(const char *name, Error *error) {

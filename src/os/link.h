@@ -40,6 +40,9 @@ int link_set_isolated(const char *name, Error *error);
 int link_set_up(const char *name, Error *error);
 int link_set_mtu(const char *name, unsigned bytes, Error *error);
 
+/* Lets a BPF program judge all packets of the link, in both directions. It goes with the link. */
+int link_add_filter(const char *name, int program, Error *error);
+
 /* It then has no link-local address, and takes no IPv6 packets. */
 void link_disable_ipv6(const char *name);
 

@@ -19,6 +19,7 @@ os_sources = files(
   'libcurl.c',
   'library.c',
   'libsystemd.c',
+  'link-lease.c',
   'link.c',
   'machine-state.c',
   'neighbor.c',

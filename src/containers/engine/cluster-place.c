@@ -6,6 +6,7 @@
 
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
+#include "containers/engine/guarded.h"
 
 enum { SHORT_ID_LENGTH = 12 };
 
@@ -41,7 +42,8 @@ int cluster_place_take(const Container *container, Endpoint *endpoint, Error *er
         }
         (void)cluster_address_format(member->address, endpoint->address);
         endpoint->internal = member->internal;
-        return 0;
+        endpoint->is_guarded = member->is_guarded;
+        return member->is_guarded ? container_check_guarded(container, unit, error) : 0;
 }
 
 /* ---- names ---- */
@@ -83,6 +85,8 @@ char *cluster_place_find_name(const Container *container, const char *address) {
 static bool is_displaced(const ClusterDocument *document, const Endpoint *place) {
         const ClusterMember *of_address = cluster_document_member(document, parse_address(place->address));
 
+        if (of_address && of_address->is_guarded != place->is_guarded)
+                return true;
         return of_address != cluster_document_unit(document, endpoint_unit(place));
 }
 

@@ -54,6 +54,7 @@ typedef struct Endpoint {
         json_t *ipam, *options; /* as they were asked for; NULL: not at all */
         unsigned index; /* of its link on the machine's side */
         bool internal; /* a place in the cluster network that has no way out */
+        bool is_guarded; /* the place of a unit with RecoverAfter= */
         bool up;
 } Endpoint;
 

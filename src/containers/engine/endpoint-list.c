@@ -229,6 +229,8 @@ json_t *endpoints_to_json(const Container *container) {
                                          "IPAMConfig", endpoint->ipam, "DriverOpts", endpoint->options));
                 if (endpoint->internal)
                         (void)json_object_set_new(json_array_get(array, i), "Internal", json_true());
+                if (endpoint->is_guarded)
+                        (void)json_object_set_new(json_array_get(array, i), "Guarded", json_true());
         }
         return array;
 }
@@ -266,6 +268,7 @@ int endpoints_load(Container *container, const json_t *record, Error *error) {
                 if (endpoint->fixed && !endpoint->ipam) /* earlier engines kept the address alone */
                         endpoint->ipam = json_pack("{s:s}", "IPv4Address", endpoint->address);
                 endpoint->internal = json_flag(item, "Internal");
+                endpoint->is_guarded = json_flag(item, "Guarded");
                 endpoint->up = json_flag(item, "Up");
                 endpoint->index = (unsigned)json_int(item, "Index") % (NETWORK_INDEX_MAX + 1);
         }

@@ -97,6 +97,7 @@ static int join_one(Container *container, Endpoint *endpoint, bool leads, Error 
                               .no_route = !leads,
                               .owner = address_owner(container, endpoint),
                               .exact = endpoint->fixed || endpoint_unit(endpoint),
+                              .is_guarded = endpoint->is_guarded,
                               .more = &endpoint->more};
         int r;
 
@@ -241,6 +242,11 @@ int endpoint_connect(Container *container, const char *name, const json_t *confi
                 return error_set(error, -EPERM,
                                  "container cannot be connected to multiple networks with one of the "
                                  "networks in private (none) mode");
+        if (endpoint_find_place(container) && endpoint_find_place(container)->is_guarded)
+                return error_set(error, -EPERM,
+                                 "the container %s cannot join another network, because its unit has "
+                                 "RecoverAfter= and only the cluster network is fenced",
+                                 container->name);
         key = endpoint_network_key(container->engine, name);
         if (key && endpoint_find(container, key)) {
                 free(key);

@@ -18,6 +18,7 @@ container_engine_sources = files(
   'exec.c',
   'fencing.c',
   'files.c',
+  'guarded.c',
   'health.c',
   'launch.c',
   'life.c',

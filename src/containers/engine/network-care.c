@@ -43,7 +43,8 @@ static void mend_container(Container *container, Mending *mending) {
         for (size_t i = 0; i < container->n_endpoints; i++) {
                 const Endpoint *endpoint = &container->endpoints[i];
                 ContainerNetwork *network = endpoint_network(container, endpoint);
-                NetworkPlace place = {.no_route = endpoint != lead, .more = &endpoint->more};
+                NetworkPlace place = {
+                        .no_route = endpoint != lead, .more = &endpoint->more, .is_guarded = endpoint->is_guarded};
 
                 TEXT_COPY(place.mac, endpoint->mac);
                 if (network && endpoint->up)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/encode.h"
+#include "base/guarded.h"
 #include "base/json.h"
 
 enum { FORMAT = 1, PREFIX_MIN = 8, PREFIX_MAX = 23, BLOCK_PREFIX = 24, MTU_MIN = 576, KEY_BYTES = 32, TEXT_MAX = 255 };
@@ -163,6 +164,9 @@ static int read_member(Reader *reader, const json_t *json, size_t at) {
                 return error_set(reader->error, -EINVAL, "the address %s is listed twice", json_text(json, "address"));
         if (!unit)
                 return 0;
+        member->is_guarded = member->unit && str_starts_with(member->unit, GUARDED_UNIT_PREFIX);
+        if (member->is_guarded)
+                member->unit += strlen(GUARDED_UNIT_PREFIX);
         if (!is_name(member->unit))
                 return error_set(reader->error, -EINVAL, "\"unit\" must have 1 to %d characters", TEXT_MAX);
         if (reader->owners[(member->address - document->first) >> 8] != BLOCK_OWN)
@@ -309,6 +313,10 @@ static int read_document(ClusterDocument *document, Error *error) {
         document->n_members = n_members;
         document->n_services = n_services;
         document->blocks = json_object_get(document->json, "blocks");
+        if (json_object_get(document->json, "outdated"))
+                r = read_addresses(&reader, document->json, "outdated", &document->outdated);
+        if (r < 0)
+                return r;
         return read_blocks(&reader, document->blocks, BLOCK_OWN, &document->own)
                        ?: read_list(&reader, "peers", read_peer)
                        ?: read_list(&reader, "members", read_member)
@@ -347,6 +355,7 @@ ClusterDocument *cluster_document_free(ClusterDocument *document) {
                 service_deinit(&document->services[i]);
         map_deinit(&document->by_address);
         map_deinit(&document->by_unit);
+        free(document->outdated.items);
         free(document->peers);
         free(document->members);
         free(document->services);

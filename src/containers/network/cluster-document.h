@@ -23,6 +23,7 @@ typedef struct ClusterMember {
         const char *unit;       /* NULL: it is on another machine */
         const json_t *names;    /* strings; may be NULL */
         bool internal;
+        bool is_guarded; /* its link needs a lease */
         /* These are "" unless it is an instance of an application. */
         const char *application, *container, *host_name;
         const char *instance; /* the name in its networks that it alone has */
@@ -60,7 +61,8 @@ typedef struct ClusterDocument {
         ClusterMember *members;
         ClusterService *services; /* sorted by network and name */
         size_t n_peers, n_members, n_services;
-        Map by_address, by_unit; /* of members */
+        ClusterAddresses outdated; /* of other machines' containers whose data was recovered elsewhere */
+        Map by_address, by_unit;   /* of members */
 } ClusterDocument;
 
 /* -EINVAL with `error`; -ENOMEM. */

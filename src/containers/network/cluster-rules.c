@@ -47,6 +47,7 @@ static void format_empty_set(const char *kind, const char *name, const char *typ
 static void format_sets(size_t n_networks, Buffer *to) {
         format_empty_set("set", "blocks", "type ipv4_addr", to);
         format_empty_set("set", "machines", "type ipv4_addr", to);
+        format_empty_set("set", "outdated", "type ipv4_addr", to);
         format_empty_set("set", "outward", "type ipv4_addr", to);
         format_empty_set("set", "itself", "type ipv4_addr . ipv4_addr", to);
         format_empty_set("set", "members", "type classid . ipv4_addr", to);
@@ -136,6 +137,7 @@ static void format_borders(const char *range, Buffer *to) {
         (void)buffer_printf(to,
                             "  chain guard {\n    type filter hook prerouting priority raw; policy accept;\n"
                             "    iifname " VETHS " fib saddr . iif oif missing drop\n"
+                            "    iifname " TUNNEL " ip saddr @outdated drop\n"
                             "    iifname " LINKS " accept\n    iifname \"lo\" accept\n"
                             "    ip daddr %s drop\n    ip saddr %s drop\n  }\n"
                             "  chain leak {\n    type filter hook postrouting priority filter; policy accept;\n"
@@ -325,6 +327,9 @@ static int add_machines(ClusterRules *rules, const ClusterDocument *document) {
         }
         for (size_t i = 0; i < document->n_peers; i++)
                 if (add_element(rules, "machines %s", cluster_address_format(document->peers[i].own, room)) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < document->outdated.length; i++)
+                if (add_element(rules, "outdated %s", cluster_address_format(document->outdated.items[i], room)) < 0)
                         return -ENOMEM;
         return 0;
 }

@@ -18,6 +18,7 @@
 #include "containers/network/rules.h"
 #include "net/address.h"
 #include "os/file.h"
+#include "os/link-lease.h"
 #include "os/link.h"
 
 #define FORWARDING_MARK ".forwarding" /* beside the namespaces: forwarding was off until we switched it on */
@@ -608,6 +609,15 @@ int network_route_to_member(const ContainerNetwork *network, const Member *membe
         return set_sysctl(localnet, error) ?: link_add_peer_address(name, network->gateway, member->address, error);
 }
 
+static int bind_to_lease(const Member *member, const char *link, Error *error) {
+        _cleanup_close_ int table = link_leases_open(LINK_LEASES_FILE, error);
+        uint32_t address;
+
+        if (table < 0 || !address_parse_ipv4(member->address, &address))
+                return error_prefix(error, -EIO, "the container needs a lease from fleet, because its unit has RecoverAfter=");
+        return link_leases_bind(table, link, address, error);
+}
+
 int network_connect_namespace(ContainerNetwork *network, const Member *member, const NetworkPlace *place,
                              Error *error) {
         _cleanup_free_ char *path = container_network_namespace(network, member->id);
@@ -635,6 +645,8 @@ int network_connect_namespace(ContainerNetwork *network, const Member *member, c
                 r = net_namespace_run(fd, name_inside, &inside, error);
         if (r >= 0)
                 r = link_add_veth_with_mac(name, has_own_mac ? own_mac : NULL, inside.link, fd, mac, error);
+        if (r >= 0 && place->is_guarded) /* before the link is up */
+                r = bind_to_lease(member, name, error);
         if (r >= 0 && inside.mtu > 0)
                 r = link_set_mtu(name, inside.mtu, error);
         if (r >= 0)

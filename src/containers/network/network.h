@@ -58,6 +58,7 @@ typedef struct NetworkPlace {
         char address6[ADDRESS6_TEXT]; /* "": made of the address. In a network without IPv6 it has no meaning */
         const StringList *more;     /* further addresses of the link, with a prefix; NULL: none */
         char mac[NETWORK_MAC_TEXT]; /* "": made of the address */
+        bool is_guarded;            /* the link carries packets only under a lease of os/link-lease.h */
 } NetworkPlace;
 
 /* Makes bridge and rules, unless they are there. Others than the first end before it. */
