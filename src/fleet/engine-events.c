@@ -4,6 +4,7 @@
  */
 #include "base/json.h"
 #include "fleet/engine-internal.h"
+#include "fleet/recovery/story.h"
 #include "fleet/registry/copies.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/registry/runs.h"
@@ -201,6 +202,7 @@ static void record_transfer(Engine *engine, const Transfer *transfer, TransferSt
                                         ? transfer->step == STEP_DONE
                                         : before == STEP_SWITCHING && !transfer_is_under_way(transfer) &&
                                                   transfer->step != STEP_SWEEPING;
+        _cleanup_free_ char *story = transfer_is_automatic(transfer) ? recovery_describe(transfer) : NULL;
         const char *volume;
         json_t *record;
 
@@ -211,6 +213,7 @@ static void record_transfer(Engine *engine, const Transfer *transfer, TransferSt
                         recorder_application_of_volume(engine->registry, &engine->cluster->picture, volume);
                 Event event = {.type = "volume",
                                .subject = volume,
+                               .reason = story,
                                .by = *transfer->by ? transfer->by : NULL,
                                .machine = transfer->to,
                                .other = transfer->from,

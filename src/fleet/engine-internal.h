@@ -2,6 +2,7 @@
 /* What the engine's files share. */
 #include "fleet/copy/transfer.h"
 #include "fleet/engine.h"
+#include "fleet/recovery/absence.h"
 #include "fleet/registry/runs.h"
 
 enum {
@@ -63,8 +64,10 @@ struct Engine {
 
         bool has_to_record;      /* a state may tell of a finished run or a host name that has no record */
         uint64_t loads;          /* registry_loads() when it last looked */
-        Usec trials_next;        /* when a trial, or the proof of a move, has to be looked at; 0: none has */
+        Usec trials_next;        /* when a trial, the proof of a move or a recovery has to be looked at; 0: none has */
         bool proving;            /* a move waits for the states of its units */
+        Absences absences;
+        Usec regained;           /* see RecoveryTerms */
         EngineFigures figures;
 
         struct {
@@ -103,6 +106,11 @@ bool engine_has_volumes(const Engine *engine);
 /* engine-transfers.c: takes copies, moves and recoveries from step to step. After engine_tend_runs(). -ENOMEM. */
 int engine_tend_transfers(Engine *engine, const Picture *picture);
 bool engine_has_transfers(const Engine *engine);
+
+/* engine-recovery.c: orders the recoveries that are due. After engine_tend_runs(). -ENOMEM. */
+int engine_tend_recoveries(Engine *engine, const Picture *picture);
+/* -ECANCELED with `why`: the transfer is a recovery by itself that must not go on. -ENOMEM. */
+int engine_check_recovery(const Engine *engine, const Picture *picture, const Transfer *transfer, Error *why);
 
 /* engine-network.c: gives out blocks and the addresses of services. -ENOMEM. */
 int engine_tend_network(Engine *engine, const Picture *picture);

@@ -32,6 +32,18 @@ static void note_step(Engine *engine, const TransferCase *known, const Transfer 
                 engine->events->note(engine->userdata, text);
 }
 
+static int judge(Engine *engine, const Picture *picture, const TransferCase *known, Proof proof,
+                 TransferAction *action) {
+        const int r = engine_check_recovery(engine, picture, known->transfer, &action->why);
+
+        if (r != -ECANCELED)
+                return r < 0 ? r : transfer_judge(known, proof, action);
+        (void)transfer_cancel(known->transfer, &action->next, NULL); /* it is before the switch */
+        action->kind = ACTION_WRITE;
+        action->next.problem = action->why.text;
+        return 0;
+}
+
 static int tend_transfer(Engine *engine, const Picture *picture, RegistryTransfer *transfer) {
         _cleanup_transfer_action_ TransferAction action = {0};
         _cleanup_transfer_case_ TransferCase known = {0};
@@ -39,7 +51,7 @@ static int tend_transfer(Engine *engine, const Picture *picture, RegistryTransfe
 
         if ((transfer->record.step == STEP_PROVING && prove(engine, picture, transfer, &proof) < 0) ||
             registry_transfer_case(engine->registry, transfer, &known) < 0 ||
-            transfer_judge(&known, proof, &action) < 0)
+            judge(engine, picture, &known, proof, &action) < 0)
                 return -ENOMEM;
         if (action.kind == ACTION_WRITE_VOLUME)
                 return engine_count_write(engine, registry_put_volume(engine->registry, action.volume, &action.record,

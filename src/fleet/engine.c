@@ -32,6 +32,7 @@ Engine *engine_free(Engine *engine) {
         plan_deinit(&engine->plan);
         string_list_deinit(&engine->suspects);
         engine_forget_expected(engine);
+        absences_deinit(&engine->absences);
         free(engine->moving);
         free(engine);
         return NULL;
@@ -113,7 +114,7 @@ static bool lease_is_free(const Engine *engine) {
 }
 
 /* An older engine gives volumes no homes, and would move their units to machines where they can only wait. It would also
- * split groups, leave trials without a verdict, place units where their paths are missing, and stop those with newer routes. */
+ * split groups, leave trials without a verdict, place units where their paths are missing, stop those with newer routes, and recover nothing. */
 static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
@@ -122,7 +123,7 @@ static bool lease_is_outdated(const Engine *engine) {
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
         if (machine->record.applications >= APPLICATIONS_KEYS)
-                return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0;
+                return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0 || engine->cluster->picture.with_guards > 0;
         return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));
 }
 
@@ -345,7 +346,7 @@ static void engine_make_plan(Engine *engine) {
                 r = engine_tend_volumes(engine, picture);
         if (r >= 0)
                 r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture) ?: engine_tend_network(engine, picture);
-        if (r < 0)
+        if (r < 0 || engine_tend_recoveries(engine, picture) < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
 }
@@ -468,6 +469,7 @@ void engine_state_changed(Engine *engine, const char *name) {
 
 void engine_run(Engine *engine, Usec now) {
         engine->now = now;
+        absences_follow(&engine->absences, engine->registry, now);
         if (engine->lease_seized) {
                 engine->lease_from = now + engine->lease_seized;
                 engine->lease_seized = 0;

@@ -17,6 +17,7 @@ typedef struct EngineConfig {
         bool disabled;       /* never take the lease */
         Usec grace;          /* after the store was away: how long machines without a pulse have to say that they live */
         Usec text_age;   /* a unit file's text that no unit has for so long is removed */
+        unsigned drift;  /* as in PartitionRule */
 } EngineConfig;
 
 typedef struct EngineEvents {
@@ -53,3 +54,6 @@ void engine_state_changed(Engine *engine, const char *unit);
 
 /* The store does not answer, or did not until now: what it says of dead machines is not believed for a while. */
 void engine_doubt(Engine *engine, Usec now);
+
+/* Takes presence_regained(), before each engine_run(). */
+void engine_note_regained(Engine *engine, Usec at);

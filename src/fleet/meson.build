@@ -5,6 +5,7 @@ subdir('schedule')
 subdir('registry')
 subdir('copy/service')
 subdir('network')
+subdir('recovery')
 subdir('secrets')
 subdir('secrets/service')
 subdir('agent')
@@ -18,6 +19,7 @@ fleet_sources = files(
   'engine-metrics.c',
   'engine-move.c',
   'engine-network.c',
+  'engine-recovery.c',
   'engine-rollback.c',
   'engine-runs.c',
   'engine-transfers.c',
@@ -28,6 +30,7 @@ fleet_sources = files(
   'partition.c',
   'presence.c',
   'renewal.c',
+  'roles.c',
   'server.c',
   'settings.c',
   'timing.c',

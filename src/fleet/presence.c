@@ -20,6 +20,8 @@ struct Presence {
         const PresenceEvents *events;
         void *userdata;
         Renewal key, pulse;
+        Registration registration;
+        Usec regained;
         Usec now;
         bool quick; /* it has a pulse */
         bool registered, duplicate, leaving;
@@ -65,6 +67,16 @@ static void presence_note(Presence *presence, const char *format, const char *id
                 presence->events->note(presence->userdata, text);
 }
 
+static bool has_outage(const Renewal *renewal, Usec now) {
+        return !renewal->confirmed || now > renewal->confirmed + renewal->interval + ELECTION_MAX;
+}
+
+static void confirm(Presence *presence, Renewal *renewal, Usec sent) {
+        if (has_outage(renewal, sent))
+                presence->regained = presence->now;
+        presence_renewal_confirm(renewal, sent);
+}
+
 /* ---- the pulse ---- */
 
 static bool pulse_stands(const Presence *presence) {
@@ -78,7 +90,7 @@ static void on_pulse(void *userdata, const StoreReply *reply) {
         if (sent <= presence->pulse.confirmed)
                 return;
         if (reply->r >= 0) {
-                presence_renewal_confirm(&presence->pulse, sent);
+                confirm(presence, &presence->pulse, sent);
                 presence->pulse_lost = false;
         } else if (reply->code == STORE_KEY_NOT_FOUND) {
                 presence->pulse_lost = true;
@@ -96,12 +108,19 @@ static void presence_send_pulse(Presence *presence) {
 
 /* ---- the registration ---- */
 
-static void presence_succeed(Presence *presence, Usec sent) {
+static void presence_succeed(Presence *presence, const StoreReply *reply, Usec sent) {
+        const PartitionRule lease = {presence->rule.ttl, presence->rule.drift, 0};
+
         if (!presence->registered)
                 presence_note(presence, "registered as machine", presence->record->id);
         presence->registered = true;
         presence->duplicate = presence->failed = presence->takes_over = false;
-        presence_renewal_confirm(&presence->key, sent);
+        confirm(presence, &presence->key, sent);
+        presence->registration = (Registration){.created = reply->node ? reply->node->created : 0,
+                                                .sent = sent,
+                                                .ttl = lease.ttl,
+                                                .lasts = partition_deadline(&lease, 0)};
+        presence->events->wake(presence->userdata);
 }
 
 static void on_caught_up(void *userdata, int r) {
@@ -128,13 +147,15 @@ static void on_renewed(void *userdata, const StoreReply *reply) {
         if (sent <= presence->key.confirmed || !presence->registered)
                 return;
         if (reply->r >= 0) {
-                presence_succeed(presence, sent);
+                presence_succeed(presence, reply, sent);
                 return;
         }
         if (reply->code == STORE_KEY_NOT_FOUND) { /* the store thinks that we were gone */
                 presence_note(presence, "the registration has expired; registering again as "
                                         "machine", presence->record->id);
                 presence->registered = false;
+                presence->registration.has_ended = true;
+                presence->events->wake(presence->userdata);
         }
         presence->failed = true;
 }
@@ -166,7 +187,7 @@ static void on_registered(void *userdata, const StoreReply *reply) {
         presence->failed = reply->r < 0 && reply->code != STORE_KEY_EXISTS; /* a store without a leader refuses, too */
         if (reply->r >= 0) {
                 presence_catch_up(presence, reply);
-                presence_succeed(presence, sent);
+                presence_succeed(presence, reply, sent);
         } else if (reply->code == STORE_KEY_EXISTS) {
                 presence_judge_key(presence);
         }
@@ -232,6 +253,14 @@ bool presence_is_troubled(const Presence *presence, Usec now) {
         if (presence->quick)
                 return !presence->pulse.confirmed || now > presence->pulse.confirmed + PULSE_DOUBT;
         return presence->failed || (oldest != USEC_INFINITY && now - oldest > SLOW_MSEC * USEC_PER_MSEC);
+}
+
+const Registration *presence_registration(const Presence *presence) {
+        return &presence->registration;
+}
+
+Usec presence_regained(const Presence *presence, Usec now) {
+        return has_outage(presence->quick ? &presence->pulse : &presence->key, now) ? now : presence->regained;
 }
 
 bool presence_has_arrived(const Presence *presence) {

@@ -5,13 +5,14 @@
  * beside that key, and both are renewed as timing.h says.
  */
 #include "fleet/partition.h"
+#include "fleet/recovery/lease.h"
 #include "fleet/registry/registry.h"
 
 typedef struct Presence Presence;
 
 typedef struct PresenceEvents {
         void (*note)(void *userdata, const char *text);
-        /* presence_is_partitioned() or presence_has_arrived() has changed. */
+        /* presence_is_partitioned(), presence_has_arrived() or presence_registration() has changed. */
         void (*wake)(void *userdata);
 } PresenceEvents;
 
@@ -37,6 +38,12 @@ bool presence_is_partitioned(const Presence *presence, Usec now);
 
 /* The store has not taken this machine's last renewals, and so perhaps not those of others. */
 bool presence_is_troubled(const Presence *presence, Usec now);
+
+/* It stays at this address, and changes with each answer of the store. */
+const Registration *presence_registration(const Presence *presence);
+
+/* When this daemon first had the store, or got it back after an outage that was too long for an election. `now` during one. */
+Usec presence_regained(const Presence *presence, Usec now);
 
 /* Removes the key; `done` gets the store's reply. < 0: there is none to remove, `done` is not called. */
 int presence_leave(Presence *presence, RegistryDone done, void *userdata);

@@ -9,6 +9,7 @@
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
+#include "fleet/agent/local-fence.h"
 #include "fleet/agent/local-machine.h"
 #include "fleet/agent/local-network.h"
 #include "fleet/secrets/service/service.h"
@@ -26,6 +27,7 @@
 #include "fleet/presence.h"
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
+#include "fleet/roles.h"
 #include "storeclient/http-storeclient.h"
 
 enum {
@@ -50,6 +52,8 @@ struct FleetServer {
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
+        LocalFence fence;     /* of the agent */
+        Roles roles;
         LocalNetwork network; /* of the next */
         Networking *networking; /* of the agent and the API */
         SecretService *sealing;     /* of the agent and the API */
@@ -116,6 +120,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         if (cluster_update(&server->cluster, change, subject) < 0) /* it is done anew by cluster_picture() */
                 agent_touch_all(server->agent);
         agent_registry_changed(server->agent, change, subject);
+        roles_registry_changed(&server->roles, change);
         copying_registry_changed(server->copying, change);
         secret_service_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
@@ -150,6 +155,13 @@ static void on_note(void *userdata, const char *text) {
 
 static void on_wake(void *userdata) {
         ((FleetServer *)userdata)->awake = true;
+}
+
+static void on_roles_changed(void *userdata) {
+        FleetServer *server = userdata;
+
+        engine_touch(server->engine);
+        server->awake = true;
 }
 
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
@@ -304,6 +316,7 @@ static Usec server_next(const FleetServer *server) {
         Usec next = min_of(engine_next(server->engine), presence_next(server->presence));
 
         next = min_of(next, recorder_next(server->registry));
+        next = min_of(next, roles_next(&server->roles));
         if (!server_runs_agent(server))
                 return next;
         next = min_of(next, copying_next(server->copying));
@@ -344,6 +357,8 @@ static void server_run(FleetServer *server) {
                 server_note_partition(server, presence_is_partitioned(server->presence, now));
                 if (presence_is_troubled(server->presence, now))
                         engine_doubt(server->engine, now);
+                roles_run(&server->roles, now);
+                engine_note_regained(server->engine, presence_regained(server->presence, now));
                 engine_run(server->engine, now);
                 if (cluster_globals_have_changed(&server->cluster, server->settings->machine.id))
                         agent_touch_all(server->agent);
@@ -473,6 +488,7 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
                 .text_age = settings->timing.text_age,
                 .grace = settings->timing.grace,
                 .has_pulse = machine_record_has_pulse(&settings->machine),
+                .drift = settings->timing.partition.drift,
                 .disabled = settings->disable_engine,
         };
         int r;
@@ -482,6 +498,7 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
         server->loop = loop;
         server->settings = settings;
         server_init_handles(server);
+        local_fence_init(&server->fence);
         *ret_server = server;
         r = server_open_tls(server, error);
         if (r < 0)
@@ -533,6 +550,8 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         if (!server->networking)
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
+        agent_enable_fence(server->agent, &server->fence.base, presence_registration(server->presence), &server->cluster);
+        server->roles = (Roles){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
                                                           supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
                                                           on_ports_changed, server});
@@ -731,6 +750,8 @@ FleetServer *fleet_server_free(FleetServer *server) {
         cluster_deinit(&server->cluster);
         (void)tls_context_free(server->store_tls);
         (void)tls_context_free(server->api_tls);
+        local_fence_deinit(&server->fence);
+        roles_deinit(&server->roles);
         free(server);
         return NULL;
 }

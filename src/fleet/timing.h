@@ -24,6 +24,9 @@
 /* How long a renewal may take with quick failover. It may wait for two syncs, and the store itself gives up after 7 s. */
 #define QUICK_PATIENCE (7500 * USEC_PER_MSEC)
 
+/* A store that has taken no renewal for longer than this was without a majority, and has not only elected a leader. */
+#define ELECTION_MAX (7 * USEC_PER_SEC)
+
 /* No release has taken the engine's lease for longer. */
 #define LEASE_TTL_MAX (10 * USEC_PER_SEC)
 

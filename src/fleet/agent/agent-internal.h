@@ -32,6 +32,7 @@ typedef struct AgentNetwork {
         Usec withdrawn_until; /* it is stopped then; 0: it is not withdrawn */
         size_t open_ports;    /* so many of its published ports have accepted a connection in this run */
         bool asks_port;       /* the next one is being asked */
+        Usec leased;          /* Registration.sent of its last lease; 0: this daemon has given it none, or has revoked it */
 } AgentNetwork;
 
 /* See agent-runs.c. */
@@ -99,6 +100,18 @@ typedef struct AgentVolumes {
         uint64_t written; /* index of the last that was taken */
 } AgentVolumes;
 
+/* See agent-fence.c. */
+typedef struct AgentFence {
+        Fence *kernel; /* NULL: the agent takes no part */
+        const Registration *registration;
+        Cluster *cluster;
+        bool is_in_use;     /* a guarded unit has had an address */
+        bool has_changed;   /* something that a lease depends on */
+        bool awaits_report; /* a unit waits until a declaration is withdrawn */
+        Usec sent;          /* of the registration at the last round */
+        Error problem;      /* of the last renewal */
+} AgentFence;
+
 typedef struct AgentPaths {
         Usec next;          /* of the next round; USEC_INFINITY: no unit names a path */
         StringList doubted; /* those that were lacking in the last round, although the store has them as present */
@@ -157,6 +170,7 @@ struct Agent {
         AgentDisks disks;
         AgentStays stays;
         AgentPaths paths;
+        AgentFence fence;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
         Usec attempts_next; /* when one of them has something to do */
@@ -264,6 +278,16 @@ bool agent_network_delays_stop(AgentUnit *unit, const RegistryUnit *wanted, cons
 void agent_network_describe(const AgentUnit *unit, StateRecord *record);
 /* Touches the units whose wait may be over. */
 void agent_tend_network(Agent *agent);
+
+/* agent-fence.c: renews and revokes leases, if anything has changed. */
+void agent_tend_fence(Agent *agent);
+void agent_fence_registry_changed(Agent *agent, RegistryChange change);
+void agent_fence_revoke(AgentUnit *unit);
+/* Fills the zeroed `fence` for the report on a volume whose home this machine is. */
+void agent_fence_declare(Agent *agent, const RegistryVolume *volume, VolumeFence *fence);
+void agent_fence_announce_leave(Agent *agent);
+/* As agent_network_holds(). */
+bool agent_fence_holds(AgentUnit *unit, char **ret_progress);
 
 /* agent-disks.c: measures and reports, if a round is due. */
 void agent_tend_disks(Agent *agent);

@@ -182,6 +182,8 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
         }
         if (agent_stay_holds(unit))
                 return wait_for(unit, unit->name, strdup(PROGRESS_CONTAINER));
+        if (agent_fence_holds(unit, &progress))
+                return wait_for(unit, unit->name, progress);
         return agent_network_holds(unit, &progress) && wait_for(unit, unit->name, progress);
 }
 

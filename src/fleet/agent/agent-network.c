@@ -20,6 +20,9 @@ static bool is_running(const AgentUnit *unit) {
 static void set_address(AgentUnit *unit, uint32_t address) {
         if (address == unit->network.address)
                 return;
+        agent_fence_revoke(unit);
+        if (unit->network.keys.is_guarded)
+                unit->agent->fence.is_in_use = unit->agent->fence.has_changed = true;
         unit->network.address = address;
         unit->network.address_text = address ? address_text(address, 0) : (AddressText){""};
         unit->network.ticket = 0;
@@ -27,6 +30,7 @@ static void set_address(AgentUnit *unit, uint32_t address) {
 }
 
 void agent_network_forget(AgentUnit *unit) {
+        agent_fence_revoke(unit);
         if (unit->agent->networking && unit->network.keys.n_networks > 0)
                 networking_part(unit->agent->networking, unit->name);
         if (unit->network.asks_port && unit->agent->ports)
@@ -43,6 +47,7 @@ int agent_network_read(AgentUnit *unit, Slice text) {
         agent_network_forget(unit);
         if (!unit->agent->networking || text.length == 0 ||
             (!memmem(text.data, text.length, "Network", strlen("Network")) &&
+             !memmem(text.data, text.length, "RecoverAfter", strlen("RecoverAfter")) &&
              !memmem(text.data, text.length, "Publish", strlen("Publish"))))
                 return 0;
         r = unitfile_parse(&file, text, NULL, NULL) ?: unit_requirements_read(&file, unit->name, &requirements);

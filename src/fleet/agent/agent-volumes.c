@@ -126,7 +126,8 @@ static void send_report(Agent *agent, const char *name, const VolumeReport *repo
 
 static bool report_equals(const VolumeReport *a, const VolumeReport *b) {
         return a->found.content == b->found.content && a->found.mark == b->found.mark &&
-               a->found.seen == b->found.seen && str_equals(a->problem, b->problem);
+               a->found.seen == b->found.seen && str_equals(a->problem, b->problem) &&
+               volume_fence_equals(&a->fence, &b->fence);
 }
 
 /* `self` NULL: nothing may be written now. */
@@ -134,6 +135,7 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         Error error = ERROR_NONE;
         VolumeReport report = {.asked = volume->index, .epoch = registry_epoch(agent->registry), .problem = error.text};
         bool home = volume_is_settled_on(&volume->record, report.epoch, agent->machine);
+        _cleanup_(volume_fence_deinit) VolumeFence fence = {0};
         const VolumeReport *told;
 
         if (do_duty(agent, volume, &report.found, &error) == -EAGAIN) /* the report has any other error */
@@ -147,6 +149,9 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
                         send_report(agent, volume->name, NULL);
                 return;
         }
+        if (str_equals(volume->record.machine, agent->machine) && report.found.mark == volume->record.generation)
+                agent_fence_declare(agent, volume, &fence);
+        report.fence = fence;
         told = registry_answer(agent->registry, self, volume);
         if (told && report_equals(told, &report))
                 return;

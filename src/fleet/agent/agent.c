@@ -336,6 +336,7 @@ void agent_run(Agent *agent, Usec now) {
         agent->now = now;
         agent_release_held(agent);
         agent_forget_failures(agent);
+        agent_tend_fence(agent);
         /* who leaves need not know what is wanted */
         if (!agent->listed || (!agent->leaving && (!agent->met || !registry_is_loaded(agent->registry))))
                 return;
@@ -348,6 +349,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_network(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
+        agent_tend_fence(agent); /* for units that have just got their addresses */
         agent_tend_stays(agent);
         if (agent->networking && agent->met && registry_is_loaded(agent->registry))
                 networking_run(agent->networking, now);
@@ -384,6 +386,7 @@ Usec agent_next(const Agent *agent) {
 void agent_leave(Agent *agent, void (*left)(void *userdata)) {
         agent->leaving = true;
         agent->left = left;
+        agent_fence_announce_leave(agent);
         agent_touch_all(agent);
         agent_run(agent, agent->now);
 }
@@ -486,6 +489,7 @@ void agent_start(Agent *agent, Supervisor *supervisor) {
 void agent_registry_changed(Agent *agent, RegistryChange change, const char *subject) {
         if (agent->networking)
                 networking_registry_changed(agent->networking, change, subject);
+        agent_fence_registry_changed(agent, change);
         if (agent->has_misplaced && (change == REGISTRY_UNIT || change == REGISTRY_PLACEMENT)) {
                 agent->has_misplaced = false;
                 agent_touch_all(agent);

@@ -9,6 +9,9 @@
 #include "fleet/agent/machine.h"
 #include "fleet/agent/reconcile.h"
 #include "fleet/network/networking.h"
+#include "fleet/recovery/fence.h"
+#include "fleet/recovery/lease.h"
+#include "fleet/registry/cluster.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/disk.h"
 #include "supervisor/supervisor.h"
@@ -69,6 +72,9 @@ void agent_enable_files(Agent *agent, SecretService *sealing);
 
 /* Takes part in the cluster network from now on, and runs `networking`, which it borrows. Call it before agent_start(). */
 void agent_enable_network(Agent *agent, Networking *networking);
+
+/* After volumes and the network: renews the leases of units with RecoverAfter=, which do not start without. Borrows all. */
+void agent_enable_fence(Agent *agent, Fence *fence, const Registration *registration, Cluster *cluster);
 
 /* Looks after the machine from now on: a nearly full disk keeps new units away, and units are tried again whose image or
  * engine was not there. Borrows `host`. */

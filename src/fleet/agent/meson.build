@@ -4,6 +4,7 @@ fleet_reconcile_dep = declare_dependency(link_with: libfleet_reconcile, dependen
 
 fleet_agent_sources = files(
   'agent-disks.c',
+  'agent-fence.c',
   'agent-files.c',
   'agent-health.c',
   'agent-needs.c',
@@ -29,6 +30,7 @@ fleet_agent_sources = files(
   'health.c',
   'local-containers.c',
   'local-copier.c',
+  'local-fence.c',
   'local-machine.c',
   'local-network.c',
   'local-services.c',
@@ -37,7 +39,7 @@ fleet_agent_sources = files(
   'transient.c',
   'volume-disk.c',
 )
-fleet_agent_dependencies = [app_model_dep, engine_files_dep, fleet_reconcile_dep, fleet_network_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
+fleet_agent_dependencies = [app_model_dep, engine_files_dep, fleet_reconcile_dep, fleet_network_dep, fleet_recovery_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)
