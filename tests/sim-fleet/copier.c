@@ -121,7 +121,7 @@ static int ask(const CopierJob *job, Machine *holder, Error *error) {
 
         if (holder == own)
                 return AGAIN;
-        if (!holder->alive || holder->link.cut || own->link.cut)
+        if (!holder->alive || holder->link.cut || own->link.cut || own->world->copies_fail)
                 return error_set(error, TEMPORARY, "the connection has broken");
         return registry_admit_intake(holder->registry, holder->id, own->id, request, error) < 0 ? TEMPORARY : AGAIN;
 }
@@ -134,6 +134,9 @@ static int choose_holder(CopierJob *job, Error *error) {
         json_array_foreach (json_object_get(job->json, "holders"), i, holder) {
                 Machine *machine = &world->machines[world_machine(world, json_text(holder, "id"))];
 
+                if (world->guards && machine->index >= 3 &&
+                    !json_flag(holder, "named")) /* it is a worker, which its certificate shows */
+                        continue;
                 if ((!job->holder || json_flag(holder, "hasCopy")) && ask(job, machine, NULL) == AGAIN)
                         job->holder = machine;
         }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "fleet/registry/recorder.h"
+#include "transfers.h"
 
 #define SAY(...) ((void)snprintf(ret, size, __VA_ARGS__), false)
 
@@ -15,7 +16,9 @@ static Usec read_clock(void *userdata) {
 }
 
 static WallUsec read_wall(void *userdata) {
-        return (WallUsec)machine_clock(userdata);
+        const Machine *machine = userdata;
+
+        return machine->world->guards ? world_wall(machine->world) : (WallUsec)machine_clock(machine);
 }
 
 static void on_wake(void *userdata) {

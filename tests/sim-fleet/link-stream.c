@@ -95,7 +95,7 @@ static void on_parcels(World *world, Timer *timer) {
         call->busy = true;
         while (!call->dead && !list_is_empty(&call->parcels)) {
                 Parcel *parcel = parcel_of(call->parcels.next);
-                bool held = call->link->cut && (parcel->reply.r >= 0 || parcel->reply.code);
+                bool held = (call->link->cut || world->now < call->link->blind_until) && (parcel->reply.r >= 0 || parcel->reply.code);
 
                 if (held || parcel->due > world->now) { /* the network tries again until it comes through */
                         world_schedule(world, timer, held ? world->now + USEC_PER_SEC : parcel->due);

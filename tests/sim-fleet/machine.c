@@ -8,6 +8,7 @@
 #include "events.h"
 #include "network.h"
 #include "programs.h"
+#include "recovery.h"
 #include "transfers.h"
 #include "volumes.h"
 
@@ -18,7 +19,7 @@ enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60 };
 Usec machine_clock(const Machine *machine) {
         Usec now = machine->world->now;
 
-        return now + (Usec)((int64_t)(now / 1000) * machine->pace / 1000);
+        return now - machine->slept + (Usec)((int64_t)(now / 1000) * machine->pace / 1000);
 }
 
 /* When the machine's clock shows `at`: not before. */
@@ -169,6 +170,7 @@ static void machine_run(Machine *machine) {
                 machine->partitioned = partitioned;
                 if (presence_is_troubled(machine->presence, now))
                         engine_doubt(machine->engine, now);
+                engine_note_regained(machine->engine, presence_regained(machine->presence, now));
                 engine_run(machine->engine, now);
                 if (cluster_globals_have_changed(&machine->cluster, machine->id))
                         agent_touch_all(machine->agent);
@@ -266,6 +268,7 @@ static void watched_load(Supervisor *supervisor, const char *name, Slice text, c
         world_tell(machine->world, machine, "loads %s (%.6s)", name, tag);
         applications_watch_load(machine, name, text);
         programs_watch_load(machine, name, text, tag);
+        guards_watch_load(machine, name, text);
         plain_ops->load(supervisor, name, text, tag, done, userdata);
 }
 
@@ -313,6 +316,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         applications_watch_unit(machine, name, state);
         network_watch_unit(machine, name, state);
         transfers_watch_unit(machine, name, state);
+        guards_watch_unit(machine, name, state);
         programs_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
@@ -363,6 +367,7 @@ void machine_start_daemon(Machine *machine) {
                 .text_age = timing.text_age,
                 .grace = timing.grace,
                 .has_pulse = quick,
+                .drift = timing.partition.drift,
         };
 
         if (!machine->up || machine->alive || world->failed)
@@ -386,6 +391,7 @@ void machine_start_daemon(Machine *machine) {
         if (machine->shelf)
                 machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
         network_daemon_starts(machine, timing.grace, &networking_events);
+        guards_daemon_starts(machine);
         events_daemon_starts(machine);
         programs_daemon_starts(machine);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
@@ -428,6 +434,7 @@ void machine_power_off(Machine *machine) {
         machine->up = false;
         transfers_watch_power_off(machine);
         network_watch_power_off(machine);
+        guards_watch_power_off(machine);
         programs_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");
         world_cancel(machine->world, &machine->run);

@@ -8,6 +8,7 @@
 #include "../sim/seed-limit.h"
 #include "base/options.h"
 #include "command.h"
+#include "recovery.h"
 #include "world.h"
 
 enum { JOBS_MAX = 64, SEED_SECONDS_MAX = 120 };
@@ -25,10 +26,10 @@ typedef struct Report {
 typedef struct Arguments {
         char *seeds;
         uint64_t from, to, jobs;
-        bool verbose, help, deploys;
+        bool verbose, help, deploys, recovery;
 } Arguments;
 
-/* What runs a seed: world_run(), or deploys_run() with --deploys. */
+/* What runs a seed: world_run(), deploys_run() with --deploys, or recovery_run() with --recovery. */
 static void (*run_world)(World *world, uint64_t seed, bool verbose) = world_run;
 
 static void run_seed(uint64_t seed, bool verbose, Report *report) {
@@ -53,7 +54,7 @@ static void print_failure(const Report *report) {
         for (size_t i = world.told > STORY_LINES ? world.told - STORY_LINES : 0; i < world.told; i++)
                 printf("    %s\n", world.story[i % STORY_LINES]);
         printf("    all of it: sim-fleet --seeds %" PRIu64 "-%" PRIu64 " --verbose%s\n", report->seed, report->seed,
-               run_world == deploys_run ? " --deploys" : "");
+               run_world == deploys_run ? " --deploys" : run_world == recovery_run ? " --recovery" : "");
 }
 
 /* A seed that does not replay exactly is of no use to anyone: the first one of a range is run twice. */
@@ -201,6 +202,7 @@ int main(int argc, char **argv) {
                 {.name = "seeds", .type = OPTION_STRING, .argument = "FROM-TO", .help = "runs each of these seeds", .target = &arguments.seeds},
                 {.name = "verbose", .type = OPTION_SWITCH, .help = "tells all that happens, by virtual time", .target = &arguments.verbose},
                 {.name = "deploys", .type = OPTION_SWITCH, .help = "runs the commands for an application instead", .target = &arguments.deploys},
+                {.name = "recovery", .type = OPTION_SWITCH, .help = "runs a group that recovers by itself instead", .target = &arguments.recovery},
                 {.name = "jobs", .type = OPTION_U64, .argument = "N", .help = "processes (default: one for each core)", .target = &arguments.jobs},
                 {.name = "help", .type = OPTION_SWITCH, .help = "prints this", .target = &arguments.help},
                 {.name = NULL},
@@ -217,7 +219,7 @@ int main(int argc, char **argv) {
                         r = arguments_check(&arguments, &left, &error);
                 if (r < 0)
                         fprintf(stderr, "sim-fleet: %s\n", error.text);
-                run_world = arguments.deploys ? deploys_run : world_run;
+                run_world = arguments.deploys ? deploys_run : arguments.recovery ? recovery_run : world_run;
                 r = r < 0 ? 2 : run_range(&arguments);
         }
         free(arguments.seeds);

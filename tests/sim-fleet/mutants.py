@@ -30,7 +30,7 @@ def simulate() -> tuple[str, str, float]:
 
 
 def try_mutant(patch: Path) -> bool:
-    mutants.OPTIONS[:] = ["--deploys"] if patch.name.startswith("deploys-") else []
+    mutants.OPTIONS[:] = [f"--{kind}" for kind in ("deploys", "recovery") if patch.name.startswith(f"{kind}-")]
     return try_once(patch)
 
 

@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "base/guarded.h"
 #include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/network/ipam.h"
@@ -31,6 +32,7 @@ typedef struct Site {
         NetworkApplied applied; /* NULL: the daemon has ended */
         void *userdata;
         Timer arrival;
+        bool is_broken;
         Container containers[CONTAINERS_MAX];
 } Site;
 
@@ -62,6 +64,20 @@ static const json_t *find_in(const Site *site, const char *list, const char *key
 
 const char *network_unit_at(const Machine *machine, const char *address) {
         return json_text(find_in(site_of(machine), "members", "address", address), "unit");
+}
+
+uint32_t network_guarded_address(const Machine *machine, const char *unit) {
+        _cleanup_free_ char *name = str_printf(GUARDED_UNIT_PREFIX "%s", unit);
+
+        return address_from_text(json_text(find_in(site_of(machine), "members", "unit", name), "address"));
+}
+
+bool network_drops(const Machine *machine, uint32_t address) {
+        return json_has_text(json_object_get(site_of(machine)->document, "outdated"), address_text(address, 0).text);
+}
+
+void network_set_broken(Machine *machine, bool is_broken) {
+        site_of(machine)->is_broken = is_broken;
 }
 
 static bool lets_pass(const Site *site, const Container *a, const Container *b) {
@@ -202,7 +218,8 @@ static int write_ipam(NetworkHost *host, Slice text, Error *error) {
 /* The engine may take a document of which the daemon never hears. */
 static void on_arrival(World *world, Timer *timer) {
         Site *site = container_of(timer, Site, arrival);
-        const bool fails = !world->healed && !world->programs && random_chance(&world->tenants->chance, 1, 30);
+        const bool fails = site->is_broken || (!world->healed && !world->programs && !world->guards &&
+                                               random_chance(&world->tenants->chance, 1, 30));
         const NetworkApplied applied = site->applied;
         json_auto_t *document = take_ptr(site->coming);
         char key[64];

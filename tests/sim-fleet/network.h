@@ -13,6 +13,15 @@ void network_make_sites(World *world);
 /* The unit that has the address in the machine's document, or "". */
 const char *network_unit_at(const Machine *machine, const char *address);
 
+/* The address that the machine's document has for that unit as a guarded one, or 0. */
+uint32_t network_guarded_address(const Machine *machine, const char *unit);
+
+/* Whether the machine's document drops all packets from the address. */
+bool network_drops(const Machine *machine, uint32_t address);
+
+/* While this is set, the machine's engine refuses all documents, so that no unit with Network= starts there. */
+void network_set_broken(Machine *machine, bool is_broken);
+
 /* The machine's daemon is put together, or taken apart after its agent. */
 void network_daemon_starts(Machine *machine, Usec grace, const NetworkingEvents *events);
 void network_daemon_ends(Machine *machine);

@@ -136,7 +136,8 @@ static void write_rows(Machine *machine) {
         const uint64_t generation = truth->started_on[machine->index];
         Life *life = truth->n_lives == 0 ? add_life(truth, generation, 0) : find_life(truth, generation);
 
-        check_is_alone(machine);
+        if (!machine->world->guards) /* a fenced machine may write what it likes */
+                check_is_alone(machine);
         if (!life || life->moved_on) {
                 world_violate(machine->world, "a unit on %.4s writes to data that is not the volume's", machine->id);
                 return;
@@ -169,7 +170,7 @@ void transfers_watch_unit(Machine *machine, const char *name, const SupervisorSt
         const bool runs = !str_equals(state->active, "inactive") && !str_equals(state->active, "failed");
         const uint32_t bit = str_equals(name, group_units[0]) ? 1 : 2;
 
-        if (!truth)
+        if (!truth || !str_equals(name, group_units[bit - 1]))
                 return;
         world_tell(machine->world, machine, "%s is %s", name, state->active);
         if (runs && !(truth->running[machine->index] & bit))

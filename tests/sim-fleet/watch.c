@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "applications.h"
+#include "recovery.h"
 #include "transfers.h"
 #include "volumes.h"
 
@@ -207,6 +208,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         (void)cluster_update(&world->cluster, change, subject);
         applications_watch_store(world);
         transfers_watch_store(world);
+        guards_watch_store(world);
         switch (change) {
         case REGISTRY_MACHINE:
                 index = world_machine(world, subject);
@@ -460,6 +462,8 @@ void watch_leaders(Machine *machine) {
         for (size_t i = 0; i < world->plan.machines; i++) {
                 Machine *other = &world->machines[i];
 
+                if (machine->slept > 0 || other->slept > 0) /* it may wake with time left on its lease */
+                        continue;
                 if (other != machine && other->alive && engine_leads(other->engine, machine_clock(other)))
                         world_violate(world, "the engines of %.4s and %.4s both lead", machine->id, other->id);
         }

@@ -47,6 +47,7 @@ const char *count_name(Count count) {
                 [COUNT_REWINDS] = "rewinds of the store",
                 [COUNT_TRIALS] = "trials of new texts",
                 [COUNT_COPIES] = "copies made",
+                [COUNT_RECOVERIES] = "recoveries by themselves",
                 [COUNT_SWITCHES] = "moves, rewinds and recoveries",
                 [COUNT_STEPS_HIT] = "faults in a step of a transfer",
                 [COUNT_ADDRESSES] = "starts in the cluster network",

@@ -46,6 +46,7 @@ typedef struct Shelf Shelf;
 typedef struct Truth Truth;
 typedef struct Tenants Tenants;
 typedef struct Programs Programs;
+typedef struct Guards Guards;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -90,6 +91,7 @@ typedef enum Count {
         COUNT_COMMANDS_KILLED,
         COUNT_ENGINES_AWAY,
         COUNT_CONTAINERS_OUTLASTING,
+        COUNT_RECOVERIES,
         COUNT_KINDS,
 } Count;
 
@@ -138,6 +140,7 @@ typedef struct Link {
         Usec sync;        /* what each sync of the disk takes, one after the other; 0: nothing */
         Usec deaf_until;  /* writes are lost before then */
         Usec mute_until;  /* replies are */
+        Usec blind_until; /* events are held back until then */
         Usec renewed;     /* when a write of the machine's registration last reached the store */
 } Link;
 
@@ -148,6 +151,7 @@ struct Machine {
         MachineRecord record;
         MetadataPair zone;
         int64_t pace;     /* of its clock, in millionths off the store's */
+        Usec slept;       /* for so long its clock has stood still */
         bool up;          /* has power */
         bool alive;       /* its daemon runs */
         bool lost;        /* for ever */
@@ -310,6 +314,8 @@ struct World {
         Tenants *tenants; /* NULL unless the seed is for network.c */
         Truth *truth; /* NULL unless the seed is for transfers.c */
         Programs *programs; /* NULL unless the seed is for deploys.c */
+        Guards *guards; /* NULL unless the seed is for recovery.c */
+        bool copies_fail;
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
         char leader[33];

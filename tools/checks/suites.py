@@ -39,6 +39,7 @@ def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, c
                                      ("store, odd voters", "sim/sim-store", [f"{half + 1}-{store_seeds}", "--odd-voters"]),
                                      ("fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"]),
                                      ("deploys", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 2}", "--deploys"]),
+                                     ("recovery", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 3}", "--recovery"]),
                                      ("faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
         run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
                     [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS)
