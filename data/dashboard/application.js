@@ -10,6 +10,7 @@ import {attentionCard} from './overview.js';
 import {badge, card, empty, firstOf, heading, link, machineLinks, muted, notFound, remark, route, sentence, table} from './parts.js';
 import {restartNote, sampleServices, serviceGauges} from './service-usage.js';
 import {query, view} from './state.js';
+import {costCard} from './survival.js';
 import {unitBadge, unitTable} from './units.js';
 import {versionCards} from './versions.js';
 import {volumeTable} from './volumes.js';
@@ -105,6 +106,7 @@ export function applicationPage(name) {
       ? [dependencyGraph(application), services.map(service => serviceBlock(application, service, rows))] : unitTable(units, 15)),
     h('div.columns', null, publishedCard(application, rows),
       card('Volumes', volumes.length > 0 ? volumeTable(volumes, true) : empty('This application keeps no data.'))),
+    costCard(name),
     versionCards(application),
     eventsCard(name),
   ];

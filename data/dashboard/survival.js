@@ -1,6 +1,6 @@
 // Whether the cluster survives the loss of any one machine: its majority, room for the units, and copies of the data.
 
-import {card, commas, empty, firstOf, link, loading, remark} from './parts.js';
+import {card, commas, empty, firstOf, link, loading, remark, table} from './parts.js';
 import {isLive, NOT_KNOWN, view} from './state.js';
 
 /** @param {Machine} machine */
@@ -40,6 +40,16 @@ function verdict() {
       'The cluster would then keep its majority when any one fails, and move units by itself. Workers do not count.'),
     costs.length < machines.length && remark('good', `The cluster survives the loss of any ${costs.length > 0 ? 'other' : 'one'} machine.`, safe),
   ];
+}
+
+/** @param {string} application */
+export function costCard(application) {
+  const costs = (view.report.costs ?? []).filter(cost => cost.application === application);
+  return isLive() && costs.length > 0 && card('If one machine fails', table(costs, cost => cost.machines[0], {
+    Machine: cost => commas(cost.machines.map(name => link('machines', name)), 3),
+    Outage: cost => cost.time,
+    'Data lost': cost => cost.data,
+  }));
 }
 
 export function survivalCard() {

@@ -11,10 +11,11 @@
  *   copy: ?{machine: string, ageSec: number}}} Volume
  */
 /** @typedef {{id: string, at: number, machine: string, hostname: string, present: boolean, reason: string, bytes?: number}} Copy */
+/** @typedef {{application: string, machines: string[], outage: string, time: string, data: string}} Cost */
 /** @typedef {{name: string, why: string, copyEverySec: number, copyProblem: string, copies: Copy[]}} VolumeDetails */
 /**
  * @typedef {{cluster: {name: string, majority: boolean, voters: number, votersAnswering: number}, problems: Problem[],
- *   notes: string[], machines: Machine[], volumes: Volume[], events: ClusterEvent[], unitsCurrent: boolean}} Report
+ *   notes: string[], machines: Machine[], volumes: Volume[], events: ClusterEvent[], unitsCurrent: boolean, costs?: Cost[]}} Report
  */
 /**
  * `machines` has IDs. `since` is in seconds since 1970, or 0.

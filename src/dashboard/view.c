@@ -55,7 +55,7 @@ bool view_take_volumes(json_t *facts, json_t *volumes) {
 
 bool view_has_silent_problem(const json_t *facts, const json_t *view) {
         static const char announced[] = "machine-down no-margin disk-full home-away copy transfer failed ended "
-                                        "unhealthy unplaced waiting held mixed-versions";
+                                        "unhealthy unplaced waiting held mixed-versions recovery";
         const json_t *problem, *machine;
         size_t i;
 

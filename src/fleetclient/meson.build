@@ -2,6 +2,7 @@ fleetclient_sources = files(
   'batch.c',
   'client.c',
   'copies.c',
+  'costs.c',
   'entrance.c',
   'errors.c',
   'gather.c',

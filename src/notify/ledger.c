@@ -62,9 +62,13 @@ static bool has_lasted(Step *step, json_t *entry, const char *key, int64_t span)
 
 /* ---- entries ---- */
 
-static void see_present(Step *step, json_t *entry, const json_t *problem) {
-        const int64_t patience =
-                max_of(step->look->after, (int64_t)(json_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0));
+static bool is_never_over(const char *key) {
+        return notify_topic_of(key) && !notify_topic_of(key)->ended;
+}
+
+static void see_present(Step *step, const char *key, json_t *entry, const json_t *problem) {
+        const int64_t planned = json_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0;
+        const int64_t patience = is_never_over(key) ? 0 : max_of(step->look->after, planned);
         const int64_t news = notify_number(entry, "news");
 
         put(step, entry, "gone", 0);
@@ -98,6 +102,14 @@ static void see_absent(Step *step, json_t *entry) {
         }
 }
 
+/* The entry stays until it is told, and is then remembered for a while, in case the news was only out of sight. */
+static void see_news_gone(Step *step, const char *key, json_t *entry) {
+        if (!notify_sight_knows(step->look->sight, key) || notify_number(entry, "news") ||
+            !has_lasted(step, entry, "gone", REMEMBER_SEC))
+                return;
+        put(step, entry, "since", 0);
+}
+
 static void see_all(Step *step) {
         static const char *const times[] = {"since", "gone", "news", "ended"};
         json_t *problems = json_object_get(step->look->sight, "problems"), *entry;
@@ -113,7 +125,9 @@ static void see_all(Step *step) {
                 for (size_t i = 0; i < ARRAY_SIZE(times); i++)
                         limit(step, entry, times[i], 0);
                 if (json_object_get(problems, key))
-                        see_present(step, entry, json_object_get(problems, key));
+                        see_present(step, key, entry, json_object_get(problems, key));
+                else if (is_never_over(key))
+                        see_news_gone(step, key, entry);
                 else if (notify_sight_knows(step->look->sight, key))
                         see_absent(step, entry);
                 else if (notify_number(entry, "active"))
@@ -141,12 +155,12 @@ static json_t *describe(const Step *step, const NotifyTopic *topic, const char *
         const bool is_active = notify_number(entry, "active");
         json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
 
-        return json_pack(
-                "{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
-                json_sprintf("%s%s%s", topic->before, json_as_text(subject), is_active ? topic->lasts : topic->ended),
-                "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
-                notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
-                is_active ? NULL : json_integer(notify_number(entry, "gone")));
+        return json_pack("{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
+                         json_sprintf("%s%s%s", topic->before, json_as_text(subject),
+                                      is_active || !topic->ended ? topic->lasts : topic->ended),
+                         "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
+                         notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
+                         is_active ? NULL : json_integer(notify_number(entry, "gone")));
 }
 
 static void count_up(Step *step, json_t *object, const char *key) {
@@ -157,7 +171,7 @@ static void tell(Step *step, json_t *message, const NotifyTopic *topic, const ch
         const bool is_active = notify_number(entry, "active");
         json_t *list = json_object_get(message, is_active ? "problems" : "over");
 
-        if (is_active)
+        if (is_active && (topic->ended || notify_number(entry, "news")))
                 count_up(step, message, "openCount");
         if (!notify_number(entry, "news"))
                 return;

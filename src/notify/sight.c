@@ -8,6 +8,7 @@
 
 const NotifyTopic notify_topics[] = {
         {"majority", "", "", " has no majority", " had no majority"},
+        {"recovered", "", "", " has recovered by itself", NULL},
         {"machine", "machine-down daemon", "", " is down", " was down"},
         {"disk", "disk-full", "A disk of ", " is nearly full", " was nearly full"},
         {"memory", "memory", "", " is short of memory", " was short of memory"},
@@ -16,6 +17,7 @@ const NotifyTopic notify_topics[] = {
         {"backup", "backup", "The backup", " needs attention", " needed attention"},
         {"offsite", "offsite", "Off-site saving", " needs attention", " needed attention"},
         {"certificate", "certificate", "The certificate of ", " needs attention", " needed attention"},
+        {"recovery", "recovery", "The recovery of ", " needs attention", " needed attention"},
         {"copy", "copy", "The copy of ", " needs attention", " needed attention"},
         {"image", "image", "An image of ", " needs attention", " needed attention"},
         {"unit", "failed ended unhealthy paused unplaced waiting", "", " does not work", " did not work"},
@@ -79,7 +81,7 @@ static bool is_planned(const Looking *looking, const char *kind, const char *id)
 
         json_array_foreach (fact(looking, "fleet", "machines"), i, machine)
                 if (json_flag(machine, "rebooting") &&
-                    (is_among("unplaced waiting copy image entrance", kind) ||
+                    (is_among("unplaced waiting copy recovery image entrance", kind) ||
                      (is_among("machine-down daemon", kind) && str_equals(json_text(machine, "id"), id))))
                         return true;
         return false;
@@ -108,6 +110,14 @@ static void add_problem(Looking *looking, const NotifyTopic *topic, const json_t
                                               is_planned(looking, kind, id))) < 0;
 }
 
+static void add_recovery(Looking *looking, const json_t *recovery) {
+        _cleanup_free_ char *key = str_printf("recovered/%s", json_text(recovery, "id"));
+        json_t *news =
+                json_pack("{s:s, s:s}", "subject", json_text(recovery, "volume"), "text", json_text(recovery, "text"));
+
+        looking->lacks_memory |= json_object_set_new(looking->problems, key, news) < 0;
+}
+
 /* Without a subject, the whole topic is unknown. */
 static void add_unknown(Looking *looking, const char *topic, const char *subject) {
         _cleanup_free_ char *key = subject ? str_printf("%s/%s", topic, subject) : strdup(topic);
@@ -123,8 +133,11 @@ static void find_unknown(Looking *looking) {
         if (!json_flag(looking->report, "unitsCurrent"))
                 for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
                         add_unknown(looking, topic->name, NULL);
-        if (!fact(looking, "volumes", "volumes"))
+        if (!fact(looking, "volumes", "volumes")) {
                 add_unknown(looking, "copy", NULL);
+                add_unknown(looking, "recovery", NULL);
+                add_unknown(looking, "recovered", NULL);
+        }
         if (!fact(looking, "entrance", "certificates") || fact(looking, "entrance", "problem"))
                 add_unknown(looking, "certificate", NULL);
         if (!json_object_get(looking->facts, "entrance"))
@@ -171,6 +184,8 @@ json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const
                         if (is_among(topic->kinds, kind))
                                 add_problem(&looking, topic, problem);
         }
+        json_array_foreach (json_object_get(report, "recoveries"), i, problem)
+                add_recovery(&looking, problem);
         find_unknown(&looking);
         return looking.lacks_memory ? NULL : json_pack("{s:O, s:O}", "problems", problems, "unknown", unknown);
 }

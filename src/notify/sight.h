@@ -14,7 +14,7 @@ typedef struct NotifyTopic {
         const char *name;
         const char *kinds;         /* of the problems of "faering status" that belong to it, with blanks between them */
         const char *before;        /* a headline consists of this, the subject, and one of the next two */
-        const char *lasts, *ended; /* "is down", "was down" */
+        const char *lasts, *ended; /* "is down", "was down". Without `ended` it is news: told at once, and never over */
 } NotifyTopic;
 
 /* The worst comes first. A row without a name ends the table. */

@@ -54,8 +54,7 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
                           str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
                                      label_of(judge, volume).text, group, label_of(judge, copy).text,
                                      copies_age(copy).text),
-                          str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
-                                     label_of(judge, volume).text, shell_word(name).text));
+                          judge_advise_on_lost_home(judge, volume));
 }
 
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
@@ -130,6 +129,8 @@ static void judge_volume(Judge *judge, const json_t *volume, json_t *told, json_
                         (void)json_object_set(told, json_text(transfer, "id"), json_true());
                         judge_transfer(judge, volume, transfer);
                 }
+        if (group)
+                judge_recovery(judge, volume, group, fleet_transfer_of(volume, "recover"));
         if (!group || fleet_transfer_of(volume, "recover"))
                 return;
         if (*json_text(volume, "machine") && !json_flag(volume, "present"))

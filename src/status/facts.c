@@ -255,6 +255,16 @@ static void add_applications(FleetClient *fleet, json_t *facts) {
                 (void)json_object_set(facts, "applicationsUnknown", json_true());
 }
 
+static void add_losses(FleetClient *fleet, json_t *facts) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_heads_ Heads heads = {0};
+        Error error = ERROR_NONE;
+
+        if (app_load_heads(fleet, &heads, &error) >= 0 && heads.names.length > 0 &&
+            fleet_client_call(fleet, "GET", NULL, &answer, &error, "/faering/v1/whatif/any-1?only=homeless") >= 0)
+                (void)json_object_set(facts, "losses", answer.json);
+}
+
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -287,6 +297,8 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (report_has_majority(facts) && json_flag(answer.json, "current")) {
                 add_entrance(&fleet, facts);
                 add_applications(&fleet, facts);
+                if (probes & FACTS_LOSSES)
+                        add_losses(&fleet, facts);
         }
         if (!(probes & FACTS_USAGE))
                 return 0;

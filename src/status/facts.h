@@ -9,6 +9,7 @@ typedef enum FactsProbes {
         FACTS_USAGE = 1 << 0, /* with the containers that write to volumes */
         FACTS_TUNNELS = 1 << 1,
         FACTS_ALL = FACTS_USAGE | FACTS_TUNNELS,
+        FACTS_LOSSES = 1 << 2, /* no probe, but the daemon must run its scheduler once for each machine */
 } FactsProbes;
 
 /* The names of the facts that FACTS_ALL adds. NULL ends them. */

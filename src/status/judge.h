@@ -9,7 +9,7 @@ typedef struct Judge {
         bool has_majority;
         size_t voters, answering;
         MachineNames names;
-        json_t *problems, *notes, *images;
+        json_t *problems, *notes, *images, *recoveries;
         bool lacks_memory;
 } Judge;
 
@@ -22,6 +22,14 @@ const char *judge_why_unreached(const Judge *judge, const json_t *machine);
 
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
+
+/* Adds those about recovery by itself, and the report's "recoveries". `group` names the volume's group for people. */
+void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool is_transferred);
+/* What comes next for a volume whose home is away, and that has a copy. A heap string; NULL without memory. */
+char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume);
+
+/* The report's "costs". NULL without memory. */
+json_t *judge_list_costs(const Judge *judge);
 
 /* These add a problem if the next copy of the volume's group would fail, or a machine's next regular backup. */
 void judge_next_copy(Judge *judge, const json_t *volume, const char *group);

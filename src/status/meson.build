@@ -1,5 +1,6 @@
 status_sources = files(
   'backup-record.c',
+  'costs.c',
   'daemons.c',
   'data.c',
   'entrance-errors.c',
@@ -10,6 +11,7 @@ status_sources = files(
   'network.c',
   'outlook.c',
   'problems.c',
+  'recovery.c',
   'resources.c',
   'units.c',
   'writers.c',

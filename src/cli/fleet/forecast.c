@@ -5,6 +5,7 @@
 #include "cli/fleet/majority.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
+#include "fleetclient/costs.h"
 #include "fleetclient/images.h"
 #include "fleetclient/names.h"
 
@@ -175,6 +176,19 @@ static void print_lost_data(const json_t *volumes) {
         }
 }
 
+static void print_costs(const json_t *costs) {
+        const json_t *cost;
+        size_t i;
+
+        json_array_foreach(costs, i, cost)
+                printf("Application %s. Outage: %s. Data lost: %s\n", json_text(cost, "application"), json_text(cost, "time"), json_text(cost, "data"));
+}
+
+static void describe_costs(json_t *costs, bool keeps_majority) {
+        for (size_t i = 0; i < json_array_size(costs); i++)
+                (void)json_array_set_new(costs, i, costs_describe(json_array_get(costs, i), keeps_majority));
+}
+
 /* `machines` is NULL if the voters are not known. Returns whether a loss would leave machines without a majority. */
 static bool add_majority(const json_t *machines, json_t *losses) {
         bool is_missed = false;
@@ -189,6 +203,7 @@ static bool add_majority(const json_t *machines, json_t *losses) {
                                                                "voters", (int)majority.voters, "left", (int)majority.left,
                                                                "needed", (int)majority_needed(&majority))
                                                    : json_null());
+                describe_costs(json_object_get(loss, "applications"), !majority_is_missed(&majority));
                 is_missed |= majority_is_missed(&majority);
         }
         return is_missed;
@@ -232,6 +247,7 @@ static void print_losses(const FleetGroup *group, json_t *losses, const json_t *
                 (void)print_units(group, loss, "no unit moves");
                 print_lost_data(json_object_get(loss, "volumes"));
                 print_lost_images(json_object_get(loss, "images"));
+                print_costs(json_object_get(loss, "applications"));
         }
         if (buffer_length(&advice) > 0)
                 printf("\n%s", text_of(&advice));

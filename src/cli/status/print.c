@@ -6,6 +6,7 @@
 #include "cli/event-line.h"
 #include "cli/listing.h"
 #include "cli/status/print.h"
+#include "fleetclient/copies.h"
 #include "status/amounts.h"
 
 enum { SHOWN_OF_A_KIND = 3 };
@@ -154,6 +155,25 @@ static void print_units(const json_t *report) {
         printf("%s.\n", printed > 0 ? "" : " none");
 }
 
+static void write_machines(const Cell *cell) {
+        copies_join(cell->value, cell->text);
+}
+
+static void print_costs(const json_t *costs, bool legend) {
+        static const Column columns[] = {
+                {"APPLICATION", .key = "application", .write = write_plain},
+                {"IF LOST", .key = "machines", .write = write_machines},
+                {"OUTAGE", .key = "time"},
+                {"DATA LOST", .key = "data"},
+                {0},
+        };
+
+        if (json_array_size(costs) == 0)
+                return;
+        printf("\n");
+        (void)listing_print(&(Listing){.columns = columns, .no_legend = !legend}, costs);
+}
+
 static void print_events(const json_t *events, size_t width) {
         if (json_array_size(events) > 0)
                 printf("\nLast events (\"faering events\" shows more):\n");
@@ -184,5 +204,6 @@ void report_print(const json_t *report, const ReportStyle *style) {
         print_units(report);
         json_array_foreach (json_object_get(report, "notes"), i, note)
                 print_wrapped("", json_string_value(note), style->width);
+        print_costs(json_object_get(report, "costs"), style->legend);
         print_events(json_object_get(report, "events"), style->width);
 }

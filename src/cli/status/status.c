@@ -40,11 +40,11 @@ static int gather(bool has_local_machines, json_t **ret, Error *error) {
         if (r < 0)
                 return r;
         if (context)
-                return facts_gather(NULL, FACTS_ALL, ret, error);
+                return facts_gather(NULL, FACTS_ALL | FACTS_LOSSES, ret, error);
         if (has_local_machines)
                 return NO_CLUSTER_HERE;
         host = daemons_look();
-        r = host ? facts_gather(host, FACTS_ALL, ret, error) : -ENOMEM;
+        r = host ? facts_gather(host, FACTS_ALL | FACTS_LOSSES, ret, error) : -ENOMEM;
         return r == -ENOENT ? NO_CLUSTER_HERE : r;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "fleet/api/recovery.h"
 #include "fleet/copy/keep.h"
 #include "fleet/unit/application-keys.h"
 
@@ -148,7 +149,8 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
                 json_write_null(json);
         else if (write_copy(json, registry, copy) < 0)
                 return -ENOMEM;
-        if (write_list(json, registry, "copies", name) < 0)
+        if (write_list(json, registry, "copies", name) < 0 ||
+            fleet_write_recovery(json, registry, picture, &group, name) < 0)
                 return -ENOMEM;
         json_key(json, "transfers");
         return fleet_write_transfers(json, registry, name);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/api/recovery.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/registry/runs.h"
@@ -81,6 +82,8 @@ static int write_loss(JsonWriter *json, const Picture *settled, Picture *scratch
                 return r;
         json_begin_object(json);
         json_field_strings(json, "machines", machines);
+        if (question.fate == FATE_LOST && fleet_write_costs(json, &(Loss){question.registry, settled, machines, clock_wall()}, &forecast) < 0)
+                return -ENOMEM;
         write_rows(json, &forecast, question.only_homeless);
         write_outage(json, question.registry, "stopped", &forecast.stopped);
         write_outage(json, question.registry, "needing", &forecast.needing);

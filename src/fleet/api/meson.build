@@ -36,6 +36,7 @@ fleet_api_sources = files(
   'readiness.c',
   'paths.c',
   'programs.c',
+  'recovery.c',
   'relay.c',
   'rolls.c',
   'sealed-access.c',

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fleet/api/recovery.h"
 #include "fleet/schedule/teams.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/validate.h"
@@ -110,6 +111,8 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
                 return r;
         if (unit_requirements_read(file, name, &requirements) < 0)
                 return -ENOMEM;
+        if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
+                return -EINVAL;
         key = unit_networking_new_form(&requirements.networking);
         older = key ? fleet_name_below(api->registry, APPLICATIONS_ROUTES) : NULL;
         if (older)

@@ -1,0 +1,126 @@
+/* Says whether a group would recover by itself. While its home is away, the leader's note counts. */
+#include "fleet/api/recovery.h"
+
+#include <errno.h>
+
+#include "fleet/api/volume-waits.h"
+#include "fleet/recovery/choice.h"
+#include "fleet/recovery/story.h"
+
+int fleet_admit_guarded(const Registry *registry, const char *unit, Error *error) {
+        const char *older = fleet_name_below(registry, APPLICATIONS_RECOVER);
+        const size_t voters = registry_roles(registry)->voters;
+
+        if (older)
+                return error_set(error, -EINVAL,
+                                 "%s is to recover by itself, and machine %s runs a release that cannot do that. "
+                                 "Upgrade all machines first",
+                                 unit, older);
+        if (voters == 0)
+                return error_set(error, -EINVAL,
+                                 "%s is to recover by itself, and the store has not listed its voters yet. Try again",
+                                 unit);
+        if (voters < RECOVERY_VOTERS_MIN)
+                return error_set(error, -EINVAL,
+                                 "%s cannot recover by itself, because the cluster has %zu of the three voters that "
+                                 "this needs: the loss of one would silence it, and nobody could recover it. Add "
+                                 "voters first",
+                                 unit, voters);
+        return 0;
+}
+
+static void write_state(JsonWriter *json, const char *state, const char *why) {
+        json_field_string(json, "state", state);
+        json_field_string(json, "why", why);
+}
+
+static void write_note(JsonWriter *json, const json_t *note) {
+        const uint64_t due = json_amount(note, "dueMsec"), now = (uint64_t)clock_wall() / USEC_PER_MSEC;
+
+        write_state(json, due > 0 ? "waiting" : "held", json_text(note, "why"));
+        if (due > 0)
+                json_field_u64(json, "inSec", due > now ? (due - now + 999) / 1000 : 0);
+}
+
+static int write_outlook(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
+                         const RegistryVolume *volume) {
+        const RegistryMachine *home = registry_machine(registry, volume->record.machine);
+        _cleanup_free_ char *name = recovery_note_name(group);
+        const RegistryNote *copy = NULL, *note = NULL;
+        Error why = ERROR_NONE;
+        const int r = recovery_choose(registry, picture, group, &copy, &why);
+
+        if (r == -ENOMEM || !name)
+                return -ENOMEM;
+        if (home && !home->has_key)
+                note = registry_note(registry_jobs(registry), home->id, name);
+        json_field_object(json, "recovery");
+        json_field_u64(json, "afterSec", recovery_seconds(registry, group));
+        json_field_string(json, "to", copy ? copy->machine : "");
+        if (!recovery_is_wanted(group))
+                write_state(json, "idle", why.text);
+        else if (note)
+                write_note(json, note->json);
+        else if (r < 0)
+                write_state(json, "held", why.text);
+        else
+                write_state(json, home && home->present ? "ready" : "waiting", "");
+        json_end_object(json);
+        return 0;
+}
+
+static int write_recovered(JsonWriter *json, const Transfer *transfer) {
+        _cleanup_free_ char *story = recovery_describe(transfer);
+
+        if (!story)
+                return -ENOMEM;
+        json_begin_object(json);
+        json_field_string(json, "id", transfer->id);
+        json_field_string(json, "from", transfer_former_home(transfer));
+        json_field_string(json, "to", transfer->to);
+        json_field_u64(json, "lostFromMsec", transfer->lost_from);
+        json_field_u64(json, "lostUntilMsec", transfer->lost_until);
+        json_field_string(json, "text", story);
+        json_end_object(json);
+        return 0;
+}
+
+int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
+                         const char *name) {
+        json_field_array(json, "recovered");
+        map_foreach (registry_transfers(registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (transfer_is_automatic(transfer) && recovery_has_switched(transfer) &&
+                    json_object_get(transfer->volumes, name) && write_recovered(json, transfer) < 0)
+                        return -ENOMEM;
+        }
+        json_end_array(json);
+        return group->recover_after > 0 ? write_outlook(json, registry, picture, group, registry_volume(registry, name))
+                                        : 0;
+}
+
+int fleet_write_costs(JsonWriter *json, const Loss *loss, Forecast *forecast) {
+        static const char *const outages[OUTAGES] = {
+                [OUTAGE_NONE] = "none",     [OUTAGE_MOVES] = "moves",     [OUTAGE_RECOVERS] = "recovers",
+                [OUTAGE_PERSON] = "person", [OUTAGE_MACHINE] = "machine",
+        };
+        _cleanup_(costs_deinit) Costs costs = {0};
+
+        if (costs_find(loss, forecast, &costs) < 0)
+                return -ENOMEM;
+        if (costs.length == 0)
+                return 0;
+        json_field_array(json, "applications");
+        for (const Cost *cost = costs.items; cost < costs.items + costs.length; cost++) {
+                json_begin_object(json);
+                json_field_string(json, "application", cost->application.text);
+                json_field_string(json, "outage", outages[cost->outage]);
+                json_field_u64(json, "outageSec", cost->outage < OUTAGE_PERSON ? cost->seconds : 0);
+                json_field_bool(json, "losesAll", cost->lost_seconds == COST_ALL_DATA);
+                json_field_u64(json, "lostSec", cost->lost_seconds == COST_ALL_DATA ? 0 : cost->lost_seconds);
+                json_end_object(json);
+        }
+        json_end_array(json);
+        return 0;
+}
