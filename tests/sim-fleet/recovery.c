@@ -337,6 +337,15 @@ static void new_home_is_lost_before_its_units_run(Stage *stage) {
                 network_set_broken(&stage->world->machines[i], false);
 }
 
+static void home_returns_in_time(Stage *stage) {
+        strike(stage->home, BLOW_POWER, 0);
+        wait_for_step(stage, STEP_CLEARING);
+        for (size_t i = 0; i < stage->world->plan.machines; i++)
+                hang(&stage->world->machines[i], 2 * SEC);
+        bring_back(stage->home);
+        expect_no_recovery(stage, 2 * TIME_TO_START);
+}
+
 /* ---- scenes with several ---- */
 
 /* The leader's write may be under way for long, and the home may register again before it hears any news. */
@@ -344,6 +353,7 @@ static void home_returns_at_a_step(Stage *stage) {
         static const TransferStep steps[] = {STEP_QUEUED,    STEP_STOPPING,  STEP_CLEARING,
                                              STEP_FINISHING, STEP_SWITCHING, STEP_SETTING_ASIDE};
 
+        stage->world->plan.stop_least = draw(stage, 2) * 30 * SEC;
         strike(stage->home, BLOW_CABLE, 0);
         wait_for_step(stage, steps[draw(stage, ARRAY_SIZE(steps))]);
         pass(stage, draw(stage, 4 * stage->world->plan.delay));
@@ -355,6 +365,7 @@ static void home_returns_at_a_step(Stage *stage) {
         pass(stage, draw(stage, 8 * SEC));
         strike(stage->home, (Blow)draw(stage, BLOWS), 40 * SEC);
         pass(stage, 40 * SEC);
+        stage->world->plan.stop_least = 0;
 }
 
 /* The pulse ends ten seconds before the lease. */
@@ -410,6 +421,7 @@ static const struct {
         {"the copy is overdue", copy_is_overdue},
         {"a worker makes a copy up", worker_makes_a_copy_up},
         {"the new home is lost before its units run", new_home_is_lost_before_its_units_run},
+        {"the home returns in time", home_returns_in_time},
         {"a person is quicker", person_is_quicker},
         {"the guard goes and comes", guard_goes_and_comes},
 };
@@ -435,7 +447,7 @@ void recovery_run(World *world, uint64_t seed, bool verbose) {
         put_units(&stage, true);
         settle(&stage);
         for (size_t i = 0; i < SCENES && !world->failed; i++) {
-                const size_t scene = (seed * SCENES + i) / 2 % ARRAY_SIZE(scenes);
+                const size_t scene = (seed * SCENES / 2 + seed / 3 + i / 2) % ARRAY_SIZE(scenes);
 
                 world_tell(world, NULL, "now: %s", i % 2 == 0 ? scenes[scene].name : "several faults");
                 if (i % 2 == 0) {
