@@ -106,6 +106,19 @@ static void test_problem_and_its_end_must_last(void **state) {
         assert_string_equal(json_text(last(&world), "status"), "over");
 }
 
+static void test_recovery_is_told_at_once_and_is_never_over(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        assert_int_equal(pass_with(&world, "recovered/a", 1), 1);
+        assert_int_equal(pass(&world, HOUR), 1);
+        assert_int_equal(pass_with(&world, "recovered/a", HOUR), 1);
+        assert_int_equal(pass_with(&world, "recovered/b", 1), 2);
+        assert_int_equal(json_int(last(&world), "openCount"), 1);
+        assert_int_equal(pass(&world, (int64_t)7 * HOUR), 2);
+        assert_int_equal(json_object_size(json_object_get(world.ledger, "entries")), 0);
+}
+
 static void test_day_of_flapping_sends_few(void **state) {
         static const int64_t cases[][3] = {{2, 10, 1}, {90, 90, 3}, {90, 600, 5}, {90, HOUR, 7}};
 
@@ -323,6 +336,7 @@ int main(void) {
                 cmocka_unit_test(test_no_pause_outlasts_a_clock_that_was_ahead),
                 cmocka_unit_test(test_a_heartbeat_keeps_its_interval),
                 cmocka_unit_test(test_problem_and_its_end_must_last),
+                cmocka_unit_test(test_recovery_is_told_at_once_and_is_never_over),
                 cmocka_unit_test(test_day_of_flapping_sends_few),
                 cmocka_unit_test(test_dead_machine_and_its_units_share_a_message),
                 cmocka_unit_test(test_stream_of_new_problems_is_slowed),

@@ -22,10 +22,9 @@ int fleet_admit_guarded(const Registry *registry, const char *unit, Error *error
                                  unit);
         if (voters < RECOVERY_VOTERS_MIN)
                 return error_set(error, -EINVAL,
-                                 "%s cannot recover by itself, because the cluster has %zu of the three voters that "
-                                 "this needs: the loss of one would silence it, and nobody could recover it. Add "
-                                 "voters first",
-                                 unit, voters);
+                                 "%s cannot recover by itself in a cluster with fewer than three voters: the loss of "
+                                 "one would silence it, and nobody could recover it. Add voters first",
+                                 unit);
         return 0;
 }
 
