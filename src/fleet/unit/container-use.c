@@ -7,6 +7,8 @@
 #include "unitfile/specifier.h"
 #include "unitfile/word.h"
 
+#define IMAGE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-/:@[]"
+
 typedef struct Reading {
         const char *name;
         ContainerUse *use;
@@ -77,4 +79,52 @@ int container_use_read(const char *text, const char *name, ContainerUse *use) {
         use->requires_engine = unit_depends_on(&file, name, "docker.service") ||
                                unit_depends_on(&file, name, "faering-containers.service");
         return docker_calls_find(&file, read_call, &(Reading){name, use});
+}
+
+typedef struct ImageSearch {
+        const char *name;
+        ContainerImageFound each;
+        void *userdata;
+} ImageSearch;
+
+static int read_image(void *userdata, const UnitOption *line, const StringList *words, const DockerCall *call) {
+        const ImageSearch *search = userdata;
+        _cleanup_free_ char *image = NULL;
+        const char *platform = "";
+        DockerOption option;
+
+        (void)line;
+        if (call->foreign || !docker_call_is_executed(words, call))
+                return 0;
+        if (slice_find_word(slice_from("build buildx commit import load tag"), ' ', slice_from(call->verb)) >= 0)
+                return -ECANCELED;
+        if (!call->image)
+                return 0;
+        for (size_t at = call->arguments; at < words->length;) {
+                if (words->items[at][0] == '$') /* this may be the image, and call->image its command */
+                        return 0;
+                if (!docker_call_next_option(words, call, &at, &option))
+                        break;
+                if (slice_equals(option.name, slice_from("--platform")))
+                        platform = option.value;
+                if (option.value && (strstr(option.value, "$(") || strchr(option.value, '`')))
+                        return 0; /* the words of the inner command would pass for options and the image */
+        }
+        image = expand(call->image, search->name);
+        if (!image)
+                return -ENOMEM;
+        image[strcspn(image, ";&|)")] = '\0'; /* a shell's operator needs no blank before it */
+        if (!*image || image[strspn(image, IMAGE_CHARACTERS)] || platform[strspn(platform, IMAGE_CHARACTERS)])
+                return 0;
+        return search->each(search->userdata, image, platform);
+}
+
+int container_images_find(const char *text, const char *name, ContainerImageFound each, void *userdata) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        int r = unitfile_parse(&file, slice_from(text), NULL, NULL);
+
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        r = docker_calls_find(&file, read_image, &(ImageSearch){name, each, userdata});
+        return r == -ECANCELED ? 0 : r;
 }

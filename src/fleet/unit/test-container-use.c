@@ -55,9 +55,41 @@ static void test_which_commands_stay_with_a_container(void **state) {
         }
 }
 
+static int note_image(void *found, const char *image, const char *platform) {
+        return buffer_printf(found, "%s(%s)", image, platform);
+}
+
+static void test_only_images_that_are_spelled_out_are_found(void **state) {
+        static const struct {
+                const char *lines, *images;
+        } cases[] = {
+                {"ExecStartPre=docker pull a:1\nExecStart=docker run -e A=$A --rm b:%i sleep", "a:1()b:7()"},
+                {"ExecStart=docker run --platform linux/arm64 db", "db(linux/arm64)"},
+                {"Environment=IMAGE=db:2\nExecStart=docker run ${IMAGE} sleep", "db:2()"},
+                {"ExecStart=/bin/sh -c 'docker pull a; exec docker run b'", "a()b()"},
+                {"ExecStart=docker run --rm $IMAGE sleep", ""},
+                {"ExecStart=docker run db:${TAG}", ""},
+                {"ExecStart=docker run db:%H", ""},
+                {"ExecStart=/bin/sh -c 'docker run -e A=$(cat file) db'", ""},
+                {"ExecStartPre=docker build -t db /srv\nExecStart=docker run db", ""},
+                {"ExecStart=podman run db", ""},
+                {"ExecStart=docker start -a db", ""},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *text = str_printf("[Service]\n%s\n", cases[i].lines);
+                _cleanup_buffer_ Buffer found = BUFFER_INIT;
+
+                assert_int_equal(container_images_find(text, "db@7.service", note_image, &found), 0);
+                assert_string_equal(buffer_string(&found), cases[i].images);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_usual_unit),
+                cmocka_unit_test(test_only_images_that_are_spelled_out_are_found),
                 cmocka_unit_test(test_which_commands_stay_with_a_container),
         };
 
