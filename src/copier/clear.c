@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "copier/put-back.h"
+#include "copier/ready.h"
 #include "copier/rsync.h"
 #include "copier/scan.h"
 #include "copier/shelf.h"
@@ -146,7 +147,7 @@ static int check_room(Job *job, const Roots *roots, Error *error) {
         }
         if (for_shelf > shelf_room(job->shelf))
                 (void)shelf_fail_for_room(job->shelf, for_shelf, shelf_room(job->shelf), &lack);
-        else if (!sizes || shelf_check_room(roots, sizes, &lack) == 0)
+        else if (!sizes || ready_has_all(job, roots) || shelf_check_room(roots, sizes, &lack) == 0)
                 return 0;
         return error_set(error, -ENOSPC, "%s. What it has of the volumes is kept, so free some space there first",
                          lack.text);

@@ -21,3 +21,6 @@ int intake_show_volumes(Session *session, Error *error);
 
 int intake_sync_volumes(Session *session, Error *error);
 int intake_commit_volumes(Session *session, Error *error);
+
+/* Makes whole volumes of the ready trees. After a failure, the volumes can still be opened and filled. */
+int intake_rename_volumes(Session *session, Error *error);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "copier/intake-internal.h"
+#include "copier/ready.h"
 #include "copier/rsync.h"
 #include "copier/shelf.h"
 #include "copier/view.h"
@@ -41,6 +42,9 @@ int intake_open_volumes(Session *session, Error *error) {
                 if (r < 0)
                         return r;
                 resumes = resumes || r > 0;
+                r = ready_remove(session->job, session->roots.items[i].key, error); /* its room may be needed */
+                if (r < 0)
+                        return r;
         }
         r = resumes ? 0 : shelf_check_room(&session->roots, json_object_get(session->request, "sizes"), error);
         for (size_t i = 0; r == 0 && i < session->roots.length; i++)
@@ -102,16 +106,36 @@ static int place_file(Session *session, const Root *root, Error *error) {
                        ?: rsync_locally(received, root->files, true, error) ?: shelf_sync(root->files, error);
 }
 
-int intake_commit_volumes(Session *session, Error *error) {
-        int r = intake_sync_volumes(session, error);
+static int declare_whole(Session *session, Error *error) {
+        int r = roots_check_inner(&session->roots, session->volumes, error);
         const char *name;
         json_t *value;
+
+        json_object_foreach (session->volumes, name, value)
+                r = r ?: local_volumes_expect(&session->job->volumes, name, session->generation, true, error);
+        return r;
+}
+
+/* The trees are synced already. A sync of their file system would wait for all that other programs have written. */
+int intake_rename_volumes(Session *session, Error *error) {
+        for (size_t i = 0; i < session->roots.length; i++) {
+                int r = check_place(session, &session->roots.items[i], error);
+
+                if (r < 0)
+                        return r;
+                r = ready_take(session->job, &session->roots.items[i], error);
+                if (r < 0)
+                        return r;
+        }
+        return declare_whole(session, error);
+}
+
+int intake_commit_volumes(Session *session, Error *error) {
+        int r = intake_sync_volumes(session, error);
 
         for (size_t i = 0; r == 0 && i < session->roots.length; i++)
                 if (is_file(session->note, &session->roots.items[i]))
                         r = place_file(session, &session->roots.items[i], error);
-        r = r ?: roots_check_inner(&session->roots, session->volumes, error);
-        json_object_foreach (session->volumes, name, value)
-                r = r ?: local_volumes_expect(&session->job->volumes, name, session->generation, true, error);
+        r = r ?: declare_whole(session, error);
         return r ?: file_remove_tree(session->data, error);
 }

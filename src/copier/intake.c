@@ -7,9 +7,11 @@
 #include <sys/stat.h>
 
 #include "base/json.h"
+#include "base/log.h"
 #include "base/random.h"
 #include "base/siphash.h"
 #include "copier/intake-internal.h"
+#include "copier/ready.h"
 #include "copier/rsync.h"
 #include "copier/shelf.h"
 #include "copier/view.h"
@@ -94,6 +96,10 @@ static int check_token(const Session *session, Error *error) {
         return 0;
 }
 
+static bool is_committed(const Session *session) {
+        return session->generation && json_amount(session->note, "committed") >= json_amount(session->request, "asked");
+}
+
 /* ---- open ---- */
 
 /* The copy that has most of the volumes, and of these the newest. */
@@ -135,7 +141,7 @@ static int open_session(Session *session, const char *from, json_t **ret, Error 
         uint64_t random;
         int r;
 
-        if (session->generation && json_amount(session->note, "committed") >= json_amount(session->request, "asked")) {
+        if (is_committed(session)) {
                 *ret = json_pack("{sb}", "complete", true);
                 return 0;
         }
@@ -254,14 +260,39 @@ static int commit_copy(Session *session, const char *from, json_t **ret, Error *
 }
 
 /* The note keeps a sender that repeats this step from making the volumes a part again, while the engine counts on them. */
-static int commit_volumes(Session *session, Error *error) {
-        int r = intake_commit_volumes(session, error);
-
-        if (r < 0)
-                return r;
+static int note_committed(Session *session, Error *error) {
         if (json_object_set(session->note, "committed", json_object_get(session->request, "asked")) < 0)
                 return job_out_of_memory(error);
         return save_note(session, error);
+}
+
+static int commit_volumes(Session *session, Error *error) {
+        const int r = intake_commit_volumes(session, error);
+
+        return r < 0 ? r : note_committed(session, error);
+}
+
+int intake_take_ready(Job *job, json_t *request, Error *error) {
+        _cleanup_(session_deinit) Session session = {.lock = -1};
+        Error why = ERROR_NONE;
+        int r = session_begin(&session, job, request, error);
+
+        if (r < 0)
+                return r;
+        if (is_committed(&session))
+                return 1;
+        if (!ready_has_all(job, &session.roots))
+                return 0;
+        job_tell(json_pack("{ss}", "doing", "takes the copy that it has kept ready"));
+        if (intake_rename_volumes(&session, &why) < 0) {
+                log_warning("the ready copy cannot be used, so all files are copied: %s", why.text);
+                return 0;
+        }
+        r = file_sync_names(session.folder, error);
+        if (r < 0)
+                return r;
+        r = note_committed(&session, error);
+        return r < 0 ? r : 1;
 }
 
 static int take_step(Session *session, const char *from, json_t **ret, Error *error) {

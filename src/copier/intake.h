@@ -17,3 +17,7 @@ int intake_answer(Job *job, const char *from, json_t *request, json_t **ret, Err
 
 /* The step rsync, on standard input and output. After it, the process can no longer write to this machine's files. */
 int intake_receive(Job *job, json_t *request, Error *error);
+
+/* For a transfer of the job's stored "copy" to this very machine, with a request "open". 1: the ready trees have become
+ * whole volumes, and no step is left. 0: the files must be sent. */
+int intake_take_ready(Job *job, json_t *request, Error *error);

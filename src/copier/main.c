@@ -8,8 +8,10 @@
 #include "base/log.h"
 #include "copier/archive-job.h"
 #include "copier/clear.h"
+#include "copier/images.h"
 #include "copier/intake.h"
 #include "copier/link.h"
+#include "copier/ready.h"
 #include "copier/rsync.h"
 #include "copier/send.h"
 #include "copier/shelf.h"
@@ -23,6 +25,12 @@ static int delete_copies(Job *job, Error *error) {
         json_array_foreach (json_object_get(job->json, "copies"), i, id)
                 r = r ?: shelf_delete(job->shelf, json_as_text(id), error);
         return r;
+}
+
+static int stand_by(Job *job, Error *error) {
+        const int r = images_spare(job, error);
+
+        return r < 0 ? r : ready_tidy(job, error);
 }
 
 static int end_abandoned_pauses(Job *job, Error *error) {
@@ -47,15 +55,12 @@ static int do_job(Job *job, Error *error) {
                 const char *name;
                 int (*run)(Job *job, Error *error);
         } kinds[] = {
-                {"send", send_run},
-                {"intake", serve_intake},
-                {"aside", clear_set_aside},
-                {"drop", clear_drop},
-                {"sweep", clear_sweep},
-                {"delete", delete_copies},
-                {"thaw", end_abandoned_pauses},
-                {"archive", archive_job_run},
-                {"writers", writers_list},
+                {"send", send_run},           {"intake", serve_intake},
+                {"aside", clear_set_aside},   {"drop", clear_drop},
+                {"sweep", clear_sweep},       {"delete", delete_copies},
+                {"ready", ready_update},      {"images", images_provide},
+                {"standby", stand_by},        {"thaw", end_abandoned_pauses},
+                {"archive", archive_job_run}, {"writers", writers_list},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

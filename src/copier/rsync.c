@@ -175,10 +175,11 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
                             error);
 }
 
-int rsync_locally(const char *from, const char *to, bool with_marks, Error *error) {
+/* ---- within one machine ---- */
+
+static int run_locally(Arguments *arguments, const char *from, const char *to, ChildSpec spec, Error *error) {
         _cleanup_close_ int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
         _cleanup_free_ char *real = realpath(from, NULL), *source = NULL;
-        Arguments arguments = {0};
         struct stat status;
 
         if (nothing < 0 || !real || stat(real, &status) < 0)
@@ -186,12 +187,26 @@ int rsync_locally(const char *from, const char *to, bool with_marks, Error *erro
         source = str_printf("%s%s", real, S_ISDIR(status.st_mode) ? "/" : "");
         if (!source)
                 return job_out_of_memory(error);
+        ADD(arguments, source, to);
+        spec.argv = arguments->items;
+        spec.input = nothing;
+        return judge_status(copier_child_run(&spec, error), error) != 0 ? -EIO : 0;
+}
+
+int rsync_locally(const char *from, const char *to, bool with_marks, Error *error) {
+        Arguments arguments = {0};
+
         ADD(&arguments, "rsync", KEEP_ALL, "--numeric-ids", "--ignore-times");
         if (!with_marks)
                 ADD(&arguments, COMMON_OPTIONS);
-        ADD(&arguments, source, to);
-        return judge_status(copier_child_run(&(ChildSpec){.argv = arguments.items, .input = nothing}, error), error) !=
-                               0
-                       ? -EIO
-                       : 0;
+        return run_locally(&arguments, from, to, (ChildSpec){0}, error);
+}
+
+int rsync_mirror(const char *from, const char *to, int lock, int (*watch)(void *userdata, Error *error), void *userdata,
+                 Error *error) {
+        const ChildSpec spec = {.kept = &lock, .n_kept = 1, .own_group = true, .watch = watch, .userdata = userdata};
+        Arguments arguments = {0};
+
+        ADD(&arguments, "rsync", KEEP_ALL, COMMON_OPTIONS, "--delete");
+        return run_locally(&arguments, from, to, spec, error);
 }

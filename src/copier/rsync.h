@@ -31,6 +31,10 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
 /* Copies a file or a directory to a new name, with or without fleet's own attributes. */
 int rsync_locally(const char *from, const char *to, bool with_marks, Error *error);
 
+/* Makes `to` equal to `from`, but trusts a file of the same size and time. The rest is as for rsync_receive(). */
+int rsync_mirror(const char *from, const char *to, int lock, int (*watch)(void *userdata, Error *error), void *userdata,
+                 Error *error);
+
 /* The bytes that the last progress line in a piece of rsync's output names; 0: there is none. Pure. */
 uint64_t rsync_read_progress(Slice text);
 

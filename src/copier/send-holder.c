@@ -1,6 +1,7 @@
 /*
  * Chooses the machine for a copy. The one with the last copy keeps the task while it has room, since only changes go
- * there. Otherwise it is the one that has most room left afterwards.
+ * there. Otherwise it is the one that has most room left afterwards. Machines that could not take a guarded group over
+ * come after all others.
  */
 #include <errno.h>
 
@@ -91,6 +92,12 @@ static void consider(Sender *sender, json_t *holder, const Scan *all, Choice *ch
         }
 }
 
+enum { HOLDER_RANKS = 4 };
+
+static unsigned rank_of(const json_t *holder) {
+        return (json_flag(holder, "unfit") ? 2U : 0U) + (json_flag(holder, "hasCopy") ? 0U : 1U);
+}
+
 int sender_choose_holder(Sender *sender, Error *error) {
         json_t *holders = json_object_get(sender->job->json, "holders"), *holder;
         _cleanup_(choice_deinit) Choice choice = {0};
@@ -104,14 +111,10 @@ int sender_choose_holder(Sender *sender, Error *error) {
                 return error_set(error, JOB_TEMPORARY, "%s", json_text(sender->job->json, "whyNoHolder"));
         if (!sender_makes_copy(sender))
                 return open_session(sender, json_array_get(holders, 0), all.sizes, error);
-        json_array_foreach (holders, i, holder)
-                if (json_flag(holder, "hasCopy"))
-                        consider(sender, holder, &all, &choice);
-        if (choice.best)
-                return 0;
-        json_array_foreach (holders, i, holder)
-                if (!json_flag(holder, "hasCopy"))
-                        consider(sender, holder, &all, &choice);
+        for (unsigned rank = 0; rank < HOLDER_RANKS && !choice.best; rank++)
+                json_array_foreach (holders, i, holder)
+                        if (rank_of(holder) == rank)
+                                consider(sender, holder, &all, &choice);
         if (!choice.best)
                 return error_set(error, choice.temporary ? JOB_TEMPORARY : -ENOSPC, "%s",
                                  buffer_string(&choice.refusals) ?: "");

@@ -1,12 +1,10 @@
 /* What is sent: this machine's volumes, or one of its stored copies. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <sys/file.h>
 
 #include "base/json.h"
 #include "base/log.h"
-#include "base/shell-word.h"
 #include "copier/child.h"
 #include "copier/send.h"
 #include "copier/shelf.h"
@@ -71,33 +69,9 @@ int sender_check_marks(Sender *sender, Error *error) {
         return 0;
 }
 
-/* A copy that has lost files may be all that is left, so a file beside its manifest lets it pass. */
 int sender_check_counts(const Sender *sender, const Scan *scan, Error *error) {
-        _cleanup_free_ char *file = str_printf("%s/%s/copy.json", sender->job->shelf, stored_copy(sender));
-        _cleanup_free_ char *consent = str_printf("%s/%s/incomplete", sender->job->shelf, stored_copy(sender));
-        json_auto_t *manifest = NULL;
-        const char *name;
-        json_t *value;
-
-        if (!file || !consent)
-                return job_out_of_memory(error);
-        if (!*stored_copy(sender) || access(consent, F_OK) == 0)
-                return 0;
-        manifest = json_load_file(file, 0, NULL);
-        if (!manifest)
-                return error_set(error, -EBADMSG, "cannot read %s", file);
-        json_object_foreach (scan->counts, name, value) {
-                const uint64_t had = json_amount(json_object_get(manifest, "fileCounts"), name);
-                const uint64_t has = json_amount(scan->counts, name);
-
-                if (has < had)
-                        return error_set(error, -EBADMSG,
-                                         "the copy has lost %" PRIu64 " of the %" PRIu64
-                                         " files of volume %s. Choose another "
-                                         "copy, or to take what is left, run \"touch %s\" on its machine",
-                                         had - has, had, name, shell_word(consent).text);
-        }
-        return 0;
+        return *stored_copy(sender) ? shelf_check_counts(sender->job->shelf, stored_copy(sender), scan->counts, error)
+                                    : 0;
 }
 
 static int choose_volumes(Sender *sender, Error *error) {

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "base/json.h"
+#include "copier/intake.h"
 #include "copier/link.h"
 #include "copier/rsync.h"
 #include "copier/writers.h"
@@ -345,12 +346,28 @@ static int finish_volumes(Sender *sender, Error *error) {
         return r;
 }
 
+/* 1: the job is to fill this machine's volumes from its own copy, and the ready trees have done that. */
+static int take_ready(const Sender *sender, Error *error) {
+        Job *job = sender->job;
+        json_auto_t *request = NULL;
+
+        if (sender_makes_copy(sender) || !*json_text(job->json, "copy") ||
+            !link_is_local(job, json_array_get(json_object_get(job->json, "holders"), 0)))
+                return 0;
+        request = json_pack("{ss}", "step", "open");
+        if (json_object_update(request, job->json) < 0)
+                return job_out_of_memory(error);
+        return intake_take_ready(job, request, error);
+}
+
 int send_run(Job *job, Error *error) {
         _cleanup_(sender_deinit) Sender sender = {.job = job, .lock = -1};
         _cleanup_buffer_ Buffer warning = BUFFER_INIT;
         uint64_t left = 0;
-        int r;
+        int r = take_ready(&sender, error);
 
+        if (r != 0)
+                return min_of(r, 0);
         sender_run_hooks(job, &warning);
         job_tell(json_pack("{ss}", "doing", "looks at the files"));
         r = sender_open_source(&sender, error) ?: sender_choose_holder(&sender, error);

@@ -3,13 +3,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "fleet/agent/disk-room.h"
 #include "fleet/unit/resources.h"
 #include "os/file.h"
@@ -108,9 +109,38 @@ int shelf_delete(const char *shelf, const char *id, Error *error) {
         return file_sync_names(trash, error) ?: file_remove_tree(trash, error);
 }
 
+/* A copy that has lost files may be all that is left, so a file beside its manifest lets it pass. */
+int shelf_check_counts(const char *shelf, const char *id, json_t *counts, Error *error) {
+        _cleanup_free_ char *file = str_printf("%s/%s/copy.json", shelf, id);
+        _cleanup_free_ char *consent = str_printf("%s/%s/incomplete", shelf, id);
+        json_auto_t *manifest = NULL;
+        const char *name;
+        json_t *value;
+
+        if (!file || !consent)
+                return job_out_of_memory(error);
+        if (access(consent, F_OK) == 0)
+                return 0;
+        manifest = json_load_file(file, 0, NULL);
+        if (!manifest)
+                return error_set(error, -EBADMSG, "cannot read %s", file);
+        json_object_foreach (counts, name, value) {
+                const uint64_t had = json_amount(json_object_get(manifest, "fileCounts"), name);
+                const uint64_t has = json_amount(counts, name);
+
+                if (has < had)
+                        return error_set(error, -EBADMSG,
+                                         "the copy has lost %" PRIu64 " of the %" PRIu64
+                                         " files of volume %s. Choose another "
+                                         "copy, or to take what is left, run \"touch %s\" on its machine",
+                                         had - has, had, name, shell_word(consent).text);
+        }
+        return 0;
+}
+
 /* ---- room ---- */
 
-static void find_existing(const char *path, char ret[static PATH_MAX]) {
+void shelf_find_existing(const char *path, char ret[static PATH_MAX]) {
         char *slash;
 
         (void)snprintf(ret, PATH_MAX, "%s", path);
@@ -123,7 +153,7 @@ uint64_t shelf_room(const char *path) {
         struct statvfs disk;
         uint64_t available, reserve;
 
-        find_existing(path, existing);
+        shelf_find_existing(path, existing);
         if (statvfs(existing, &disk) < 0 || disk.f_favail < disk_reserve_files(disk.f_files) * 3 / 2)
                 return 0;
         available = (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -135,7 +165,7 @@ dev_t shelf_device(const char *path) {
         char existing[PATH_MAX];
         struct stat status;
 
-        find_existing(path, existing);
+        shelf_find_existing(path, existing);
         return stat(existing, &status) < 0 ? 0 : status.st_dev;
 }
 

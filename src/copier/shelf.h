@@ -1,5 +1,7 @@
 #pragma once
 /* The stored copies of this machine, and the room for more. docs/formats/copies.md has the layout. */
+#include <limits.h>
+
 #include "copier/job.h"
 
 #define SHELF_PART ".part-"
@@ -19,6 +21,12 @@ int shelf_commit(const char *shelf, const char *folder, json_t *manifest, Error 
 
 /* Waits for the copy's readers. One that does not exist is no error. */
 int shelf_delete(const char *shelf, const char *id, Error *error);
+
+/* Fails if the copy has fewer files than its manifest says. `counts` is from a scan of it. */
+int shelf_check_counts(const char *shelf, const char *id, json_t *counts, Error *error);
+
+/* The path if it exists, or else the nearest directory above it. */
+void shelf_find_existing(const char *path, char ret[static PATH_MAX]);
 
 /* Writes all that is cached for the file system of the path to its disk. */
 int shelf_sync(const char *path, Error *error);

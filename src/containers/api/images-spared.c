@@ -7,7 +7,9 @@
 #include <errno.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "base/log.h"
+#include "base/standby-files.h"
 #include "containers/peers/kept-images.h"
 
 typedef struct Question {
@@ -39,6 +41,14 @@ static void spare_named(const ImageStore *store, const char *name) {
                 image->is_spared = true;
 }
 
+/* fleet lists the images of the units that this machine stands ready to take over. */
+static void spare_for_standby(const ImageStore *store) {
+        json_auto_t *images = json_load_file(STANDBY_IMAGES_PATH, 0, NULL);
+
+        for (size_t i = 0; i < json_array_size(images); i++)
+                spare_named(store, json_text(json_array_get(images, i), "use"));
+}
+
 static void mark(const ImageStore *store, const StoreReply *reply, Error *warning) {
         _cleanup_kept_images_ KeptImages kept = {0};
         const bool is_known =
@@ -47,6 +57,7 @@ static void mark(const ImageStore *store, const StoreReply *reply, Error *warnin
 
         for (size_t i = 0; (image = image_store_at(store, i)); i++)
                 image->is_spared = false;
+        spare_for_standby(store);
         /* A machine that has never run the service may have a pulled image without the tag, so its digest counts, too. */
         map_foreach (&kept.by_tag, entry) {
                 spare_named(store, ((const KeptImage *)entry->value)->tag);
