@@ -19,7 +19,7 @@ struct Shelf {
         json_t *asides;    /* ID → the stamps that an unfinished job has set aside */
         json_t *marks;     /* ID → the marks that the volumes had before that */
         json_t *committed; /* transfer → the version of its record that was received whole */
-        bool changed;
+        bool changed, stands_by;
         unsigned pauses;
 };
 
@@ -128,17 +128,21 @@ static int ask(const CopierJob *job, Machine *holder, Error *error) {
 
 static int choose_holder(CopierJob *job, Error *error) {
         World *world = job->shelf->machine->world;
+        int best = 0;
         json_t *holder;
         size_t i;
 
         json_array_foreach (json_object_get(job->json, "holders"), i, holder) {
                 Machine *machine = &world->machines[world_machine(world, json_text(holder, "id"))];
+                const int merit = (json_flag(holder, "unfit") ? 1 : 3) + json_flag(holder, "hasCopy");
 
                 if (world->guards && machine->index >= 3 &&
                     !json_flag(holder, "named")) /* it is a worker, which its certificate shows */
                         continue;
-                if ((!job->holder || json_flag(holder, "hasCopy")) && ask(job, machine, NULL) == AGAIN)
+                if (merit > best && ask(job, machine, NULL) == AGAIN) {
                         job->holder = machine;
+                        best = merit;
+                }
         }
         if (!job->holder)
                 return error_set(error, TEMPORARY, "no machine takes the data");
@@ -317,6 +321,12 @@ static int take_step(CopierJob *job, Error *error) {
                 return send_step(job, error);
         if (str_equals(kind, "aside"))
                 return aside_step(job);
+        if (str_equals(kind, "standby")) {
+                job->shelf->stands_by = json_object_size(json_object_get(job->json, "kept")) > 0;
+                return ENDED;
+        }
+        if (str_equals(kind, "ready") || str_equals(kind, "images")) /* they take time, and change no volume */
+                return job->step == 0 ? AGAIN : ENDED;
         if (str_equals(kind, "drop"))
                 return drop_step(job);
         return str_equals(kind, "sweep") ? sweep_step(job) : delete_step(job);
@@ -385,6 +395,10 @@ static json_t *list_copies(Copier *copier, bool *ret_changed) {
         return shelf->copies;
 }
 
+static bool stands_by(Copier *copier) {
+        return container_of(copier, Shelf, base)->stands_by;
+}
+
 static WallUsec read_wall(Copier *copier) {
         return world_wall(container_of(copier, Shelf, base)->machine->world);
 }
@@ -399,7 +413,11 @@ Shelf *shelf_new(Machine *machine) {
 
         if (!shelf)
                 abort();
-        *shelf = (Shelf){.base = {.start = start_job, .cancel = cancel_job, .list = list_copies, .wall = read_wall},
+        *shelf = (Shelf){.base = {.start = start_job,
+                                  .cancel = cancel_job,
+                                  .list = list_copies,
+                                  .stands_by = stands_by,
+                                  .wall = read_wall},
                          .machine = machine,
                          .copies = json_object(),
                          .asides = json_object(),

@@ -13,6 +13,7 @@
 
 #include "base/json.h"
 #include "base/log.h"
+#include "base/standby-files.h"
 #include "net/stream.h"
 #include "os/file.h"
 #include "os/folder.h"
@@ -286,6 +287,12 @@ static json_t *list_copies(Copier *base, bool *ret_changed) {
         return copies;
 }
 
+static bool stands_by(Copier *base) {
+        _cleanup_free_ char *folder = str_printf("%s/" STANDBY_FOLDER, container_of(base, LocalCopier, base)->shelf);
+
+        return folder && access(folder, F_OK) == 0;
+}
+
 static WallUsec read_wall(Copier *base) {
         (void)base;
         return clock_wall();
@@ -335,7 +342,11 @@ LocalCopier *local_copier_new(uv_loop_t *loop, const LocalCopierConfig *config) 
         if (!copier)
                 return NULL;
         *copier = (LocalCopier){
-                .base = {.start = start_job, .cancel = cancel_job, .list = list_copies, .wall = read_wall},
+                .base = {.start = start_job,
+                         .cancel = cancel_job,
+                         .list = list_copies,
+                         .stands_by = stands_by,
+                         .wall = read_wall},
                 .loop = loop,
                 .config = *config,
                 .shelf = str_printf("%s/copies", config->state_dir),

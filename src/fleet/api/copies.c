@@ -128,7 +128,8 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
         const char *home = registry_volume(registry, name)->record.machine, *problem;
         const RegistryNote *copy = registry_best_copy(registry, name, false), *job;
         _cleanup_copy_group_ CopyGroup group = {0};
-        _cleanup_free_ char *key = copy_group_of(picture, name, &group) < 0 ? NULL : registry_schedule_key(&group);
+        _cleanup_free_ char *key =
+                copy_group_of(picture, name, &group) < 0 ? NULL : registry_group_key(REGISTRY_JOB_SCHEDULE, &group);
         bool is_left_out;
 
         if (!key)

@@ -5,7 +5,7 @@
  *
  * A job is a JSON object. "do" says what kind it is, and "volumes" has the generation of each volume.
  *
- *   send    to one of "holders" (id, name, url, named, hasCopy): the volumes, or the stored "copy". With "transfer" they
+ *   send    to one of "holders" (id, name, url, named, hasCopy, unfit): the volumes, or the stored "copy". With "transfer" they
  *           become the holder's volumes of that "generation", which is whole only after a "final" job; "asked" is
  *           the version of the transfer's record. Otherwise they become a copy: "hooks" run first, and "units" are paused for "pauseMsec" at most.
  *           Without holders it fails, and "whyNoHolder" is its problem.
@@ -14,6 +14,9 @@
  *   sweep   deletes what the "transfer" of that "generation" has brought. Of what it has set aside, the volumes in "back"
  *           return to their place if they had that generation.
  *   delete  deletes the stored "copies".
+ *   ready   keeps the volumes of the stored "copy" as trees that a "send" to this machine takes by a rename.
+ *   images  gets those of the "images" (name, use, tag, platform) that are missing, and tells each such "image".
+ *   standby deletes the ready trees of all volumes but the "kept", and makes a prune spare the "images".
  *
  * It tells of its progress ("doing", "bytes", "total"), of a pause ("paused"), and at last of its result: "copy" and
  * "holder", or "problem", which may be "temporary".
@@ -42,6 +45,9 @@ struct Copier {
         /* The manifests of this machine's copies by ID, borrowed until the next call. Cheap unless they have changed, which
          * *ret_changed tells. NULL: they cannot be listed. */
         json_t *(*list)(Copier *copier, bool *ret_changed);
+
+        /* Whether the last job "standby" has kept anything, also before the daemon's start. Cheap. */
+        bool (*stands_by)(Copier *copier);
 
         WallUsec (*wall)(Copier *copier);
 };

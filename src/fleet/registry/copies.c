@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "base/json.h"
 #include "fleet/registry/internal.h"
 #include "fleet/registry/runs.h"
@@ -34,10 +35,10 @@ const RegistryTransfer *registry_transfer(const Registry *registry, const char *
         return known && known->record.json ? known : NULL;
 }
 
-char *registry_schedule_key(const CopyGroup *group) {
+char *registry_group_key(const char *kind, const CopyGroup *group) {
         _cleanup_free_ char *key = copy_volume_key(group->volumes.items[0]);
 
-        return key ? str_printf("schedule:%s", key) : NULL;
+        return key ? str_printf("%s:%s", kind, key) : NULL;
 }
 
 /* ---- the case ---- */
@@ -181,6 +182,12 @@ Proof registry_prove(const Registry *registry, const CopyGroup *group, const cha
                         proof = PROOF_PASSED;
         }
         return proof;
+}
+
+int registry_read_versions(Registry *registry, RegistryDone done, void *userdata, StoreCall **ret_call) {
+        const StoreRequest request = {.verb = STORE_GET, .key = APPLICATION_RECORDS "/versions", .quorum = true};
+
+        return storeclient_send(registry->client, &request, done, userdata, ret_call);
 }
 
 /* ---- writes ---- */

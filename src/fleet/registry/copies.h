@@ -13,6 +13,11 @@
 #define REGISTRY_COPIES "copies"
 #define REGISTRY_JOBS "jobs"
 
+/* The jobs that a group has without a transfer: its home's scheduled copies, and its holder's images and ready trees. */
+#define REGISTRY_JOB_SCHEDULE "schedule"
+#define REGISTRY_JOB_IMAGES "images"
+#define REGISTRY_JOB_READY "ready"
+
 typedef struct RegistryTransfer {
         char *id;
         Transfer record; /* zeroed if it cannot be read */
@@ -40,8 +45,8 @@ const RegistryNote *registry_note(const Map *notes, const char *machine, const c
 /* NULL: there is none that can be read. */
 const RegistryTransfer *registry_transfer(const Registry *registry, const char *id);
 
-/* The key of the job that makes a group's scheduled copies. A heap string; NULL without memory. */
-char *registry_schedule_key(const CopyGroup *group);
+/* The key of the group's job of that kind. A heap string; NULL without memory. */
+char *registry_group_key(const char *kind, const CopyGroup *group);
 
 /* Everything that the steps of a transfer depend on. `known` need not be in the mirror. -ENOMEM. */
 int registry_transfer_case(const Registry *registry, const RegistryTransfer *known, TransferCase *ret);
@@ -54,6 +59,22 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
 
 /* Whether the group's units run on the machine and pass their health checks. */
 Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine);
+
+/* Asks the store for the records of all applications' versions, which the mirror lacks. */
+int registry_read_versions(Registry *registry, RegistryDone done, void *userdata, StoreCall **ret_call);
+
+/* ---- holders.c ---- */
+
+/* A number that changes with the names and the texts of the group's units. */
+uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group);
+
+/* 0 if the copy's machine has reported that it has the images of the guarded group's present units. Otherwise -EAGAIN,
+ * and `why` is a sentence that names the machine. Only the holder of registry_best_copy() reports. */
+int registry_check_holder(const Registry *registry, const CopyGroup *group, const RegistryNote *copy, Error *why);
+
+/* Why that machine cannot keep the copy ready, so that a recovery would have to copy files first. The text is borrowed,
+ * and does not name the machine. NULL: nothing is wrong, although an update may be under way. */
+const char *registry_holder_slowness(const Registry *registry, const CopyGroup *group, const RegistryNote *copy);
 
 /* ---- writes, as in registry.h ---- */
 

@@ -5,6 +5,7 @@ fleet_registry_sources = files(
   'copies.c', 'copy-intake.c',
   'disks.c',
   'follow.c',
+  'holders.c',
   'host-names.c',
   'mirror-copies.c',
   'mirror-orders.c',

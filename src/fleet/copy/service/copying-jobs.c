@@ -36,12 +36,22 @@ static bool suits(const JobView *view, const CopyGroup *group, const RegistryMac
         return str_equals(machine->id, view->machine) ? is_alone(view) : machine->cordon == CORDON_NONE;
 }
 
+/* Whether the group is guarded, and could not recover on the machine. */
+static bool is_unfit(const JobView *view, const CopyGroup *group, const RegistryMachine *machine) {
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+        return group->recover_after > 0 &&
+               (machine->record.applications < APPLICATIONS_RECOVER || str_equals(machine->id, view->machine) ||
+                copy_group_find_misfit(view->picture, group, machine->id, &why) != 0);
+}
+
 /* Only a machine that a person has named may be a worker. */
-static int add_holder(const JobView *view, const RegistryMachine *machine, bool named, bool has_copy, json_t *holders) {
-        return json_array_append_new(holders,
-                                     json_pack("{ss,ss,ss,sb,sb}", "id", machine->id, "name",
-                                               registry_hostname(view->registry, machine), "url",
-                                               machine->record.logs ?: "", "named", named, "hasCopy", has_copy));
+static int add_holder(const JobView *view, const RegistryMachine *machine, bool named, bool has_copy, bool unfit,
+                      json_t *holders) {
+        return json_array_append_new(holders, json_pack("{ss,ss,ss,sb,sb,sb}", "id", machine->id, "name",
+                                                        registry_hostname(view->registry, machine), "url",
+                                                        machine->record.logs ?: "", "named", named, "hasCopy", has_copy,
+                                                        "unfit", unfit));
 }
 
 /* `or_home`: the copy need not outlive its home. */
@@ -59,7 +69,8 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
                     !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine) || (or_home && is_home)))
                         continue;
                 if (add_holder(view, machine, *chosen || group->to.length > 0,
-                               latest && str_equals(latest->machine, machine->id), holders) < 0)
+                               latest && str_equals(latest->machine, machine->id),
+                               !*chosen && !or_home && is_unfit(view, group, machine), holders) < 0)
                         return NULL;
         }
         return take_ptr(holders);
@@ -163,13 +174,25 @@ static bool counts_for(const JobView *view, const CopyGroup *group, const Regist
         return has_any && (!str_equals(holder->id, view->machine) || suits(view, group, holder));
 }
 
-Usec job_time_to_copy(const JobView *view, const CopyGroup *group) {
+const RegistryNote *job_current_copy(const JobView *view, const CopyGroup *group) {
+        for (size_t i = 0; i < group->volumes.length; i++) { /* one may be new, or left out */
+                const char *name = group->volumes.items[i];
+                const RegistryNote *copy = registry_best_copy(view->registry, name, false);
+
+                if (copy && json_amount(copy->manifest.volumes, name) == generation_of(view, name))
+                        return copy;
+        }
+        return NULL;
+}
+
+Usec job_time_to_copy(const JobView *view, const CopyGroup *group, bool only_present) {
         Usec age = group->every;
 
         map_foreach (registry_copies(view->registry), entry) {
                 const RegistryNote *copy = entry->value;
 
-                if (counts_for(view, group, copy))
+                if (counts_for(view, group, copy) &&
+                    (!only_present || registry_machine(view->registry, copy->machine)->present))
                         age = min_of(age, copy_age(&copy->manifest, view->now));
         }
         return group->every - age;
@@ -303,7 +326,7 @@ static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy)
                copy_covers(&best->manifest, copy);
 }
 
-json_t *job_for_thinning(const JobView *view, json_t *copies) {
+json_t *job_for_thinning(const JobView *view, json_t *copies, const json_t *spared) {
         _cleanup_free_ CopyManifest *manifests = calloc(json_object_size(copies) + 1, sizeof(*manifests));
         json_auto_t *unneeded = json_array();
         size_t count = 0;
@@ -324,7 +347,7 @@ json_t *job_for_thinning(const JobView *view, json_t *copies) {
                 const CopyManifest *copy = &manifests[i];
                 const bool is_old = copy_age(copy, view->now) > copy->keep;
 
-                if (!is_in_use(view, copy) &&
+                if (!is_in_use(view, copy) && !json_has_text(spared, copy->id) &&
                     !copy_is_kept(manifests, count, i, view->now, is_old && is_replaced_elsewhere(view, copy)))
                         (void)json_array_append_new(unneeded, json_string(copy->id));
         }

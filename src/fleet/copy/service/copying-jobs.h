@@ -16,11 +16,16 @@ json_t *job_for_transfer(const JobView *view, const RegistryTransfer *transfer);
 /* Whether all volumes of the group may be used on the machine. */
 bool job_group_is_here(const JobView *view, const CopyGroup *group);
 
-/* How long it is until the group's next scheduled copy; 0: that is due. */
-Usec job_time_to_copy(const JobView *view, const CopyGroup *group);
+/* The copy that a recovery would take, if that is one of the group's present generation. Otherwise NULL. */
+const RegistryNote *job_current_copy(const JobView *view, const CopyGroup *group);
+
+/* How long it is until the group's next scheduled copy; 0: that is due. `only_present` leaves out the copies of machines
+ * that are away. */
+Usec job_time_to_copy(const JobView *view, const CopyGroup *group, bool only_present);
 
 /* That copy. NULL without memory. */
 json_t *job_for_schedule(const JobView *view, const CopyGroup *group);
 
-/* The deletion of those of the machine's `copies` (ID → manifest) that nobody needs. NULL: there are none. */
-json_t *job_for_thinning(const JobView *view, json_t *copies);
+/* The deletion of those of the machine's `copies` (ID → manifest) that nobody needs. `spared` is an array of IDs.
+ * NULL: there are none. */
+json_t *job_for_thinning(const JobView *view, json_t *copies, const json_t *spared);

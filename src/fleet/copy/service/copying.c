@@ -6,13 +6,17 @@
  */
 #include "fleet/copy/service/copying.h"
 
+#include <errno.h>
+
 #include "base/json.h"
 #include "fleet/copy/service/copying-jobs.h"
 #include "fleet/copy/service/copying-pauses.h"
+#include "fleet/copy/service/copying-standby.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 
 #define THINNING_KEY "thinning"
+#define STANDBY_KEY "standby"
 #define DELAYED "; the next attempt is delayed, because retries may pause the units for only 30 s in ten minutes"
 #define SHORTENED " (this was a retry, whose pause had less time than CopyPause= allows)"
 
@@ -22,9 +26,11 @@ enum {
         RETRY_MSEC = 250,   /* after the first failure; it doubles */
         RETRY_SEC_MAX = 30, /* of a transfer's job */
         SCHEDULE_RETRY_SEC = 10,
-        ARRIVAL_SEC = 30,  /* within which a holder lists a new copy */
-        WARM_UP_SEC = 120, /* a scheduled copy waits so long for units that are starting */
-        LOOK_SEC = 3,      /* at the copies on the disk */
+        ARRIVAL_SEC = 30,     /* within which a holder lists a new copy */
+        WARM_UP_SEC = 120,    /* a scheduled copy waits so long for units that are starting */
+        LOOK_SEC = 3,         /* at the copies on the disk */
+        HOLDER_AWAY_SEC = 15, /* a guarded group's holder may restart its daemon before another gets a copy */
+        STANDBY_RETRY_SEC_MAX = 60,
         THINNING_SEC = 600,
         PROGRESS_SEC = 1,
         WRITES_AT_ONCE = 16,
@@ -34,14 +40,15 @@ enum {
 typedef struct Task {
         ListNode link;
         Copying *copying;
-        char *key;      /* of its report */
-        uint64_t asked; /* the index of its transfer's record; 0: it has none */
-        bool wanted;    /* in this round */
-        bool persists;  /* it is tried for ever while its failures are temporary */
-        Usec every;     /* of a schedule */
-        json_t *job;    /* of the last attempt */
-        json_t *news;   /* all that the attempt has told */
-        json_t *report; /* NULL: there is nothing to say */
+        char *key;       /* of its report */
+        uint64_t asked;  /* the index of its transfer's record; 0: it has none */
+        bool wanted;     /* in this round */
+        bool persists;   /* it is tried for ever while its failures are temporary */
+        bool is_standby; /* it keeps this machine ready for a guarded group, and is repeated as a check */
+        Usec every;      /* of a schedule */
+        json_t *job;     /* of the last attempt */
+        json_t *news;    /* all that the attempt has told */
+        json_t *report;  /* NULL: there is nothing to say */
         CopierJob *running;
         bool cancelled, paused, ended;
         bool lost_holder; /* the attempt is being ended because of that */
@@ -51,6 +58,7 @@ typedef struct Task {
         JobState state;
         unsigned failures;
         Usec not_before, due_since, reported;
+        Usec holder_left; /* of a schedule: since when the newest copy's machine is away; 0: it is not */
 } Task;
 
 struct Copying {
@@ -61,7 +69,10 @@ struct Copying {
         const CopyingEvents *events;
         void *userdata;
         List tasks;
-        json_t *book; /* see copying-pauses.h; NULL before the first round */
+        json_t *book;           /* see copying-pauses.h; NULL before the first round */
+        json_t *images;         /* of applications, by their bundles; NULL: they were not read */
+        StoreCall *images_call; /* that reads them */
+        Usec images_next;       /* before which they are not read again */
         Usec now, next, look_next, thin_next;
         bool dirty, closed;
         bool thin;        /* copies may have become unneeded */
@@ -76,6 +87,13 @@ static void wake(Copying *copying) {
 
 static void wake_at(Copying *copying, Usec at) {
         copying->next = min_of(copying->next, at);
+}
+
+/* A write would list a machine again that was removed, or speak for another one with the same ID. */
+static bool is_registered(const Copying *copying) {
+        const RegistryMachine *self = registry_machine(copying->registry, copying->machine);
+
+        return self && self->present && str_equals(self->record.instance, copying->instance);
 }
 
 /* ---- tasks ---- */
@@ -147,12 +165,21 @@ static void compose_report(Task *task) {
         task->reported = task->copying->now;
 }
 
+/* A holder reports also that it has the images, because a recovery waits for that. */
+static void report_images(Task *task, const json_t *job, const char *image, const char *problem) {
+        json_decref(task->report);
+        task->report = json_pack("{sO,ss,ss}", "units", json_object_get(job, "units"), "image", *problem ? image : "",
+                                 "problem", problem);
+}
+
 static void on_told(void *userdata, json_t *news) {
         Task *task = userdata;
 
         (void)json_object_update(task->news, news);
         tell_pause(task, json_flag(task->news, "paused"));
-        if (task->asked)
+        if (*json_text(news, "image") && task->failures == 0)
+                report_images(task, task->job, json_text(news, "image"), "it is being fetched");
+        if (task->asked || task->is_standby)
                 wake(task->copying);
 }
 
@@ -215,6 +242,17 @@ static void record_scheduled(const Task *task) {
         }
 }
 
+static void conclude_standby(Task *task, const char *problem) {
+        _cleanup_free_ char *note = str_printf("this machine is not ready for a recovery: %s", problem);
+
+        if (note && task->failures == 1)
+                task->copying->events->note(task->copying->userdata, note);
+        if (str_equals(json_text(task->job, "do"), "images"))
+                report_images(task, task->job, json_text(task->news, "image"), problem);
+        else
+                compose_report(task);
+}
+
 /* The attempt has ended, and the round knows the time. */
 static void conclude(Task *task) {
         Copying *copying = task->copying;
@@ -227,6 +265,10 @@ static void conclude(Task *task) {
         task->failures = *problem ? task->failures + 1 : 0;
         task->not_before =
                 copying->now + (*problem ? pause_after_failure(task) : min_of(task->every, ARRIVAL_SEC * USEC_PER_SEC));
+        if (task->is_standby) {
+                conclude_standby(task, problem);
+                return;
+        }
         if (task->asked && !*problem)
                 task->state = JOB_DONE;
         else if (task->asked && !(json_flag(task->news, "temporary") && (task->persists || task->failures < TRIES_MAX)))
@@ -256,9 +298,9 @@ static bool must_queue(const Copying *copying, const Task *task, json_t *job) {
                 if (other->running &&
                     fields_overlap(json_object_get(job, "volumes"), json_object_get(other->job, "volumes")))
                         return true;
-                scheduled += other->running && !other->asked;
+                scheduled += other->running && !other->asked && !other->is_standby;
         }
-        return !task->asked && scheduled >= SCHEDULED_AT_ONCE;
+        return !task->asked && !task->is_standby && scheduled >= SCHEDULED_AT_ONCE;
 }
 
 static bool may_try(Task *task) {
@@ -362,11 +404,13 @@ static bool has_launched_user(const CopyGroup *group) {
         return false;
 }
 
-/* A database that is only placed, or still being set up, would miss its CopyBefore=, and the copy would be worth nothing. */
+/* A database that is only placed, or still being set up, would miss its CopyBefore=, and the copy would be worth nothing.
+ * A guarded group also waits after a recovery, since a full copy and its pause would slow its start. */
 static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *group) {
         Copying *copying = task->copying;
         const RegistryVolume *first = registry_volume(view->registry, group->volumes.items[0]);
-        const RegistryNote *copy = registry_best_copy(view->registry, first->name, true);
+        const RegistryNote *copy = group->recover_after > 0 ? job_current_copy(view, group)
+                                                            : registry_best_copy(view->registry, first->name, true);
 
         task->due_since = task->due_since ?: copying->now;
         if (copy || task->failures > 0 || copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
@@ -376,8 +420,23 @@ static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *grou
         return true;
 }
 
+/* A guarded group cannot recover from a machine that is away, so that machine's copies soon cease to count. */
+static Usec time_to_copy(Task *task, const JobView *view, const CopyGroup *group) {
+        const Usec now = task->copying->now, left = job_time_to_copy(view, group, false);
+        const Usec without = group->recover_after > 0 ? job_time_to_copy(view, group, true) : left;
+        Usec due;
+
+        if (without == left) {
+                task->holder_left = 0;
+                return left;
+        }
+        task->holder_left = task->holder_left ?: now;
+        due = task->holder_left + HOLDER_AWAY_SEC * USEC_PER_SEC;
+        return due > now ? min_of(left, due - now) : without;
+}
+
 static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup *group) {
-        _cleanup_free_ char *key = registry_schedule_key(group);
+        _cleanup_free_ char *key = registry_group_key(REGISTRY_JOB_SCHEDULE, group);
         Task *task = key && job_group_is_here(view, group) ? want_task(copying, key, 0) : NULL;
         json_auto_t *job = NULL;
         Usec left;
@@ -385,7 +444,7 @@ static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup
         if (!task || task->running)
                 return;
         task->every = group->every;
-        left = job_time_to_copy(view, group);
+        left = time_to_copy(task, view, group);
         if (left > 0) { /* also after a copy that somebody has asked for */
                 json_decref(take_ptr(task->report));
                 task->failures = 0;
@@ -417,9 +476,139 @@ static void tend_schedules(Copying *copying, const JobView *view) {
         }
 }
 
+/* ---- standing ready ---- */
+
+/* NULL without memory. */
+static Task *want_standby_task(Copying *copying, const char *kind, const CopyGroup *group) {
+        _cleanup_free_ char *key = group ? registry_group_key(kind, group) : strdup(kind);
+        Task *task = key ? want_task(copying, key, 0) : NULL;
+
+        if (!task)
+                return NULL;
+        task->is_standby = true;
+        task->every = STANDBY_RETRY_SEC_MAX * USEC_PER_SEC;
+        return task;
+}
+
+/* A job that differs from the last one starts as soon as that has ended. */
+static void repeat_job(Task *task, json_t *job) {
+        if (!json_equal(job, task->job))
+                task->not_before = 0;
+        if (may_try(task))
+                try_job(task, job);
+}
+
+static void on_versions(void *userdata, const StoreReply *reply) {
+        Copying *copying = userdata;
+
+        copying->images_call = NULL;
+        if (reply->r >= 0 && reply->node) {
+                json_decref(copying->images);
+                copying->images = standby_read_images(reply->node);
+        }
+        wake(copying);
+}
+
+static void read_versions(Copying *copying) {
+        if (copying->images_call)
+                return;
+        if (copying->now >= copying->images_next) { /* after a failure, a later round tries again */
+                copying->images_next = copying->now + LOOK_SEC * USEC_PER_SEC;
+                (void)registry_read_versions(copying->registry, on_versions, copying, &copying->images_call);
+        }
+        wake_at(copying, copying->images_next);
+}
+
+/* Adds the images to `all`. */
+static void tend_images(Copying *copying, const JobView *view, const CopyGroup *group, json_t *all) {
+        Task *task = want_standby_task(copying, REGISTRY_JOB_IMAGES, group);
+        json_auto_t *job = job_for_images(view, group, copying->images);
+
+        if (!task || !job)
+                return;
+        (void)json_array_extend(all, json_object_get(job, "images")); /* one that is pruned is fetched again */
+        if (task->running && !json_equal(job, task->job)) {
+                task->wanted = false; /* a slow pull of an image that was replaced must not delay the next */
+        } else if (json_flag(job, "unknown")) {
+                json_decref(take_ptr(task->job));
+                report_images(task, job, "", "it has not yet read the record of the application's version");
+                read_versions(copying);
+        } else {
+                repeat_job(task, job);
+        }
+}
+
+/* Runs the jobs of the groups for which this machine stands ready, and adds what these need to the job "standby". */
+static int tend_held_groups(Copying *copying, const JobView *view, const Task *tidying, json_t *arriving, json_t *job) {
+        _cleanup_string_list_ StringList seen = {0};
+
+        for (size_t i = 0; i < view->picture->with_volumes.length; i++) {
+                const UnitRequirements *asks = view->picture->with_volumes.items[i]->requirements;
+                _cleanup_copy_group_ CopyGroup group = {0};
+                json_auto_t *update = NULL;
+                const RegistryNote *copy;
+                Task *task;
+
+                if (asks->copying.recover_after == 0 || string_list_contains(&seen, asks->volumes.items[0]))
+                        continue;
+                if (copy_group_of(view->picture, asks->volumes.items[0], &group) < 0 ||
+                    string_list_add_all(&seen, &group.volumes) < 0)
+                        return -ENOMEM;
+                copy = standby_find_copy(view, &group);
+                if (!copy)
+                        continue;
+                tend_images(copying, view, &group, json_object_get(job, "images"));
+                task = want_standby_task(copying, REGISTRY_JOB_READY, &group);
+                update = json_pack("{ss,ss,sO}", "do", "ready", "copy", copy->name, "volumes", copy->manifest.volumes);
+                if (!task || json_object_update(json_object_get(job, "kept"), copy->manifest.volumes) < 0)
+                        return -ENOMEM;
+                if (fields_overlap(json_object_get(tidying->job, "kept"), copy->manifest.volumes) &&
+                    !tidying->running && !fields_overlap(arriving, copy->manifest.volumes))
+                        repeat_job(task, update);
+        }
+        return 0;
+}
+
+/* A transfer to this machine lets an update end, and then takes or deletes the trees itself. */
+static void tend_standby(Copying *copying, const JobView *view) {
+        json_auto_t *arriving = standby_list_arriving(view);
+        json_auto_t *job = json_pack("{ss,s{},s[]}", "do", "standby", "kept", "images");
+        const bool registered = is_registered(copying); /* until then, another machine's copy passes for the best */
+        Task *task = want_standby_task(copying, STANDBY_KEY, NULL);
+
+        list_foreach (&copying->tasks, node) {
+                Task *other = container_of(node, Task, link);
+
+                if (other->is_standby && !other->cancelled)
+                        other->wanted |=
+                                !registered || fields_overlap(arriving, json_object_get(other->job, "volumes"));
+        }
+        if (!registered || !task || !arriving || tend_held_groups(copying, view, task, arriving, job) < 0)
+                return;
+        if (json_object_size(json_object_get(job, "kept")) == 0 && !copying->copier->stands_by(copying->copier))
+                return;
+        if (json_object_update_missing(json_object_get(job, "kept"), arriving) == 0)
+                repeat_job(task, job);
+}
+
+/* ---- what is no longer wanted ---- */
+
+/* The next update of a ready tree compares with the copy of the last one. */
+static json_t *list_ready_copies(const Copying *copying) {
+        json_t *ids = json_array();
+
+        list_foreach (&copying->tasks, node) {
+                const Task *task = container_of(node, Task, link);
+
+                if (task->is_standby) /* at worst the tree is made anew */
+                        (void)json_array_append(ids, json_object_get(task->job, "copy"));
+        }
+        return ids;
+}
+
 static void tend_thinning(Copying *copying, const JobView *view, json_t *copies) {
         Task *task = want_task(copying, THINNING_KEY, 0);
-        json_auto_t *job = NULL;
+        json_auto_t *job = NULL, *spared = NULL;
 
         if (!task || json_object_size(copies) == 0)
                 return;
@@ -429,7 +618,8 @@ static void tend_thinning(Copying *copying, const JobView *view, json_t *copies)
         wake_at(copying, max_of(copying->thin_next, copying->now + USEC_PER_SEC));
         if ((!copying->thin && copying->now < copying->thin_next) || !may_try(task))
                 return;
-        job = job_for_thinning(view, copies);
+        spared = list_ready_copies(copying);
+        job = job_for_thinning(view, copies, spared);
         try_job(task, job);
         if (job && !task->running)
                 return;
@@ -530,13 +720,6 @@ static void publish_all(Copying *copying, json_t *copies) {
 
 /* ---- a round ---- */
 
-/* A write would list a machine again that was removed, or speak for another one with the same ID. */
-static bool is_registered(const Copying *copying) {
-        const RegistryMachine *self = registry_machine(copying->registry, copying->machine);
-
-        return self && self->present && str_equals(self->record.instance, copying->instance);
-}
-
 static void do_round(Copying *copying, const Picture *picture, json_t *copies) {
         const JobView view = {copying->registry, picture, copying->machine, copying->copier->wall(copying->copier)};
         const RegistryNote *kept = registry_note(registry_jobs(copying->registry), copying->machine, PAUSE_BOOK_KEY);
@@ -554,6 +737,7 @@ static void do_round(Copying *copying, const Picture *picture, json_t *copies) {
         map_foreach (registry_transfers(copying->registry), entry)
                 tend_transfer(copying, &view, entry->value);
         tend_schedules(copying, &view);
+        tend_standby(copying, &view);
         tend_thinning(copying, &view, copies);
         drop_unwanted(copying);
         if (is_registered(copying))
@@ -630,6 +814,8 @@ void copying_close(Copying *copying) {
         if (!copying)
                 return;
         copying->closed = true;
+        copying->images_call = store_call_cancel(copying->images_call);
+        json_decref(take_ptr(copying->images));
         list_foreach (&copying->tasks, node)
                 task_free(container_of(node, Task, link));
 }

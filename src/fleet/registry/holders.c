@@ -1,0 +1,49 @@
+/* Reads what the holder of a guarded group's copy has reported: whether it has the images, and a tree that is ready. */
+#include <errno.h>
+
+#include "base/siphash.h"
+#include "fleet/registry/copies.h"
+
+uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group) {
+        uint64_t sum = 0;
+
+        for (size_t i = 0; i < group->users.length; i++) {
+                const RegistryUnit *unit = registry_unit(registry, picture_unit_name(group->users.items[i]));
+
+                if (unit && registry_unit_is_complete(unit))
+                        sum += siphash24(unit->hash, strlen(unit->hash),
+                                         (SipKey){siphash24(unit->name, strlen(unit->name), (SipKey){0}), 0});
+        }
+        return sum & INT64_MAX; /* JSON's numbers have a sign */
+}
+
+static const json_t *find_report(const Registry *registry, const char *kind, const CopyGroup *group,
+                                 const RegistryNote *copy) {
+        _cleanup_free_ char *key = registry_group_key(kind, group);
+        const RegistryNote *note = key ? registry_note(registry_jobs(registry), copy->machine, key) : NULL;
+
+        return note ? note->json : NULL;
+}
+
+int registry_check_holder(const Registry *registry, const CopyGroup *group, const RegistryNote *copy, Error *why) {
+        const RegistryMachine *holder = registry_machine(registry, copy->machine);
+        const char *name = holder ? registry_hostname(registry, holder) : "";
+        const json_t *report = find_report(registry, REGISTRY_JOB_IMAGES, group, copy);
+
+        if (!*name)
+                name = copy->machine;
+        if (!report || json_amount(report, "units") != registry_digest_units(registry, group))
+                return error_set(why, -EAGAIN, "%s has not yet reported that it has the images", name);
+        if (*json_text(report, "image"))
+                return error_set(why, -EAGAIN, "%s lacks the image %s: %s", name, json_text(report, "image"),
+                                 json_text(report, "problem"));
+        if (*json_text(report, "problem"))
+                return error_set(why, -EAGAIN, "%s cannot check its images: %s", name, json_text(report, "problem"));
+        return 0;
+}
+
+const char *registry_holder_slowness(const Registry *registry, const CopyGroup *group, const RegistryNote *copy) {
+        const char *problem = json_text(find_report(registry, REGISTRY_JOB_READY, group, copy), "problem");
+
+        return *problem ? problem : NULL;
+}
