@@ -16,6 +16,7 @@ static const struct {
         [COPY_KEY_KEEP] = {"copy_keep", "--copy-keep", UNIT_COPY_KEEP},
         [COPY_KEY_PAUSE] = {"copy_pause", "--copy-pause", UNIT_COPY_PAUSE},
         [COPY_KEY_TO] = {.file = "copy_to", .option = "--copy-to"},
+        [COPY_KEY_RECOVER] = {"recover_after", "--recover-after", UNIT_RECOVER_AFTER},
 };
 
 void copy_settings_deinit(CopySettings *settings) {
@@ -30,7 +31,7 @@ static int check_value(CopyKey key, const char *text, Buffer *to, Error *error) 
         const char *separators = key == COPY_KEY_TO ? ", " : " ";
         Usec time;
 
-        if (key != COPY_KEY_TO && !(key == COPY_KEY_EVERY && str_equals(text, APP_COPY_NEVER)) &&
+        if (key != COPY_KEY_TO && !copies_is_never(key, text) &&
             unit_copy_time_parse(keys[key].time, text[strspn(text, APP_PLAIN_CHARACTERS " ")] ? "" : text, &time,
                                  error) < 0)
                 return -EINVAL;

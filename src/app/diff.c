@@ -154,14 +154,17 @@ static int flatten(AppSide side, bool with_bundle, json_t *flat) {
                                               {"cluster", "networks"},
                                               {"together", "placement"}};
         json_auto_t *record = service_write(side.service);
+        json_t *copies = json_object_get(record, "copies");
 
         if (!record)
                 return -ENOMEM;
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (put(flat, keys[i][1], slice_from(""), json_object_get(record, keys[i][0])) < 0)
                         return -ENOMEM;
-        if (put_members(flat, "copy_", json_object_get(record, "copies"), "") < 0 ||
-            put_published(flat, side.service) < 0 ||
+        if (put(flat, "recover_after", slice_from(""), json_object_get(copies, "recover")) < 0)
+                return -ENOMEM;
+        (void)json_object_del(copies, "recover");
+        if (put_members(flat, "copy_", copies, "") < 0 || put_published(flat, side.service) < 0 ||
             put_members(flat, "redirect of ", json_object_get(record, "redirects"), "") < 0)
                 return -ENOMEM;
         return put(flat, "image", slice_from(""), json_object_get(json_object_get(record, "image"), "use"))

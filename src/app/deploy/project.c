@@ -9,6 +9,7 @@
 
 #include "app/copying.h"
 #include "app/deploy/app.h"
+#include "app/guard.h"
 #include "app/publish.h"
 #include "base/json.h"
 
@@ -240,6 +241,7 @@ void project_print_warnings(const Ui *ui, Project *project) {
 }
 
 int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options) {
+        const GuardCheck guarded = {options, project->draft.version, project->draft.work, &project->compose};
         Error error = ERROR_NONE;
         const int r = app_copying_settle(&project->compose, &project->draft, &error)
                               ?: app_copying_remember(options, project->draft.version, given);
@@ -249,7 +251,7 @@ int project_settle_copies(const Ui *ui, Project *project, const CopySettings *gi
         project_print_warnings(ui, project);
         if (memcmp(given, &(CopySettings){0}, sizeof(*given)) != 0 && !version_is_tied(project->draft.version))
                 ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
-        return 0;
+        return ui_check(ui, app_check_guarded(&guarded, &error), &error);
 }
 
 static int set_placeholder_image(Project *project, Service *service, Error *error) {

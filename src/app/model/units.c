@@ -7,7 +7,7 @@
 
 #define OWN_SECTION "\n[X-Faering]\n"
 
-static const char *const unit_keys[COPY_KEYS] = {"CopyEvery", "CopyKeep", "CopyPause", "CopyTo"};
+static const char *const unit_keys[COPY_KEYS] = {"CopyEvery", "CopyKeep", "CopyPause", "CopyTo", "RecoverAfter"};
 
 int copies_written(const Version *version, CopyKey key, StringList *values) {
         version_foreach (version, service)
@@ -53,35 +53,58 @@ static bool option_holds(const CopyOption *option, const Version *version, CopyK
         return true;
 }
 
-const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key) {
+/* The value that the service asks for itself, whatever its group does. */
+static const char *own_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key) {
         const char *value;
 
-        if (!service || !copies_are_carried_by(version, service))
+        if ((!options->copies[key].value && !service->copies[key]) || !copies_are_carried_by(version, service))
                 return "";
         value = option_holds(&options->copies[key], version, key) ? options->copies[key].value : service->copies[key];
-        return !value || (key == COPY_KEY_EVERY && str_equals(value, APP_COPY_NEVER)) ? "" : value;
+        return !value || copies_is_never(key, value) ? "" : value;
 }
 
-const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key) {
+/* Chooses among the values of these services, or with NULL of all. */
+static const char *choose_value(const AppOptions *options, const Version *version, const StringList *services,
+                                CopyKey key) {
         const char *best = "";
         Usec best_time = 0;
 
         version_foreach (version, service) {
-                const char *value = copies_value(options, version, service, key);
+                const char *value = own_value(options, version, service, key);
                 Usec time = 0;
 
-                if (!*value)
+                if (!*value || (services && !string_list_contains(services, service->name)))
                         continue;
-                if (key != COPY_KEY_EVERY && key != COPY_KEY_KEEP)
+                if (key == COPY_KEY_PAUSE || key == COPY_KEY_TO)
                         return value;
-                (void)unit_copy_time_parse(key == COPY_KEY_EVERY ? UNIT_COPY_EVERY : UNIT_COPY_KEEP, value, &time,
-                                           NULL);
+                (void)unit_copy_time_parse(UNIT_COPY_EVERY, value, &time, NULL); /* that has the widest range */
                 if (!*best || (key == COPY_KEY_EVERY ? time < best_time : time > best_time)) {
                         best = value;
                         best_time = time;
                 }
         }
         return best;
+}
+
+const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key) {
+        return choose_value(options, version, NULL, key);
+}
+
+const char *copies_of_group(const AppOptions *options, const Version *version, const char *service, CopyKey key) {
+        const char *overall = copies_overall(options, version, key);
+        _cleanup_string_list_ StringList group = {0};
+
+        if (!*overall || version_group_of(version, service, &group) < 0)
+                return overall;
+        return choose_value(options, version, &group, key);
+}
+
+/* The fence goes by each unit's own RecoverAfter=, so all services of a group get that key. */
+const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key) {
+        if (!service)
+                return "";
+        return key == COPY_KEY_RECOVER ? copies_of_group(options, version, service->name, key)
+                                       : own_value(options, version, service, key);
 }
 
 static void write_keys(const AppOptions *options, const Version *version, const Service *service, Buffer *to) {

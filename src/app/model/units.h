@@ -8,6 +8,11 @@
 
 #define APP_COPY_NEVER "never"
 
+/* Whether the value turns the key off. */
+static inline bool copies_is_never(CopyKey key, const char *value) {
+        return (key == COPY_KEY_EVERY || key == COPY_KEY_RECOVER) && str_equals(value, APP_COPY_NEVER);
+}
+
 /* Adds the different values that the version's services have for the key, sorted. -ENOMEM. */
 int copies_written(const Version *version, CopyKey key, StringList *values);
 
@@ -17,8 +22,11 @@ bool copies_are_carried_by(const Version *version, const Service *service);
 /* The value that holds for the service, or "". Borrowed. `service` may be NULL. */
 const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key);
 
-/* The same for the whole application: the shortest COPY_KEY_EVERY, the longest COPY_KEY_KEEP, and else the first value. */
+/* The same for the whole application: the shortest COPY_KEY_EVERY, the longest _KEEP and _RECOVER, and else the first. */
 const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key);
+
+/* The same for the group of that service. */
+const char *copies_of_group(const AppOptions *options, const Version *version, const char *service, CopyKey key);
 
 /* The text of the service's unit or timer, which the caller frees. NULL: out of memory. */
 char *service_text(const AppOptions *options, const Version *version, const Service *service, bool is_timer);

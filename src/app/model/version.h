@@ -16,7 +16,14 @@ typedef enum ServiceKind {
         SERVICE_SCHEDULED, /* a timer starts it */
 } ServiceKind;
 
-typedef enum CopyKey { COPY_KEY_EVERY, COPY_KEY_KEEP, COPY_KEY_PAUSE, COPY_KEY_TO, COPY_KEYS } CopyKey;
+typedef enum CopyKey {
+        COPY_KEY_EVERY,
+        COPY_KEY_KEEP,
+        COPY_KEY_PAUSE,
+        COPY_KEY_TO,
+        COPY_KEY_RECOVER,
+        COPY_KEYS
+} CopyKey;
 
 extern const char *const copy_key_names[COPY_KEYS];
 

@@ -3,7 +3,7 @@
 #include "app/reach/internal.h"
 #include "fleet/unit/application-keys.h"
 
-static const char *const file_keys[COPY_KEYS] = {"copy_every", "copy_keep", "copy_pause", "copy_to"};
+static const char *const file_keys[COPY_KEY_RECOVER] = {"copy_every", "copy_keep", "copy_pause", "copy_to"};
 
 /* This goes by the current version, since a service that a key has added has data, too. */
 static int check_kept(const ReachCheck *check, const Service *old, Error *error) {
@@ -59,7 +59,7 @@ static int check_copies(const ReachCheck *check, const Service *service, Error *
         if (old && has_before_copy(old) && !has_before_copy(service))
                 return reach_refuse(check, (Refusal){.service = service->name, .key = "x-faering"}, error,
                                     "weaken the copies of %s by dropping before_copy", service->name);
-        for (CopyKey key = 0; service->volumes.length > 0 && key < COPY_KEYS; key++) {
+        for (CopyKey key = 0; service->volumes.length > 0 && key < COPY_KEY_RECOVER; key++) {
                 const char *wanted = copies_value(options, check->wanted.version, service, key);
                 const char *granted = had_copies ? copies_value(options, check->granted.version, old, key)
                                                  : copies_overall(options, check->granted.version, key);
@@ -74,6 +74,23 @@ static int check_copies(const ReachCheck *check, const Service *service, Error *
         return 0;
 }
 
+/* Both directions cost something, so no change is a key's to make. New data may follow the application, or do without. */
+static int check_recovery(const ReachCheck *check, const Service *service, Error *error) {
+        const AppOptions *options = &check->app->head.options;
+        const Service *old = version_service(check->app->current, service->name);
+        const bool had_data = old && old->volumes.length > 0;
+        const char *wanted = copies_value(options, check->wanted.version, service, COPY_KEY_RECOVER);
+        const char *granted = had_data ? copies_value(options, check->app->current, old, COPY_KEY_RECOVER)
+                                       : copies_overall(options, check->granted.version, COPY_KEY_RECOVER);
+
+        if (service->volumes.length == 0 || (!had_data && !*wanted) ||
+            time_of(UNIT_RECOVER_AFTER, wanted, 0) == time_of(UNIT_RECOVER_AFTER, granted, 0))
+                return 0;
+        return reach_refuse(check, (Refusal){.service = service->name, .key = "x-faering", .entry = "recover_after"},
+                            error, "change recover_after of %s from %s to %s", service->name,
+                            *granted ? granted : APP_COPY_NEVER, *wanted ? wanted : APP_COPY_NEVER);
+}
+
 int reach_check_data(const ReachCheck *check, Error *error) {
         version_foreach (check->app->current, old) {
                 const int r = check_kept(check, old, error);
@@ -82,7 +99,7 @@ int reach_check_data(const ReachCheck *check, Error *error) {
                         return r;
         }
         version_foreach (check->wanted.version, service) {
-                const int r = check_copies(check, service, error);
+                const int r = check_copies(check, service, error) ?: check_recovery(check, service, error);
 
                 if (r < 0)
                         return r;

@@ -154,6 +154,15 @@ int app_preview_copy(App *app, const Version *version, AppCopyScope scope);
 /* Waits some seconds for the first copy of each group, and says where it is or why there is none. */
 void app_report_first_copy(App *app);
 
+/* ---- recovery.c ---- */
+
+/* These fail if a service is to recover by itself, and the fence would not hold. The second needs the plan's volumes. */
+int app_check_fences(App *app, const AppPlan *plan);
+int app_check_guarded_data(App *app, const AppPlan *plan);
+
+/* Prints the price of recovery by itself, or that it ends. */
+void app_describe_recovery(const App *app, const AppPlan *plan);
+
 /* ---- control.c ---- */
 
 /* Adds the services that those in the list depend on, directly or not. An optional one is left out while its machine is away. */

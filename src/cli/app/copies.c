@@ -21,15 +21,9 @@ static const char *earlier(const App *app, CopyKey key) {
 
 /* Whether a service of this one's group has that setting, which then holds for all their volumes. */
 static bool group_has(const App *app, const Version *version, const char *service, CopyKey key) {
-        _cleanup_string_list_ StringList group = {0};
-
         if (!version_service(version, service))
                 return *wanted(app, version, key);
-        (void)version_group_of(version, service, &group);
-        for (size_t i = 0; i < group.length; i++)
-                if (*copies_value(&app->state.head.options, version, version_service(version, group.items[i]), key))
-                        return true;
-        return false;
+        return *copies_of_group(&app->state.head.options, version, service, key);
 }
 
 bool app_copies_change(const App *app, const Version *version, const Service *service) {

@@ -16,6 +16,7 @@ cli_sources += files(
   'plan.c',
   'preview.c',
   'published.c',
+  'recovery.c',
   'remarks.c',
   'remove.c',
   'run.c',

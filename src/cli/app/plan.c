@@ -415,9 +415,10 @@ static int choose_pins(App *app, AppPlan *plan) {
 
 int app_check_plan(App *app, AppPlan *plan) {
         if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
-            app_check_published(app, plan->version) != 0 || app_forecast(app, plan->version, &plan->has_changes) != 0)
+            app_check_fences(app, plan) != 0 || app_check_published(app, plan->version) != 0 ||
+            app_forecast(app, plan->version, &plan->has_changes) != 0)
                 return CLI_FAILED;
-        return choose_pins(app, plan);
+        return choose_pins(app, plan) ?: app_check_guarded_data(app, plan);
 }
 
 /* ---- the whole plan ---- */
@@ -446,6 +447,7 @@ static int print_remarks(App *app, const AppPlan *plan) {
                        "them.\n");
         app_describe_published(app, version);
         app_describe_copies(app, version);
+        app_describe_recovery(app, plan);
         return app_print_remarks(app, plan);
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/model/units.h"
 #include "base/json.h"
 #include "base/random.h"
 #include "cli/app/change.h"
@@ -36,22 +37,29 @@ static void one_off_deinit(OneOff *run) {
 }
 
 /* The length of what a one-off unit keeps of a line of the service's. It joins the networks without names, so it gets no traffic. */
-static size_t kept_of(Slice line) {
+static size_t kept_of(const Service *service, Slice line) {
         static const char *const whole[] = {"Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata="};
 
         if (str_starts_with(line.data, "Network=") || str_starts_with(line.data, "InternalNetwork="))
                 return strcspn(line.data, " \n");
+        /* Outside of a group it has none of the service's data, and so needs no fence. */
+        if (str_starts_with(line.data, "RecoverAfter="))
+                return service_shares_machine(service) ? line.length : 0;
         for (size_t i = 0; i < ARRAY_SIZE(whole); i++)
                 if (str_starts_with(line.data, whole[i]) && !memchr(line.data, '%', line.length))
                         return line.length;
         return 0;
 }
 
-/* It keeps the service's group, files and shared data, but takes no port and waits for nobody. */
+/* It keeps the service's group, fence, files and shared data, but takes no port and waits for nobody. */
 static char *write_unit(const OneOff *run) {
-        Slice rest = slice_from(run->record->unit), line;
+        _cleanup_free_ char *unit =
+                service_text(&run->command.app.state.head.options, run->version, run->record, false);
+        Slice rest = slice_from(unit ?: ""), line;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
+        if (!unit)
+                return NULL;
         (void)buffer_printf(
                 &text,
                 "[Unit]\nDescription=One-off container of %s\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
@@ -59,8 +67,8 @@ static char *write_unit(const OneOff *run) {
                 "ExecStop=-/bin/sh -c \"faering containers rm --force %s >/dev/null 2>&1\"\n\n[X-Fleet]\n",
                 run->service, run->container.text, run->container.text);
         while (slice_split(&rest, '\n', &line))
-                if (kept_of(line) > 0)
-                        (void)buffer_printf(&text, "%.*s\n", (int)kept_of(line), line.data);
+                if (kept_of(run->record, line) > 0)
+                        (void)buffer_printf(&text, "%.*s\n", (int)kept_of(run->record, line), line.data);
         (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", run->command.app.name);
         return buffer_steal_string(&text, NULL);
 }

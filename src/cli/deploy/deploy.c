@@ -473,7 +473,7 @@ static int read_domains(FleetGroup *group, Deploy *deploy) {
 static const char *find_general_option(const Deploy *deploy) {
         for (CopyKey key = 0; key < COPY_KEYS; key++)
                 if (deploy->copy_options[key])
-                        return "the options for copies";
+                        return key == COPY_KEY_RECOVER ? "--recover-after" : "the options for copies";
         if (deploy->wishes[WISH_REDIRECT].length > 0)
                 return "--redirect";
         if (deploy->wishes[WISH_PUBLISH].length + deploy->wishes[WISH_UNPUBLISH].length > 0)
@@ -523,6 +523,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  NULL},
                 {"copy-to", 0, OPTION_STRING, "MACHINE,…", NULL,
                  "keep the copies only on these machines; \"\": on any voter", &deploy.copy_options[COPY_KEY_TO], NULL},
+                {"recover-after", 0, OPTION_STRING, "TIME", NULL,
+                 "start from the copy when the data's machine is away this long, such as 5min, or never; experimental",
+                 &deploy.copy_options[COPY_KEY_RECOVER], NULL},
                 APP_NO_COPY_OPTION(deploy.no_copy),
                 APP_WAIT_OPTION(deploy.change),
                 APP_NO_ROLLBACK_OPTION(deploy.change),

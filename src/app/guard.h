@@ -1,0 +1,17 @@
+#pragma once
+/*
+ * Decides whether the services that recover by themselves can be fenced. The fence silences a container's link in the
+ * cluster network and nothing else, so such a service must have no other way to be heard. Pure.
+ */
+#include "app/model/units.h"
+#include "compose/compose.h"
+
+typedef struct GuardCheck {
+        const AppOptions *options;
+        const Version *version;
+        const json_t *work;            /* for each guarded service, its container.json as "container" */
+        const ComposeProject *project; /* for the place in the file; NULL for a stored version */
+} GuardCheck;
+
+/* -EINVAL with `error`, which names the service and the reason. -ENOMEM. */
+int app_check_guarded(const GuardCheck *check, Error *error);

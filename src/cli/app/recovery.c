@@ -1,0 +1,141 @@
+/* What a plan checks and says about recovery by itself. app/guard.c has the rules that need no cluster. */
+#include "app/diff.h"
+#include "app/guard.h"
+#include "base/json.h"
+#include "cli/app/change.h"
+#include "cli/volume/volume.h"
+#include "fleet/unit/volume-name.h"
+
+static const char *time_of(const App *app, const Version *version, const Service *service) {
+        return copies_value(&app->state.head.options, version, service, COPY_KEY_RECOVER);
+}
+
+/* The option outlasts a rollback, and also holds for the services of other profiles. No draft has checked those. */
+int app_check_fences(App *app, const AppPlan *plan) {
+        json_auto_t *work = json_object();
+        Error error = {.text = "out of memory"};
+
+        version_foreach (plan->version, service) {
+                json_auto_t *files = json_incref(json_object_get(plan->bundles, service->name));
+
+                if (!*time_of(app, plan->version, service))
+                        continue;
+                if (!files && app_read_bundle(app, service->bundle, &files) != 0)
+                        return CLI_FAILED;
+                if (json_object_set_new(work, service->name,
+                                        json_pack("{s:o*}", "container", app_container_of(files))) < 0)
+                        return app_out_of_memory(app);
+        }
+        return ui_check(app->ui,
+                        app_check_guarded(&(GuardCheck){&app->state.head.options, plan->version, work, NULL}, &error),
+                        &error);
+}
+
+/* All units that use a volume must be behind the fence, or none. */
+static int check_users(App *app, const Service *service, bool is_guarded, const json_t *volume) {
+        const json_t *users = json_object_get(volume, "users");
+
+        for (size_t i = 0; i < json_array_size(users); i++) {
+                const char *unit = json_item(users, i);
+                json_auto_t *other = NULL;
+                Error error = ERROR_NONE;
+
+                if (app_unit(app, unit)->exists)
+                        continue;
+                if (ui_check(app->ui, fleet_client_get_of(app->fleet, "/fleet/v1/units", unit, &other, &error),
+                             &error) != 0)
+                        return CLI_FAILED;
+                if (other && is_guarded != fleet_unit_has_key(other, "RecoverAfter"))
+                        return ui_fail(
+                                app->ui,
+                                "%s shares the volume %s with %s, and only %s would recover by itself. The other "
+                                "could go on answering from the old data. Nothing was changed: give each its own "
+                                "volume, or deploy with \"--recover-after %s\"",
+                                service->name, json_text(volume, "name"), unit, is_guarded ? service->name : unit,
+                                is_guarded ? "never" : "TIME");
+        }
+        return 0;
+}
+
+static int check_volume(App *app, const AppPlan *plan, const Service *service, const char *name) {
+        const json_t *copy = json_object_get(fleet_find_volume(plan->volumes, name), "copy"), *volume;
+        const Service *old = version_service(app->state.current, service->name);
+        const bool is_guarded = *time_of(app, plan->version, service);
+        size_t i;
+
+        if (is_guarded &&
+            (pairs_has(&app->paths.shares, name) || json_object_get(json_object_get(copy, "leftOut"), name)))
+                return ui_fail(app->ui,
+                               "%s cannot recover by itself: %s does not lie on the machine's own disk. Use a plain "
+                               "volume, or deploy with \"--recover-after never\"",
+                               service->name, name);
+        /* Of two applications that share a volume, one has to be the first to end its recovery. */
+        if (!is_guarded && old && string_list_contains(&old->volumes, name))
+                return 0;
+        json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume)
+                if ((volume_contains(name, json_text(volume, "name")) ||
+                     volume_contains(json_text(volume, "name"), name)) &&
+                    check_users(app, service, is_guarded, volume) != 0)
+                        return CLI_FAILED;
+        return 0;
+}
+
+int app_check_guarded_data(App *app, const AppPlan *plan) {
+        version_foreach (plan->version, service)
+                for (size_t i = 0; i < service->volumes.length; i++)
+                        if (check_volume(app, plan, service, service->volumes.items[i]) != 0)
+                                return CLI_FAILED;
+        return 0;
+}
+
+/* The bytes that the guarded services have now. 0: they have no data yet, or its size is not known. */
+static uint64_t measure(const App *app, const AppPlan *plan) {
+        json_auto_t *known = json_object();
+        uint64_t bytes = 0;
+        json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume) {
+                const char *user = json_item(json_object_get(volume, "users"), 0);
+
+                if (!app_unit(app, user)->exists || !json_flag(volume, "present") ||
+                    !*time_of(app, plan->version,
+                              version_service(plan->version, instance_service_of(app->name, user, NULL).text)))
+                        continue;
+                volume_add_sizes(app_group(app), volume, known);
+                bytes += json_amount(json_object_get(volume, "size"), "bytes");
+        }
+        return bytes;
+}
+
+void app_describe_recovery(const App *app, const AppPlan *plan) {
+        _cleanup_string_list_ StringList told = {0};
+        uint64_t bytes;
+
+        version_foreach (plan->version, service) {
+                const char *time = time_of(app, plan->version, service);
+                _cleanup_string_list_ StringList group = {0};
+
+                if (!*time && service->volumes.length > 0 &&
+                    *copies_value(&app->state.head.before, app->state.current,
+                                  version_service(app->state.current, service->name), COPY_KEY_RECOVER))
+                        printf("The data of %s no longer recovers by itself.\n", service->name);
+                if (!*time || string_list_contains(&told, service->name))
+                        continue;
+                if (told.length == 0)
+                        printf("The data recovers by itself. That is experimental, and has a price:\n");
+                (void)version_group_of(plan->version, service->name, &group);
+                (void)string_list_add_all(&told, &group);
+                printf("  If the machine of %s is away for %s, up to %s of confirmed writes are discarded.\n",
+                       service->name, time,
+                       copies_of_group(&app->state.head.options, plan->version, service->name, COPY_KEY_EVERY));
+        }
+        if (told.length == 0)
+                return;
+        printf("  These services go silent while their machine reaches no majority of the voters:");
+        for (size_t i = 0; i < told.length; i++)
+                printf(" %s%s", told.items[i], i + 1 < told.length ? "," : ".\n");
+        bytes = measure(app, plan);
+        printf("  The machine with the copies keeps one ready, which takes the data's size once more%s%s.\n",
+               bytes > 0 ? ": now " : "", bytes > 0 ? copies_size(bytes).text : "");
+}

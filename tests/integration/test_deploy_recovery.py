@@ -1,0 +1,60 @@
+"""What `faering deploy` does about recovery by itself, on three local machines. src/app/test-guard.c has each refusal."""
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from applications import Application, prepare, service
+from machines import Machines
+from test_deploy_copies import CHECK, needs_root, printed, shop
+
+pytestmark = pytest.mark.in_order
+GUARDED = ("--copy-every", "1min", "--recover-after", "5min")
+
+
+@pytest.fixture(scope="module", name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("deploy-recovery")) as machines:
+        yield prepare(machines)
+
+
+def guarded(app: Application) -> set[str]:
+    return {name for name in app.services if "RecoverAfter=5min" in app.machines.sh("m1", f"fleetctl cat {app.name}-{name}@1")}
+
+
+def test_print_shows_the_key_or_the_refusal(tmp_path: Path) -> None:
+    file = {"services": {"web": {"image": "x", "privileged": True}, "db": {"image": "x", "volumes": ["/rows"]}}}
+    assert printed(tmp_path, file, *GUARDED).stdout.count("RecoverAfter=5min") == 1
+    assert "no copies to recover from" in printed(tmp_path, file, "--recover-after", "5min").stderr
+    assert printed(tmp_path, file, "--recover-after", "5s").returncode == 2
+    file["services"]["web"]["pid"] = "service:db"
+    done = printed(tmp_path, file, *GUARDED)
+    assert (done.returncode, done.stdout) == (1, "") and re.search(r"compose.yaml:1:\d+: web cannot recover by itself", done.stderr)
+
+
+@pytest.mark.variant
+@needs_root
+def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: Machines) -> None:
+    with shop(three, "shop") as app:
+        app.services["side"] = service(network_mode="service:db", healthcheck=CHECK, cap_add=["NET_ADMIN"])
+        app.services["quiet"] = service(network_mode="none", healthcheck=CHECK, volumes=["rows:/rows"])
+        app.deploy()
+        assert "side cannot recover by itself: with CAP_NET_ADMIN" in app.try_deploy(*GUARDED).stderr and not guarded(app)
+        del app.services["side"]["cap_add"]
+        output = app.deploy(*GUARDED)
+        for words in ("experimental", "away for 5min, up to 1min of confirmed writes", "voters: db, migrate, quiet, side.", "once more: now "):
+            assert words in output, output
+        assert "unchanged" in app.deploy() and guarded(app) == {"db", "migrate", "side", "quiet"}
+        assert "with CAP_NET_ADMIN" in three.run("m1", "faering", "app", "rollback", "shop", "1", "--yes").stderr
+
+        one_off = three.sh("m1", """mkfifo /root/hold
+            faering app run shop db -- sh -c 'echo runs; read line' <>/root/hold |
+            { read line; fleetctl cat $(fleetctl list-unit-files | grep -oE '^shop-db@[0-9]{4,}') || :; echo >/root/hold; }""")
+        assert "One-off" in one_off and "RecoverAfter=5min" in one_off and "\nNetwork=" in one_off
+
+        with Application(three, "other", {"reader": service(volumes=["shop_rows:/rows"], healthcheck=CHECK)},
+                         volumes={"shop_rows": {"external": True}}) as other:
+            assert other.try_deploy().returncode == 1
+            assert "db no longer recovers by itself" in app.deploy("--recover-after", "never") and not guarded(app)
+            other.deploy()
+            assert "other-reader@1.service" in app.try_deploy(*GUARDED).stderr and not guarded(app)
