@@ -1,5 +1,7 @@
 entrance_sources = files(
   'acme-failure.c',
+  'address-summary.c',
+  'address.c',
   'domain.c',
   'faults.c',
   'haproxy-backend.c',
@@ -7,16 +9,18 @@ entrance_sources = files(
   'haproxy-log.c',
   'haproxy.c',
   'host.c',
+  'keepalived.c',
   'log.c',
   'plan.c',
   'settings.c',
   'steer.c',
+  'tenure.c',
 )
 entrance_dependencies = [base_dep, jansson]
 libentrance = static_library('entrance', entrance_sources, include_directories: source_root,
                              dependencies: entrance_dependencies)
 entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
 
-unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'faults', 'haproxy', 'log', 'orders', 'plan', 'settings']}]
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'address', 'faults', 'haproxy', 'log', 'orders', 'plan', 'settings']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}, {'name': 'entrance-orders', 'dependencies': [entrance_dep]},
-            {'name': 'entrance-record', 'dependencies': [entrance_dep]}]
+            {'name': 'entrance-address', 'dependencies': [entrance_dep]}, {'name': 'entrance-record', 'dependencies': [entrance_dep]}]
