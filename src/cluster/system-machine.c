@@ -8,6 +8,7 @@
 
 #include "cluster/system-internal.h"
 #include "net/address.h"
+#include "net/own-address.h"
 #include "os/file.h"
 #include "os/folder.h"
 
@@ -170,7 +171,7 @@ bool system_has_address(System *system, const char *address) {
         bool found = false;
 
         (void)system;
-        if (!can_bind(address))
+        if (!can_bind(address) || own_address_is_shared(address))
                 return false;
         if (getifaddrs(&all) < 0)
                 return true; /* faering-join may not use netlink */
@@ -199,6 +200,8 @@ static int find_source(const char *towards, char ret[static MACHINE_ADDRESS_MAX]
             getsockname(fd, (struct sockaddr *)&own, &length) < 0)
                 return -errno;
         r = system_format_address(&own, text);
+        if (r >= 0 && own_address_is_shared(text))
+                return -EADDRNOTAVAIL;
         return r < 0 ? r : machine_address_check(text, ret, NULL);
 }
 

@@ -274,7 +274,7 @@ static int find_address(char **ret_address) {
         }
         text[strcspn(text, ":")] = '\0';
         own_address_fill(&any);
-        *ret_address = strdup(str_equals(text, "127.0.0.1") || strchr(any.host, ':') ? any.host : text);
+        *ret_address = strdup(str_equals(text, "127.0.0.1") || own_address_is_shared(text) || strchr(any.host, ':') ? any.host : text);
         return *ret_address ? 0 : -ENOMEM;
 }
 

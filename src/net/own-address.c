@@ -8,6 +8,7 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { LINE_BYTES = 256, WORDS_MAX = 11, HEX6_DIGITS = 32 };
 
@@ -59,6 +60,13 @@ static bool is_short_lived(const struct in6_addr *address) {
         return found;
 }
 
+bool own_address_is_shared(const char *address) {
+        char path[sizeof(OWN_ADDRESS_SHARED_FOLDER "/") + INET6_ADDRSTRLEN];
+
+        (void)snprintf(path, sizeof(path), OWN_ADDRESS_SHARED_FOLDER "/%s", address);
+        return *address && access(path, F_OK) == 0;
+}
+
 static bool is_for_guests(const char *link) {
         static const char *const prefixes[] = {"docker", "faering", "br-", "veth", "virbr"};
 
@@ -70,6 +78,10 @@ static bool is_for_guests(const char *link) {
 
 /* Higher is better; 0: of no use to other machines. `address` is that of `one`. */
 static unsigned rank(const struct ifaddrs *one, const void *address, bool six) {
+        char text[INET6_ADDRSTRLEN];
+
+        if (!inet_ntop(six ? AF_INET6 : AF_INET, address, text, sizeof(text)) || own_address_is_shared(text))
+                return 0;
         if (!(one->ifa_flags & IFF_UP) || (one->ifa_flags & IFF_LOOPBACK))
                 return 0;
         if (six && IN6_IS_ADDR_LINKLOCAL((const struct in6_addr *)address))

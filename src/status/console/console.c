@@ -15,6 +15,7 @@
 #include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
+#include "net/own-address.h"
 #include "os/file.h"
 #include "os/run-program.h"
 #include "status/console/console-cluster.h"
@@ -58,7 +59,8 @@ static void list_addresses(const struct ifaddrs *all, int family, Buffer *list) 
                     is_for_containers(one->ifa_name))
                         continue;
                 if (inet_ntop(family, family == AF_INET ? (const void *)&four->sin_addr : &six->sin6_addr, text,
-                              sizeof(text)))
+                              sizeof(text)) &&
+                    !own_address_is_shared(text))
                         (void)buffer_printf(list, "%s ", text);
                 count++;
         }
