@@ -286,3 +286,20 @@ bool neighbor_gateway_answers(void) {
         header->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
         return ask(header, on_gateway, &answers) >= 0 && answers;
 }
+
+bool neighbor_answers(const struct sockaddr_storage *address, unsigned link, bool anew) {
+        const NetAddress to = net_address(address);
+        Port port = {.address = &to, .bridge = link};
+        char buffer[256] = {0};
+        struct nlmsghdr *header = mnl_nlmsg_put_header(buffer);
+        struct ndmsg *neighbor = mnl_nlmsg_put_extra_header(header, sizeof(*neighbor));
+
+        header->nlmsg_type = RTM_DELNEIGH;
+        header->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
+        *neighbor = (struct ndmsg){.ndm_family = to.family, .ndm_ifindex = (int)link};
+        mnl_attr_put(header, NDA_DST, to.length, to.bytes);
+        if (anew)
+                (void)ask(header, NULL, NULL);
+        provoke(&to, link);
+        return dump_neighbors(to.family, on_neighbor, &port) >= 0 && port.has_mac;
+}

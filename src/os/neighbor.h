@@ -19,3 +19,6 @@ int neighbor_find(const struct sockaddr_storage *address, Neighbor *ret);
 /* Whether a default gateway has answered ARP or neighbor discovery, as also those do that ignore ping. Asks them and
  * does not wait, so an answer may only show at the next call. */
 bool neighbor_gateway_answers(void);
+
+/* The same for one address on the link of that index. With `anew`, the kernel first forgets earlier answers. */
+bool neighbor_answers(const struct sockaddr_storage *address, unsigned link, bool anew);

@@ -1,0 +1,57 @@
+#pragma once
+/*
+ * This machine's part in holding the entrance's addresses. Once a second it tells keepalived how fit the machine is,
+ * looks which addresses are here, and claims them. It has its own timer and keeps its plan in a file, so it also works
+ * in a daemon that has restarted without a majority. Without addresses it does nothing.
+ */
+#include <net/if.h>
+
+#include "entrance/address.h"
+#include "fleet/entrance/entrance.h"
+#include "net/own-address.h"
+
+#define HOLDER_HOME OWN_ADDRESS_SHARED_FOLDER
+#define HOLDER_VRRP_PID HOLDER_HOME "/vrrp.pid"
+
+typedef struct Holder Holder;
+
+/* Borrows `config`. NULL without memory. */
+Holder *holder_new(const EntranceConfig *config);
+
+/* keepalived runs on. The holder frees itself in a later turn of the loop. */
+void holder_close(Holder *holder);
+
+/* `list` is that of the record. With NULL, the machine gives all addresses up. */
+void holder_set_addresses(Holder *holder, json_t *list);
+
+/* The members for this machine's report, or NULL. Borrowed. A change gives another object, and wakes the daemon. */
+json_t *holder_report(const Holder *holder);
+
+/* ---- holder-site.c ---- */
+
+/* Sets the plan's "own", "peers" and "needsMajority". Returns how many of the peers are present. */
+size_t holder_find_machines(const EntranceConfig *config, json_t *plan);
+
+typedef struct AddressPlace {
+        char link[IF_NAMESIZE]; /* that has the address, or else whose network contains it; "": there is none */
+        bool is_here;
+        bool is_edge; /* it is the first or last address of an IPv4 network */
+} AddressPlace;
+
+struct ifaddrs;
+AddressPlace holder_locate(const struct ifaddrs *all, const char *address);
+
+/* ---- holder-probes.c: each call takes the answers to the call before, and asks again ---- */
+
+typedef struct HolderProbes {
+        int haproxy, vrrp; /* sockets; -1: not open */
+        json_t *heard;     /* when a packet of VRRP last came from each peer, by its ID */
+} HolderProbes;
+
+void holder_probes_reset(HolderProbes *probes);
+
+/* Whether HAProxy's worker has answered. */
+bool holder_probe_haproxy(HolderProbes *probes);
+
+/* Returns a new array with the IDs of the peers from which nothing has come lately. */
+json_t *holder_probe_vrrp(HolderProbes *probes, const KeepalivedSite *site, Usec now);
