@@ -1,4 +1,4 @@
 # cluster.yml is also what local machines boot with, in a build tree too.
-foreach example : ['boot-at-once.yml', 'cluster.yml', 'discovery.yml', 'join.yml']
+foreach example : ['boot-at-once.yml', 'claim-address.sh', 'cluster.yml', 'discovery.yml', 'join.yml']
   fs.copyfile(example, install: true, install_dir: get_option('datadir') / 'faering/examples')
 endforeach

@@ -242,6 +242,12 @@ static bool runs_entrance(void *userdata, bool is_here) {
         return runs_global(userdata, ENTRANCE_UNIT, is_here);
 }
 
+static bool has_majority(void *userdata) {
+        const FleetServer *server = userdata;
+
+        return presence_is_registered(server->presence) && !presence_is_troubled(server->presence, clock_monotonic());
+}
+
 static bool is_port_reserved(void *userdata, uint16_t port) {
         FleetServer *server = userdata;
 
@@ -554,7 +560,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         server->roles = (Roles){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
                                                           supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
-                                                          on_ports_changed, server});
+                                                          on_ports_changed, has_majority, server});
         if (!server->entrance)
                 return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){

@@ -56,6 +56,7 @@ void judge_network(Judge *judge);
 
 /* Adds those about the entrance and its certificates. */
 void judge_entrance(Judge *judge);
+void judge_entrance_addresses(Judge *judge);
 
 /* Adds those of names whose visitors keep getting errors, unless a problem of their units says why. */
 void judge_entrance_errors(Judge *judge);

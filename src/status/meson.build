@@ -3,6 +3,7 @@ status_sources = files(
   'costs.c',
   'daemons.c',
   'data.c',
+  'entrance-addresses.c',
   'entrance-errors.c',
   'entrance.c',
   'facts.c',

@@ -306,6 +306,7 @@ static void judge_all(Judge *judge) {
         judge->images = judge_images(judge);
         judge_units(judge);
         judge_entrance(judge);
+        judge_entrance_addresses(judge);
         judge_entrance_errors(judge);
         judge_unfinished(judge);
         judge_versions(judge);

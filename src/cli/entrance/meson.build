@@ -1,4 +1,5 @@
 cli_sources += files(
+  'address.c',
   'certificates.c',
   'change.c',
   'dns.c',

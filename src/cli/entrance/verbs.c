@@ -8,6 +8,8 @@ const Verb entrance_verbs[] = {
          "logs shop.example.org -f", 0},
         {"set", "", "choose its machines, trust load balancers, or log all requests", entrance_verb_set,
          "set --machines entrance=yes", 0},
+        {"address", "add|list|remove [ADDRESS]", "keep an IP address on a machine whose entrance answers",
+         entrance_verb_address, "address add 192.168.1.50", 0},
         {"acme", "[URL|none]", "order certificates from an ACME server (default: Let's Encrypt)", entrance_verb_acme,
          "acme https://ca.example.org/directory --root root.pem", 0},
         {"dns", "DOMAIN PROVIDER|none", "order a domain's certificates by DNS, with wildcards and without port 80",

@@ -12,6 +12,7 @@ VerbRun entrance_verb_local_ca;
 VerbRun entrance_verb_logs;
 
 VerbRun entrance_verb_set;
+VerbRun entrance_verb_address;
 VerbRun entrance_verb_acme;
 VerbRun entrance_verb_dns;
 VerbRun entrance_verb_renew;

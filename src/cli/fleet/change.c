@@ -6,6 +6,7 @@
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
+#include "entrance/address.h"
 #include "entrance/settings.h"
 #include "fleetclient/batch.h"
 
@@ -376,15 +377,15 @@ static int tell_destroyed(FleetLook *look, const StringList *names, const FleetW
         fleet_look_again(look);
         for (size_t i = 0; code == 0 && i < names->length; i++) {
                 /* The leader makes that unit again at once, so it would never be seen gone. */
-                const bool comes_back = str_equals(names->items[i], ENTRANCE_UNIT);
+                const bool comes_back = str_equals(names->items[i], ENTRANCE_UNIT) || str_equals(names->items[i], ADDRESS_UNIT);
 
                 if (!waiting->no_block && !comes_back)
                         code = fleet_wait_destroyed(look, names->items[i], waiting);
                 if (code == 0)
                         printf("Destroyed %s\n", names->items[i]);
                 if (comes_back)
-                        printf("The cluster makes it again while a name is published. \"faering fleet stop " ENTRANCE_UNIT
-                               "\" keeps it from running.\n");
+                        printf("The cluster makes it again while a name is published. \"faering fleet stop %s\" keeps it "
+                               "from running.\n", names->items[i]);
         }
         return code;
 }

@@ -251,6 +251,7 @@ static const Route routes[] = {
         {"/faering/v1", "deploy-keys", .handle = fleet_deploy_keys_handle},
         {"/faering/v1", "engine", .handle = fleet_engine_tunnel_handle, .judges = true},
         {"/faering/v1", "entrance", .handle = fleet_entrance_handle},
+        {"/faering/v1", "entrance-addresses", .handle = fleet_entrance_addresses_handle},
         {"/faering/v1", "entrance-certificates", .handle = fleet_entrance_certificates_handle},
         {"/faering/v1", "entrance-domains", .handle = fleet_entrance_domains_handle},
         {"/faering/v1", "entrance-orders", .handle = fleet_entrance_orders_handle, .only = "POST"},

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "entrance/address.h"
 #include "entrance/domain.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"
@@ -91,16 +92,20 @@ static void finish_show(FleetApi *api, SecretJob *job) {
         const bool is_used = json_array_size(entrance_routes(api->entrance)) > 0;
         json_auto_t *routes =
                 is_used ? entrance_add_redirects(entrance_routes(api->entrance), state) : json_incref(none);
+        const json_t *reports = json_object_get(state, "reports");
+        json_auto_t *machines = describe_machines(api, reports);
 
         if (job->r < 0 && (!is_used || job->config->is_worker))
                 return;
         job->json = entrance_summarize(state, routes, time(NULL));
         if (is_used && (job->r < 0 || entrance_check(api->entrance, &job->error) < 0))
                 (void)json_object_set_new(job->json, "problem", json_string(job->error.text));
-        job->r = json_object_set_new(job->json, "machines", describe_machines(api, json_object_get(state, "reports"))) <
-                                 0
-                         ? error_set(&job->error, -ENOMEM, "out of memory")
-                         : 0;
+        job->r = 0;
+        if (json_object_set(job->json, "machines", machines) < 0 ||
+            json_object_set_new(job->json, "addresses",
+                                entrance_address_summarize(json_object_get(state, ADDRESS_RECORD), machines, reports)) <
+                    0)
+                job->r = error_set(&job->error, -ENOMEM, "out of memory");
 }
 
 /* ---- settings ---- */

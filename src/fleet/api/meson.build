@@ -10,6 +10,7 @@ fleet_api_sources = files(
   'copy-intake.c',
   'discovery.c',
   'engine-tunnel.c',
+  'entrance-addresses.c',
   'entrance-domains.c',
   'entrance.c',
   'events.c',

@@ -9,6 +9,7 @@ void fleet_logins_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_sealed_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_entrance_addresses_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_entrance_domains_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path);

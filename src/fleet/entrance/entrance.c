@@ -183,12 +183,11 @@ int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
 static void set_report(Entrance *entrance, const char *problem, const json_t *taken_ports) {
         json_auto_t *report = json_pack("{si,ss*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
                                         "errors", entrance->errors);
-        _cleanup_free_ char *text = json_dumps(report, JSON_COMPACT);
 
-        if (!text || str_equals(text, entrance->report ?: ""))
+        if (!report || json_equal(report, entrance->report))
                 return;
-        free(entrance->report);
-        entrance->report = take_ptr(text);
+        json_decref(entrance->report);
+        entrance->report = take_ptr(report);
         entrance->needs_report = true;
 }
 
@@ -203,17 +202,26 @@ static void on_reported(void *userdata, const StoreReply *reply) {
 }
 
 static void send_report(Entrance *entrance) {
-        _cleanup_free_ char *key = NULL;
+        _cleanup_free_ char *key = NULL, *text = NULL;
+        json_auto_t *report = NULL;
 
+        if (entrance->holding != holder_report(entrance->holder)) {
+                json_decref(entrance->holding);
+                entrance->holding = json_incref(holder_report(entrance->holder));
+                entrance->needs_report |= entrance->report != NULL;
+        }
         if (!entrance->needs_report || entrance->report_call || !entrance_may(entrance, &entrance->reporting))
                 return;
+        report = json_copy(entrance->report);
+        (void)json_object_update(report, entrance->holding);
+        text = json_dumps(report, JSON_COMPACT);
         key = str_printf("%smachines/%s/entrance", entrance->machine->prefix, entrance->machine->machine);
         entrance->needs_report =
-                !key || storeclient_send(entrance->config.store,
-                                         &(StoreRequest){.verb = entrance->report ? STORE_SET : STORE_DELETE,
-                                                         .key = key,
-                                                         .value = entrance->report},
-                                         on_reported, entrance, &entrance->report_call) < 0;
+                !key || (entrance->report && !text) ||
+                storeclient_send(
+                        entrance->config.store,
+                        &(StoreRequest){.verb = entrance->report ? STORE_SET : STORE_DELETE, .key = key, .value = text},
+                        on_reported, entrance, &entrance->report_call) < 0;
 }
 
 /* ---- HAProxy ---- */
@@ -368,10 +376,11 @@ static void keep_log(Entrance *entrance) {
 static void clear(Entrance *entrance) {
         entrance->loading = entrance_task_cancel(entrance->loading);
         entrance->logbook = logbook_free(entrance->logbook);
+        holder_set_addresses(entrance->holder, NULL);
         entrance->has_files = false;
         entrance->load = (Attempt){0};
         (void)file_remove_tree(ENTRANCE_HOME, NULL);
-        free(take_ptr(entrance->report));
+        json_decref(take_ptr(entrance->report));
         entrance->needs_report = true;
 }
 
@@ -396,6 +405,9 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
         is_placed = entrance->config.is_placed(entrance->config.userdata, entrance->pid > 0);
         if (entrance->has_files && !is_placed && entrance->pid == 0)
                 clear(entrance);
+        if (is_placed && entrance->state)
+                holder_set_addresses(entrance->holder,
+                                     json_object_get(json_object_get(entrance->state, ADDRESS_RECORD), "list"));
         send_report(entrance);
         if (!is_placed && !(leads && (is_needed || entrance->state))) {
                 unfollow(entrance);
@@ -451,6 +463,9 @@ Entrance *entrance_new(const EntranceConfig *config) {
         if (!entrance)
                 return NULL;
         entrance->config = *config;
+        entrance->holder = holder_new(&entrance->config);
+        if (!entrance->holder)
+                return entrance_free(entrance);
         entrance->machine = secret_service_config(config->sealing);
         entrance->has_files = access(ENTRANCE_HOME, F_OK) == 0;
         (void)uv_timer_init(config->loop, &entrance->timer);
@@ -462,6 +477,7 @@ void entrance_close(Entrance *entrance) {
         if (!entrance || entrance->closed)
                 return;
         entrance->closed = true;
+        holder_close(take_ptr(entrance->holder));
         unfollow(entrance);
         entrance->logbook = logbook_free(entrance->logbook);
         entrance->report_call = store_call_cancel(entrance->report_call);
@@ -478,7 +494,8 @@ Entrance *entrance_free(Entrance *entrance) {
         json_decref(entrance->order);
         json_decref(entrance->ports);
         json_decref(entrance->errors);
-        free(entrance->report);
+        json_decref(entrance->report);
+        json_decref(entrance->holding);
         free(entrance);
         return NULL;
 }

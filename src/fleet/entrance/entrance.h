@@ -22,6 +22,7 @@ typedef struct EntranceConfig {
         bool (*is_reserved)(void *userdata, uint16_t port); /* as cluster_reserves_port() */
         void (*wake)(void *userdata);                       /* call entrance_run() soon */
         void (*ports_changed)(void *userdata);              /* entrance_find_port() may give another answer */
+        bool (*has_majority)(void *userdata);               /* the store takes this machine's renewals */
         void *userdata;
 } EntranceConfig;
 

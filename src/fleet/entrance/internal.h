@@ -2,6 +2,7 @@
 /* What entrance.c, lead.c and lead-unit.c share. */
 #include "entrance/plan.h"
 #include "fleet/entrance/entrance.h"
+#include "fleet/entrance/holder.h"
 #include "fleet/entrance/logbook.h"
 #include "fleet/entrance/task.h"
 #include "fleet/unit/unit.h"
@@ -37,14 +38,18 @@ struct Entrance {
         Attempt restart; /* its pause runs while the master's socket is missing */
         Attempt load, steer, reporting;
         Error steering_problem; /* empty unless it lasts */
-        char *report;           /* what the store should have; NULL: nothing */
+        json_t *report;         /* what the store should have, together with `holding`; NULL: nothing */
         bool needs_report;
         StoreCall *report_call;
         Logbook *logbook;
         Attempt logging;
         json_t *errors; /* the reason for each name whose visitors keep getting them; NULL: there is none */
 
+        Holder *holder;
+        json_t *holding; /* the holder's last report; may be NULL */
+
         /* leading */
+        const struct OwnUnit *written; /* the unit that is being written, while `writes_unit` is set */
         bool writes_unit;
         char unit_hash[UNIT_HASH_HEX_SIZE], version[SEAL_ID_SIZE]; /* of the text and the bundle being written */
         Attempt unit, lead;

@@ -87,6 +87,8 @@ int entrance_task_main(const char *name) {
                 r = entrance_task_load(input, result, &error);
         else if (str_equals(name, "steer"))
                 r = entrance_task_steer(input, result, &error);
+        else if (str_equals(name, "claim"))
+                r = entrance_task_claim(input, &error);
         else
                 r = entrance_task_acme(input, result, &error);
         if (r < 0 && json_object_set_new(result, "problem", json_string(error.text)) < 0)

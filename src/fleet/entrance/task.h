@@ -47,5 +47,8 @@ int entrance_task_command(const char *path, const char *line, Buffer *answer);
  * for 15 minutes, and HAProxy lets no server that is added at run time have a shorter limit. -ENOMEM. */
 int entrance_task_end_stuck(void);
 
+/* "claim" gets "address" and "script". */
+int entrance_task_claim(const json_t *input, Error *error);
+
 /* "order" gets entrance_describe_order(), "account" and "addresses". It gives "certificate", or an AcmeWait as "wait" and "all". */
 int entrance_task_acme(const json_t *input, json_t *result, Error *error);
