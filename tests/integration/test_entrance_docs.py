@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 from entrances import UNIT
-from hosts import Host, Hosts, needs_hosts, wait_until
+from hosts import NET, Host, Hosts, needs_hosts, wait_until
 from pages import HostsReader
 from pebble import Pebble, needs_pebble
 from test_hosts_sealed import PASSPHRASE, ask, join
@@ -30,10 +30,10 @@ def answers(visitor: Host, address: str, root: str = "/root/local-ca.crt") -> bo
 
 def test_the_page(reader: HostsReader) -> None:
     voter = reader.hosts[0]
-    voter.sh("ip link property add dev host0 altname eth0; faering machine cordon m2")
+    voter.sh("faering machine cordon m2")
     reader.follow("entrance")
     voter.sh("faering machine uncordon m2")
-    wait_until("the floating address answers", lambda: answers(voter, "192.0.2.50"))
+    wait_until("the address answers", lambda: answers(voter, f"{NET}.150"))
 
 
 def test_a_worker_answers_only_while_it_may_have_secrets(reader: HostsReader) -> None:
