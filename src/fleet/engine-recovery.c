@@ -159,7 +159,7 @@ static int order_recovery(Engine *engine, const Picture *picture, const CopyGrou
 static int note_wait(Engine *engine, const CopyGroup *group, const char *home, const Wait *wait) {
         const json_int_t due = wait->until > 0 ? (json_int_t)wall_msec_at(engine, wait->until) : 0;
         json_auto_t *note = json_pack("{s:I, s:s}", "dueMsec", due, "why", wait->why.text);
-        _cleanup_free_ char *name = recovery_note_name(group);
+        _cleanup_free_ char *name = registry_group_key(RECOVERY_NOTE, group);
         const RegistryNote *told = name ? registry_note(registry_jobs(engine->registry), home, name) : NULL;
 
         if (wait->until > 0)

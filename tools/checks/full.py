@@ -18,6 +18,7 @@ PIECES = {
     "host-image": r"host_|hosts_(update|install|assemble)",
     "hosts-fleet": r"hosts_(fleet|healing|failover|endings|embedded|events|volumes|copies|deploy|applications|sealed)",
     "hosts-cluster": r"hosts_(cluster|clients|addresses|ipv6|network|secure|safety|people|settings)",
+    "hosts-recovery": r"hosts_recovery",
     "hosts-other": r"hosts_",
     "copies-faults": r"copies_faults",
     "copies": r"copies|volume",

@@ -44,10 +44,11 @@ static void write_note(JsonWriter *json, const json_t *note) {
 static int write_outlook(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                          const RegistryVolume *volume) {
         const RegistryMachine *home = registry_machine(registry, volume->record.machine);
-        _cleanup_free_ char *name = recovery_note_name(group);
+        _cleanup_free_ char *name = registry_group_key(RECOVERY_NOTE, group);
         const RegistryNote *copy = NULL, *note = NULL;
         Error why = ERROR_NONE;
         const int r = recovery_choose(registry, picture, group, &copy, &why);
+        const char *slowness = copy ? registry_holder_slowness(registry, group, copy) : NULL;
 
         if (r == -ENOMEM || !name)
                 return -ENOMEM;
@@ -56,6 +57,7 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
         json_field_object(json, "recovery");
         json_field_u64(json, "afterSec", recovery_seconds(registry, group));
         json_field_string(json, "to", copy ? copy->machine : "");
+        json_field_string(json, "slow", slowness ?: "");
         if (!recovery_is_wanted(group))
                 write_state(json, "idle", why.text);
         else if (note)

@@ -75,7 +75,7 @@ static int check_holder(const Registry *registry, const Picture *picture, const 
                 return r;
         if (r > 0)
                 return error_set(why, -EAGAIN, "%s", buffer_string(&misfit));
-        return 0; /* HOLDER */
+        return registry_check_holder(registry, group, copy, why);
 }
 
 /* ---- the group and its home ---- */

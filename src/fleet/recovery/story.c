@@ -3,12 +3,6 @@
 
 #include "base/time-text.h"
 
-char *recovery_note_name(const CopyGroup *group) {
-        _cleanup_free_ char *key = copy_volume_key(group->volumes.items[0]);
-
-        return key ? str_printf("recovery:%s", key) : NULL;
-}
-
 const RegistryTransfer *recovery_find_latest(const Registry *registry, const char *volume) {
         const RegistryTransfer *latest = NULL;
 
