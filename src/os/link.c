@@ -121,16 +121,35 @@ int link_add_bridge(const char *name, Error *error) {
         return add_link(name, "bridge", mac, error);
 }
 
-static int add_filter(unsigned index, uint32_t direction, int program) {
-        LinkMessage message;
-        struct nlmsghdr *header = message_begin(&message, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
+static void name_filter(struct nlmsghdr *header, unsigned index, uint32_t direction) {
         struct tcmsg *filter = mnl_nlmsg_put_extra_header(header, sizeof(*filter));
-        struct nlattr *options;
 
         filter->tcm_ifindex = (int)index;
+        filter->tcm_handle = 1;
         filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, direction);
         filter->tcm_info = TC_H_MAKE(1u << 16, htons(ETH_P_ALL)); /* the first priority, and all protocols */
         mnl_attr_put_strz(header, TCA_KIND, "bpf");
+}
+
+bool link_lacks_filter(const char *name) {
+        for (uint32_t direction = TC_H_MIN_INGRESS; direction <= TC_H_MIN_EGRESS; direction++) {
+                LinkMessage message;
+                int r;
+
+                name_filter(message_begin(&message, RTM_GETTFILTER, 0), if_nametoindex(name), direction);
+                r = message_send(&message);
+                if (r == -ENOENT || r == -EINVAL || r == -EOPNOTSUPP) /* the last two are for a missing queue */
+                        return true;
+        }
+        return false;
+}
+
+static int add_filter(unsigned index, uint32_t direction, int program) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
+        struct nlattr *options;
+
+        name_filter(header, index, direction);
         options = mnl_attr_nest_start(header, TCA_OPTIONS);
         mnl_attr_put_u32(header, TCA_BPF_FD, (uint32_t)program);
         mnl_attr_put_u32(header, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);

@@ -42,6 +42,8 @@ int link_set_mtu(const char *name, unsigned bytes, Error *error);
 
 /* Lets a BPF program judge all packets of the link, in both directions. It goes with the link. */
 int link_add_filter(const char *name, int program, Error *error);
+/* False also if the kernel cannot be asked. */
+bool link_lacks_filter(const char *name);
 
 /* It then has no link-local address, and takes no IPv6 packets. */
 void link_disable_ipv6(const char *name);

@@ -75,6 +75,17 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
         return found;
 }
 
+/* The guarded volumes on the other machines. */
+static json_t *find_guarded(const json_t *volumes, const json_t *loss) {
+        json_t *found = json_array(), *volume;
+        size_t i;
+
+        json_array_foreach(volumes, i, volume)
+                if (json_object_get(volume, "recovery") && !json_has_text(json_object_get(loss, "machines"), json_text(volume, "machine")))
+                        (void)json_array_append(found, json_object_get(volume, "name"));
+        return found;
+}
+
 /* An older daemon has no volumes. */
 static int add_lost_data(FleetGroup *group, json_t *losses) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -84,7 +95,10 @@ static int add_lost_data(FleetGroup *group, json_t *losses) {
 
         json_array_foreach(losses, i, loss) {
                 json_auto_t *found = find_lost_data(json_object_get(answer.json, "volumes"), loss);
+                json_auto_t *guarded = find_guarded(json_object_get(answer.json, "volumes"), loss);
 
+                if (json_array_size(guarded) > 0)
+                        (void)json_object_set(loss, "needMajority", guarded);
                 if (json_array_size(found) > 0)
                         (void)json_object_set(loss, "volumes", found);
         }
@@ -248,6 +262,8 @@ static void print_losses(const FleetGroup *group, json_t *losses, const json_t *
                 print_lost_data(json_object_get(loss, "volumes"));
                 print_lost_images(json_object_get(loss, "images"));
                 print_costs(json_object_get(loss, "applications"));
+                json_array_foreach(majority_is_missed(&majority) ? json_object_get(loss, "needMajority") : NULL, j, id)
+                        printf("The services with volume %s would go silent, because they recover by themselves\n", json_as_text(id));
         }
         if (buffer_length(&advice) > 0)
                 printf("\n%s", text_of(&advice));

@@ -222,7 +222,10 @@ void network_mend_member(ContainerNetwork *network, const MendedContainer *conta
         network_member_link(network, member, link);
         r = link_look(link, &state);
         fault = r < 0 ? NULL : find_link_fault(network, link, &state);
-        if (fault)
+        if (r >= 0 && place->is_guarded && link_lacks_filter(link))
+                mending_add(mending, network_connect_namespace(network, member, place, &error), &error,
+                            "the link of the container %s had lost the filter of its lease", container->name);
+        else if (fault)
                 mending_add(mending, restore_link(network, member, link, &error), &error,
                             "the link of the container %s in %s %s", container->name, network->subnet, fault);
         else if (r == -ENODEV ||

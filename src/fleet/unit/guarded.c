@@ -31,11 +31,12 @@ static const char *find_gap(const Search *search, const DockerOption *option) {
                 return "only its own place in the cluster network is fenced";
         if ((is_option(option, "--privileged") && !str_equals(value, "false")) ||
             (is_option(option, "--cap-add") && capability_evades_fence(value)) ||
-            (is_option(option, "--pid") && str_equals(value, "host")))
+            (is_option(option, "--pid --ipc") && str_equals(value, "host")))
                 return "the container could get around the fence";
-        if (is_option(option, "v --volume --mount") &&
-            (strstr(value, "docker.sock") || strstr(value, "containers.sock")))
-                return "the container could start others, which are not fenced";
+        if (is_option(option, "v --volume --mount") && strstr(value, ".sock"))
+                return "a socket leads to programs outside of the fence";
+        if (is_option(option, "--device --device-cgroup-rule --volumes-from") && !str_starts_with(value, "/dev/dri"))
+                return "the fence does not cover that";
         return NULL;
 }
 

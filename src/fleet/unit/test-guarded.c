@@ -51,7 +51,8 @@ static void test_each_way_around_the_fence_is_named(_unused_ void **state) {
                 {RUN "--cap-add ALL db", "--cap-add ALL"},
                 {RUN "--pid host db", "--pid host"},
                 {RUN "-v /var/run/docker.sock:/s:ro db", "with -v /var/run/docker.sock"},
-                {RUN "--mount type=bind,src=/run/docker.sock,dst=/s db", "could start others"},
+                {RUN "--mount type=bind,src=/run/docker.sock,dst=/s db", "a socket leads"},
+                {RUN "--device /dev/sdb db", "--device /dev/sdb"},
                 {RUN "-v /mnt/nas:/nas db", "needs Volume=/mnt/nas"},
         };
 
