@@ -1,0 +1,17 @@
+"""Types docs/recovery.md on three local machines."""
+import os
+from pathlib import Path
+
+import pytest
+from applications import prepare
+from machines import Machines
+from test_docs_moving_data import MachinesReader
+
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+
+
+def test_recovery(tmp_path: Path) -> None:
+    with Machines(tmp_path) as machines:
+        prepare(machines).sh("m1", "docker tag bb busybox")
+        machines.sh("m2", "docker volume create diary_data")  # fleet prefers the machine that has it
+        MachinesReader(machines).follow("recovery")
