@@ -56,6 +56,8 @@ static void judge_majority(Judge *judge) {
                        "machine that runs, you can use docker and journalctl, read keys, and run \"faering backup\".");
         judge_add_note(judge,
                        "What does not: writing keys, \"faering fleet\", and moving the units of a machine that fails.");
+        if (json_int(judge->fleet, "guarded") > 0)
+                judge_add_note(judge, "Services whose data recovers by itself are silent until there is a majority.");
 }
 
 static void judge_margin(Judge *judge) {

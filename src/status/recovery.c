@@ -44,11 +44,9 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
 
         json_array_foreach (json_object_get(volume, "recovered"), i, recovered)
                 note_recovered(judge, volume, group, recovered);
-        if (!recovery || is_transferred || !str_equals(json_item(json_object_get(volume, "group"), 0), name))
+        if (!judge->has_majority || is_transferred || !str_equals(json_item(json_object_get(volume, "group"), 0), name))
                 return;
-        if (!judge->has_majority)
-                judge_add_note(judge, "The services with %s are silent until there is a majority again.", group);
-        else if (has_state(volume, "held") && !json_flag(volume, "present"))
+        if (has_state(volume, "held") && !json_flag(volume, "present"))
                 judge_add_problem(
                         judge, "recovery", name,
                         str_printf("The recovery of %s is held back: %s.", group, json_text(recovery, "why")),

@@ -140,15 +140,14 @@ def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(bo
     assert own.wait() == book.writer
     book.home.sh(f"""mkfifo /root/request; setsid -f busybox nc {address} 80 <>/root/request >/root/answer 2>&1
         until ss -Htnp state established | grep -q busybox; do sleep 0.1; done""")
-    with hanging(book.others[0], "store"), hanging(book.others[1], "store"):
+    with contextlib.ExitStack() as outage:
         for host in book.others:
-            host.cut()  # their watchdogs start the stores again
+            host.cut()
+            outage.callback(host.heal)
         wait_until("the service is silent", lambda: book.home.run("busybox", "ping", "-c", "1", "-W", "2", address).returncode != 0)
         book.home.sh(r"printf 'GET / HTTP/1.0\r\n\r\n' >/root/request")
         assert "are silent until there is a majority" in " ".join(book.home.run("faering", "status").stdout.split())
         assert not book.home.read("/root/answer")
-    for host in book.others:
-        host.heal()
     wait_until("the same container answers on the same connection", lambda: book.writer in book.home.read("/root/answer"))
 
 

@@ -172,6 +172,8 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
         json_field_string(&json, "machine", api->machine);
         json_field_bool(&json, "current", is_readable && api->registered(api->userdata));
         json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
+        if (picture && picture->with_guards > 0) /* the status cannot list volumes without a majority */
+                json_field_u64(&json, "guarded", picture->with_guards);
         if (is_readable && (!picture || write_machines(&json, api->registry) < 0 ||
                             write_units(&json, api->registry, picture, has_list) < 0)) {
                 fleet_fail(request, 500, "out of memory");
