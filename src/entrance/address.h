@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-#define ADDRESS_UNIT "faering-address.service"
+#define ADDRESS_UNIT "faering-keepalived.service"
 #define ADDRESS_RECORD "addresses"
 
 enum {

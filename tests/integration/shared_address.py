@@ -20,7 +20,7 @@ from typing import NamedTuple
 from hosts import NET, Host, Hosts, run, wait_until
 
 ADDRESS = f"{NET}.50"
-UNIT = "faering-address.service"
+UNIT = "faering-keepalived.service"
 
 
 def add_address(voter: Host, address: str = ADDRESS, *options: str) -> str:  # pylint: disable=keyword-arg-before-vararg

@@ -217,5 +217,5 @@ def test_removal_leaves_nothing(hosts: Hosts) -> None:
     first, _ = settle(hosts)
     first.ok(*COMMAND, "remove", ADDRESS)
     wait_until("it is gone", lambda: not holders(hosts) + holders(hosts, ROUTED) and not any(host.is_active(UNIT) for host in hosts))
-    assert "faering-address" not in first.sh("faering fleet list-unit-files; faering files list")
+    assert "faering-keepalived" not in first.sh("faering fleet list-unit-files; faering files list")
     assert not first.path("/run/faering/entrance/addresses.json").exists() and not first.failed_units()

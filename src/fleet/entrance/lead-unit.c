@@ -32,7 +32,7 @@ static const OwnUnit haproxy_unit = {
 
 /* It waits for a new pulse, so it does not start on a release that would leave its files as they are. */
 static const OwnUnit keepalived_unit = {
-        ADDRESS_UNIT, "faering-address",
+        ADDRESS_UNIT, "faering-keepalived",
         "[Unit]\nDescription=Holds the addresses of the entrance\nAfter=" ENTRANCE_UNIT "\nStartLimitIntervalSec=0\n\n"
         "[Service]\nExecStart=/bin/sh -c \"rm -f " HOLDER_PULSE "; "
         "until [ -e " HOLDER_FILE " -a -e " HOLDER_PULSE " ]; do sleep 0.5; done; "
@@ -129,7 +129,7 @@ static void keep_unit(Entrance *entrance, const OwnUnit *own, bool is_needed) {
         Registry *registry = entrance->config.registry;
         const RegistryUnit *unit = registry_unit(registry, own->name);
         const bool exists = unit && registry_unit_is_complete(unit);
-        char files[sizeof("\nFiles=faering-entrance@")];
+        char files[sizeof("\nFiles=faering-keepalived@")];
         Slice version;
 
         (void)snprintf(files, sizeof(files), "\nFiles=%s@", own->bundle);
