@@ -169,6 +169,13 @@ def test_a_killed_or_stopped_keepalived_leaves_no_address(hosts: Hosts) -> None:
     first.ok("faering", "fleet", "start", UNIT)
 
 
+def test_deleted_files_come_back(hosts: Hosts) -> None:
+    first, _ = settle(hosts)
+    first.sh("mv /run/faering/address /run/deleted; rm -r /run/deleted")
+    settle(hosts)
+    visit(hosts)
+
+
 def test_a_holder_without_a_majority_gives_way_but_the_last_machine_serves(hosts: Hosts) -> None:
     first, others = settle(hosts)
     first.nft(NO_STORE)

@@ -72,25 +72,24 @@ static int keep_file(const char *path, const char *text, Error *error) {
         return r < 0 ? r : 1;
 }
 
-/* 0: the unit does not run, or still waits for its files. */
-static pid_t find_keepalived(const Holder *holder) {
+static bool keepalived_runs(void) {
+        return access(HOLDER_VRRP_PID, F_OK) == 0;
+}
+
+/* False: the unit does not run. */
+static bool signal_unit(const Holder *holder, int signal) {
         SupervisorState unit;
 
-        if (supervisor_state(holder->config->supervisor, ADDRESS_UNIT, &unit) < 0 || access(HOLDER_VRRP_PID, F_OK) < 0)
-                return 0;
-        return unit.main_pid;
+        return supervisor_state(holder->config->supervisor, ADDRESS_UNIT, &unit) >= 0 && unit.main_pid > 0 &&
+               kill(unit.main_pid, signal) == 0;
 }
 
 /* With an empty text keepalived ends, and its unit waits again. */
 static void configure(Holder *holder, const char *text) {
-        const pid_t pid = find_keepalived(holder);
-
         if (*text ? keep_file(CONFIGURATION, text, NULL) > 0 : unlink(CONFIGURATION) == 0)
                 holder->needs_signal = true;
-        if (!holder->needs_signal || pid <= 0)
-                return;
-        holder->needs_signal = false;
-        (void)kill(pid, *text ? SIGHUP : SIGTERM);
+        if (holder->needs_signal && keepalived_runs() && signal_unit(holder, *text ? SIGHUP : SIGTERM))
+                holder->needs_signal = false;
 }
 
 /* A keepalived that was killed leaves its addresses behind. Without a weight, the address is somebody else's. */
@@ -267,10 +266,12 @@ static void tend(Holder *holder, const struct ifaddrs *links, Usec now) {
                         continue;
                 slot->place = holder_locate(links, slot->address.text);
                 competes = compete(slot, &site, now, &file);
-                if (!competes)
+                if (!competes) {
                         withdraw(slot);
-                else if (access(HOLDER_VRRP_PID, F_OK) < 0)
+                } else if (slot->place.is_here && !keepalived_runs()) {
                         take_off_link(slot);
+                        (void)signal_unit(holder, SIGTERM); /* in case somebody has only deleted its files */
+                }
                 observe(slot, competes && slot->place.is_here, was_apart, now);
                 (void)json_object_set_new(json_object_get(report, "addresses"), slot->address.text, describe(slot));
         }
