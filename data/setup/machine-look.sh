@@ -27,7 +27,9 @@ own_addresses() {
         */*) set -- to "$1" ;;
         *) set -- dev "$1" ;;
     esac
-    ip -o address show "$@" scope global 2>/dev/null | awk '!/ temporary / { sub("/.*", "", $4); print $4 }'
+    ip -o address show "$@" scope global 2>/dev/null | awk '!/ temporary / { sub("/.*", "", $4); print $4 }' | while read -r found; do
+        [ -e "/run/faering/address/$found" ] || echo "$found" # an address of the entrance moves between the machines
+    done
 }
 
 probe_system() {
