@@ -58,7 +58,8 @@ static Pause *pause_new(const PauseSpec *spec) {
         if (!pause->machine || !pause->note || string_list_add_all(&pause->volumes, spec->volumes) < 0 ||
             string_list_add_all(&pause->paths, spec->paths) < 0 || string_list_add_all(&pause->units, spec->units) < 0)
                 return NULL;
-        pause->spec = (PauseSpec){&pause->volumes, &pause->paths, &pause->units, pause->machine, NULL, spec->bound};
+        pause->spec =
+                (PauseSpec){&pause->volumes, &pause->paths, &pause->units, pause->machine, NULL, spec->bound, NULL};
         return take_ptr(pause);
 }
 
@@ -109,6 +110,8 @@ int pause_begin(const PauseSpec *spec, Pause **ret, Error *error) {
         r = pause_find_containers(&pause->spec, clock_monotonic() + FIND_TIME, &pause->set, error);
         if (r < 0)
                 return r == -ETIMEDOUT ? -EIO : r; /* a longer bound would not help */
+        if (spec->announce)
+                spec->announce();
         pause->begin = clock_monotonic();
         if (pause->set.length > 0) {
                 pause->lock = pause_set_write(&pause->set, pause->note, error);

@@ -16,6 +16,7 @@ typedef struct PauseSpec {
         const char *machine;       /* ID; the embedded supervisor's control group is faering-ID */
         const char *notes;         /* a directory below /run that exists */
         Usec bound;
+        void (*announce)(void); /* is called when the writers are found, just before they are frozen; may be NULL */
 } PauseSpec;
 
 typedef struct Pause Pause;

@@ -245,6 +245,11 @@ static int add_texts(json_t *array, StringList *list) {
         return 0;
 }
 
+/* fleet counts the time from here against the budget of retries. A wait for a silent engine pauses nobody. */
+static void announce_pause(void) {
+        job_tell(json_pack("{sb}", "paused", true));
+}
+
 static int begin_pause(const Sender *sender, Usec bound, Pause **ret, Error *error) {
         _cleanup_string_list_ StringList names = {0}, paths = {0}, units = {0};
         const json_t *job = sender->job->json;
@@ -257,7 +262,7 @@ static int begin_pause(const Sender *sender, Usec bound, Pause **ret, Error *err
                 return job_out_of_memory(error);
         return file_make_folder(json_text(job, "pauses"), 0700, error)
                        ?: pause_begin(&(PauseSpec){&names, &paths, &units, json_text(job, "machine"),
-                                                   json_text(job, "pauses"), bound},
+                                                   json_text(job, "pauses"), bound, announce_pause},
                                       ret, error);
 }
 
@@ -273,7 +278,6 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
         int ended, r;
 
         tell_doing(sender, "pauses the units, and sends the rest", 0);
-        job_tell(json_pack("{sb}", "paused", true));
         r = begin_pause(sender, bound, &pause, error);
         if (r < 0)
                 return error_prefix(error, r == -ETIMEDOUT ? r : JOB_TEMPORARY, "cannot pause the units");

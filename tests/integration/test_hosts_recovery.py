@@ -133,6 +133,15 @@ def test_a_stopped_engine_and_a_restart_of_fleet_silence_nothing(book: Book) -> 
 
 
 @pytest.mark.variant
+def test_a_hanging_engine_does_not_use_up_the_pauses_of_later_copies(book: Book) -> None:
+    book.await_copy()  # so the engine does not hang in the middle of a pause
+    with hanging(book.home, "containers"):
+        wait_until("a copy fails", lambda: "does not answer" in book.volume()["copyProblem"])
+        keys = book.home.sh("faering store --endpoints unix:///run/faering/store/client.sock ls --recursive /_coreos.com/fleet/machines")
+        assert "/jobs/schedule:" in keys and "/jobs/pauses" not in keys
+
+
+@pytest.mark.variant
 def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(book: Book) -> None:
     """The connection is opened before the outage, and sends its request during it."""
     address, own = book.writer.split()[0], Visitor(book.hosts, NAME, book.home.address)
@@ -203,8 +212,8 @@ def test_a_unit_recovers_and_the_engine_refuses_what_its_file_hides(book: Book) 
     def start(name: str, options: str) -> None:
         book.home.write(f"/root/{name}.service", f"""[Service]
             EnvironmentFile=-/root/options
-            ExecStartPre=-/usr/bin/docker rm -f {name}
-            ExecStart=/usr/bin/docker run --rm --init --name {name} --network cluster:%n -v {name}:/data {options} bb sh -c 'echo ran >>/data/log; sleep 1d'
+            ExecStartPre=-docker rm -f {name}
+            ExecStart=docker run --rm --init --name {name} --network cluster:%n -v {name}:/data {options} bb sh -c 'echo ran >>/data/log; sleep 1d'
             [X-Fleet]
             Volume={name}
             Network=notes {name}
