@@ -33,6 +33,19 @@ def test_the_promises_hold_with_two_faults_at_once(kind, seed):
     passes("run", kind, "--seed", str(seed), "--minutes", "4")
 
 
+@needs_hosts
+def test_the_promises_hold_while_data_recovers_by_itself():
+    passes("run", "hosts", "--guarded", "--machines", "3", "--minutes", "5")
+
+
+def test_a_confirmation_by_an_earlier_container_is_found_and_a_slow_answer_is_not():
+    records = Records()
+    records.receipts = {1: Receipt(2, "old", 1), 2: Receipt(9, "old", 3), 3: Receipt(6, "new", 5), 4: Receipt(8, "new", 7)}
+    assert not records.overtaken()
+    records.receipts[5] = Receipt(8, "old", 7)
+    assert records.overtaken() == [5]
+
+
 @pytest.mark.parametrize("kind", BOTH_KINDS)
 def test_a_pulled_plug_loses_what_was_not_synced_and_a_shutdown_does_not(kind, tmp_path):
     """The kernel writes a file out by itself only after half a minute."""

@@ -87,10 +87,11 @@ class Clients:
 
     def append(self) -> None:
         """Records also go to machines with a fault, because a second writer would be there."""
-        number = next(self.numbers)
-        words = self.visit("book", f"/cgi-bin/append?{number}", random.choice(self.cluster.names))
+        number, sent = next(self.numbers), time.time()
+        machine = "shared" if self.cluster.is_guarded and number % 2 else random.choice(self.cluster.names)
+        words = self.visit("book", f"/cgi-bin/append?{number}", machine)
         if len(words) == 3:
-            self.records.receipts[number] = Receipt(time.time(), words[2])
+            self.records.receipts[number] = Receipt(time.time(), words[2], sent)
             self.journal.count("records", "acknowledged")
 
     def trespass(self) -> None:

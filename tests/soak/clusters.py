@@ -89,6 +89,7 @@ class Cluster(abc.ABC):
         self.machines, self.disks, self.switch, self.logs = machines, disks, switch, logs
         self.names: list[str] = machines.names
         self.addresses = {name: machines.address(name) for name in self.names}
+        self.is_guarded = False  # `book` recovers by itself, and the entrance has the address "shared"
         self.off: set[str] = set()
         self.boots: Counter[str] = Counter()
         self.power = {name: threading.RLock() for name in self.names}  # held while a machine or its disk comes or goes

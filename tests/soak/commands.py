@@ -74,6 +74,8 @@ class Commands:
     def deploy(self, app: str = "web", via: str = "m1") -> None:
         version = f"v{next(self.labels)}"
         options = f"--scale main={self.web_instances}" if app == "web" else ""
+        if app == "book" and self.cluster.is_guarded:
+            options = "--recover-after 20s"
         if self.change(app, via, deploy_script(app, compose_file(app, version), options), version):
             self.unfinished.discard(app)
             if app in self.removed:

@@ -46,8 +46,17 @@ class Soak:
         load_image(self.cluster)
         with ThreadPoolExecutor() as threads:
             list(threads.map(self.commands.deploy, sorted(self.commands.unfinished)))
-        with self.clients.running({self.writers.look: 0.5}):
+        if self.cluster.is_guarded:
+            self.add_address()
+        # A fenced machine may write what it likes. The check judges who has confirmed.
+        with self.clients.running({} if self.cluster.is_guarded else {self.writers.look: 0.5}):
             yield
+
+    def add_address(self) -> None:
+        first = self.cluster.names[0]
+        address = self.cluster.addresses["shared"] = f"{self.cluster.addresses[first].rpartition('.')[0]}.50"
+        wait_until("the entrance runs", lambda: "serving" in self.cluster.run(first, "faering entrance show", 60).text)
+        self.cluster.ask(first, f"faering entrance address add {address}")
 
     def act(self, action: Action, places: dict[str, str]) -> None:
         options = dict(action.options)

@@ -11,6 +11,7 @@ from pathlib import Path
 class Promise(Enum):
     RECORDS = "no acknowledged record is lost, except as announced"
     ONE_WRITER = "a volume has one writer"
+    ONE_CONFIRMS = "no two machines confirm at once"
     APART = "applications are apart"
     ROLLED_BACK = "a broken version is rolled back"
     CONVERGES = "the cluster converges"

@@ -10,6 +10,7 @@ from clusters import Cluster, NotYet
 from commands import Commands
 from journal import Journal, Promise, clock
 from projects import APPLICATIONS, JOB_SECONDS, VOLUME, instances
+from records import Announcement
 from watchers import Daemons, Writers
 
 # These limits only end a wait that would never end. They are far above what a busy machine needs.
@@ -35,6 +36,7 @@ class Promises:
         self.writers, self.daemons = writers, daemons
         self.first = cluster.names[0]
         self.compared = 0  # so many verdicts have been held against the visits
+        self.recoveries: set[str] = set()  # those by themselves whose losses have been judged
         self.patience = 1.0  # scales the limits, for tests in which a promise is to fail
 
     def holds(self, promise: Promise, seconds: float, look: Callable[[], object]) -> bool:
@@ -136,7 +138,22 @@ class Promises:
         for promise, text in dict(reversed(found)).items():
             self.journal.violate(promise, text)
 
+    def look_at_recoveries(self) -> None:
+        """Each announces its loss. The address must lead to `book` again."""
+        records = self.clients.records
+        get(self.cluster, "shared", "book")
+        for volume in json.loads(self.cluster.ask(self.first, "faering volume list -o json 2>/dev/null")):
+            for told in volume["recovered"]:
+                if told["id"] not in self.recoveries:
+                    self.recoveries.add(told["id"])
+                    self.journal.count("recoveries", "by themselves")
+                    records.announcements.append(Announcement(told["lostFromMsec"] / 1000, told["lostUntilMsec"] / 1000))
+        if late := records.overtaken():
+            self.journal.violate(Promise.ONE_CONFIRMS, f"an earlier container has confirmed record {late[0]} at {clock(records.receipts[late[0]].time)}")
+
     def look_at_records(self) -> None:
+        if self.cluster.is_guarded:
+            self.look_at_recoveries()
         receipts = dict(self.clients.records.receipts)
         file = get(self.cluster, self.first, "book", "/cgi-bin/records")
         if not receipts or not file.endswith("end\n"):

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 class Receipt:
     time: float  # when the answer came, which is after the record was synced
     writer: str  # the word of the container's start
+    sent: float = 0
 
 
 @dataclass(frozen=True)
@@ -27,6 +28,15 @@ class Records:
         self.receipts: dict[int, Receipt] = {}
         self.announcements: list[Announcement] = []
         self.missing: set[int] = set()  # those that an earlier look has judged
+
+    def overtaken(self) -> list[int]:
+        """The records that a container has confirmed although they were sent after a later one's first confirmation."""
+        receipts = dict(self.receipts)
+        first: dict[str, Receipt] = {}
+        for receipt in sorted(receipts.values(), key=lambda one: one.time):
+            first.setdefault(receipt.writer, receipt)
+        return [number for number, receipt in receipts.items()
+                if any(first[receipt.writer].time < other.sent and other.time < receipt.sent for other in first.values())]
 
     def judge(self, receipts: dict[int, Receipt], file: str) -> tuple[list[int], list[int]]:
         """The records that are newly lost as announced, and those that are lost otherwise. `receipts` are from before the file was read."""

@@ -14,6 +14,8 @@ LIKELY = {"deploy": 3, "move": 2, "plug": 3, "kill": 3, "stop": 2, "stall": 2}
 DAEMONS = ("containers", "containers", "fleet", "store")
 MEDDLINGS = ("tunnel", "routes", "links", "forwarding", "rules")
 HELPERS = ("faering-shim", "haproxy", "wireguard-go", "faering-copy")
+LOSSES = ("plug", "plug", "cut", "deaf", "mute", "pause", "stall:what=fleet", "stall:what=containers", "stop:what=fleet+stop:what=containers",
+          "stall:what=fleet+stall:what=containers+meddle:what=rules,after=1", "cut+stall:what=containers+meddle:what=rules,after=1")
 
 
 @dataclass(frozen=True)
@@ -102,6 +104,22 @@ class Dice:
         groups = self.random.choice([[CHANGES], [CHANGES], [TRANSFERS], [TRANSFERS], [CHANGES, TRANSFERS], []])
         count = self.random.choice([faults, faults, self.random.randrange(max(faults, 1))]) if groups else faults
         return (*(self.command(kinds) for kinds in groups), *(self.fault() for _ in range(count)))
+
+    def loss_of_home(self, faults: int) -> Step:
+        """Lasts for about as long as a recovery takes. The further faults come before it has healed."""
+        hold = self.random.choice(["19", "22", "35", "35", "50"])
+        loss = parse_script(self.random.choice(LOSSES))[0]
+        further = [self.fault() for _ in range(faults - 1) if self.random.randrange(3) > 0]
+        return (*(Action(one.kind, {**one.options, "on": "home", "hold": hold}) for one in loss),
+                *(Action(one.kind, {**one.options, "after": self.seconds(0, float(hold))}) for one in further))
+
+    def guarded_steps(self, faults: int) -> Iterator[Step]:
+        """Only a cluster that is well recovers, so a check comes before each loss. Every third is followed by an ordinary step."""
+        while True:
+            yield self.loss_of_home(faults)
+            if self.random.randrange(3) == 0:
+                yield from filter(None, [self.step(faults)])
+            yield CHECK
 
     def steps(self, faults: int) -> Iterator[Step]:
         """Endless rounds of up to three steps and a check. So a step may also meet a cluster that has not recovered yet."""
