@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
+#include "base/guarded.h"
 #include "base/json.h"
 #include "fleet/unit/run-mounts.h"
 
@@ -13,6 +13,7 @@ typedef struct Guarded {
         const GuardCheck *check;
         const Service *service;
         const json_t *container, *host;
+        bool is_drill;
         Error *error;
 } Guarded;
 
@@ -26,6 +27,9 @@ _printf_(3, 4) static int refuse(const Guarded *guarded, const char *key, const 
         va_start(arguments, format);
         (void)vsnprintf(why.text, sizeof(why.text), format, arguments);
         va_end(arguments);
+        if (guarded->is_drill)
+                return error_set(guarded->error, -EINVAL, "%s cannot be drilled, because no fence would cut it off: %s",
+                                 name, why.text);
         (void)error_set(&whole, 0, "%s cannot recover by itself: %s, or deploy with \"--recover-after never\"", name,
                         why.text);
         if (!project)
@@ -35,7 +39,6 @@ _printf_(3, 4) static int refuse(const Guarded *guarded, const char *key, const 
 }
 
 static int check_rights(const Guarded *guarded) {
-        static const char *const mighty[] = {"ALL", "BPF", "NET_ADMIN", "SYS_ADMIN", "SYS_MODULE"};
         const json_t *value;
         size_t i;
 
@@ -44,9 +47,8 @@ static int check_rights(const Guarded *guarded) {
         json_array_foreach (json_object_get(guarded->host, "CapAdd"), i, value) {
                 const char *name = json_as_text(value);
 
-                for (size_t k = 0; k < ARRAY_SIZE(mighty); k++)
-                        if (strcasecmp(strncasecmp(name, "CAP_", 4) == 0 ? name + 4 : name, mighty[k]) == 0)
-                                return refuse(guarded, "cap_add", "with %s it could lift the fence. Remove that", name);
+                if (capability_evades_fence(name))
+                        return refuse(guarded, "cap_add", "with %s it could lift the fence. Remove that", name);
         }
         json_array_foreach (json_object_get(guarded->host, "Devices"), i, value)
                 if (!volume_contains("/dev/dri", json_text(value, "PathOnHost")))
@@ -117,7 +119,7 @@ static int check_source(const Guarded *guarded, Slice written, bool is_read_only
         for (size_t i = 0; i < guarded->service->volumes.length; i++)
                 if (volume_contains(guarded->service->volumes.items[i], source))
                         return 0;
-        if (!volume_is_system_path(source))
+        if (!volume_is_system_path(source) && !(guarded->is_drill && volume_is_path(source)))
                 return refuse(guarded, "volumes",
                               "%s is shared or belongs to the machine, so it is not copied. Use a volume", source);
         return is_read_only
@@ -172,24 +174,35 @@ static int check_copied(const Guarded *guarded) {
         return refuse(guarded, "x-faering", "its data has no copies to recover from. Add \"--copy-every 1min\"");
 }
 
-int app_check_guarded(const GuardCheck *check, Error *error) {
-        /* One service can put all on bridges. Networks come last, so that the refusal names that one. */
-        static int (*const rules[])(const Guarded *) = {check_copied, check_rights, check_namespaces, check_mounts,
-                                                        check_networks};
+typedef int Rule(const Guarded *guarded);
 
-        for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
+static int apply_rules(const GuardCheck *check, Rule *const *rules, bool is_drill, Error *error) {
+        for (; *rules; rules++)
                 version_foreach (check->version, service) {
                         const json_t *container =
                                 json_object_get(json_object_get(check->work, service->name), "container");
-                        const Guarded guarded = {check, service, container,
-                                                 json_object_get(json_object_get(container, "create"), "HostConfig"),
-                                                 error};
-                        const bool counts =
-                                container && *copies_value(check->options, check->version, service, COPY_KEY_RECOVER);
-                        const int r = counts ? rules[i](&guarded) : 0;
+                        const json_t *host = json_object_get(json_object_get(container, "create"), "HostConfig");
+                        int r;
 
+                        if (!container ||
+                            (!is_drill && !*copies_value(check->options, check->version, service, COPY_KEY_RECOVER)))
+                                continue;
+                        r = (*rules)(&(Guarded){check, service, container, host, is_drill, error});
                         if (r < 0)
                                 return r;
                 }
         return 0;
+}
+
+/* One service can put all on bridges. Networks come last, so that the refusal names that one. */
+int app_check_guarded(const GuardCheck *check, Error *error) {
+        static Rule *const rules[] = {check_copied, check_rights, check_namespaces, check_mounts, check_networks, NULL};
+
+        return apply_rules(check, rules, false, error);
+}
+
+int app_check_drilled(const Version *version, const json_t *work, Error *error) {
+        static Rule *const rules[] = {check_rights, check_namespaces, check_mounts, NULL};
+
+        return apply_rules(&(GuardCheck){.version = version, .work = work}, rules, true, error);
 }

@@ -15,3 +15,6 @@ typedef struct GuardCheck {
 
 /* -EINVAL with `error`, which names the service and the reason. -ENOMEM. */
 int app_check_guarded(const GuardCheck *check, Error *error);
+
+/* The same for all services in `work`, which a drill is to cut off. It gives them another network, and lets them read paths. */
+int app_check_drilled(const Version *version, const json_t *work, Error *error);

@@ -37,25 +37,25 @@ static int out_of_memory(const Making *making) {
 }
 
 /* The tag keeps the image from being pruned, and lets a later deploy collect it. */
-static int provide_image(Making *making) {
-        const json_t *image = json_object_get(making->plan, "image");
-        const char *use = json_text(making->body, "Image"), *tag = json_text(image, "tag");
+int runner_provide_image(DockerClient *engine, const json_t *plan) {
+        const json_t *image = json_object_get(plan, "image");
+        const char *use = json_text(json_object_get(plan, "create"), "Image"), *tag = json_text(image, "tag");
         const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = action ? docker_ask_about(making->engine, "GET", "images", use, "/json", NULL, &answer)
-                          : out_of_memory(making);
+        int code = action ? docker_ask_about(engine, "GET", "images", use, "/json", NULL, &answer)
+                          : ui_fail(engine->ui, "out of memory");
 
         if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
                 return code;
         if (answer.status == 404) {
-                ui_remark(making->engine->ui, "Unable to find image '%s' locally\n", use);
-                making->engine->lends = true;
-                code = docker_pull(making->engine, use, platform, false, false, stderr);
+                ui_remark(engine->ui, "Unable to find image '%s' locally\n", use);
+                engine->lends = true;
+                code = docker_pull(engine, use, platform, false, false, stderr);
         }
         return code != 0 || str_equals(use, tag)
                        ? code
-                       : docker_ask_about(making->engine, "POST", "images", use, action, NULL, &answer);
+                       : docker_ask_about(engine, "POST", "images", use, action, NULL, &answer);
 }
 
 /* ---- volumes and files ---- */
@@ -419,7 +419,7 @@ static int read_plan(Making *making, const char *path) {
 
 int runner_prepare_container(DockerClient *engine, const char *name, const char *path, char **ret_id) {
         _cleanup_(making_deinit) Making making = {.engine = engine, .name = name, .networks = json_array()};
-        int code = read_plan(&making, path) ?: provide_image(&making) ?: provide_volumes(&making) ?: provide_files(&making);
+        int code = read_plan(&making, path) ?: runner_provide_image(engine, making.plan) ?: provide_volumes(&making) ?: provide_files(&making);
         const json_t *networks = json_object_get(making.plan, "networks");
 
         for (size_t i = 0; code == 0 && i < json_array_size(networks); i++)
