@@ -126,6 +126,10 @@ void fleet_deploy_keys_handle(FleetApi *api, HttpRequest *request, const char *n
         pass_on(api, request, DEPLOY_KEY_RECORDS, name, false);
 }
 
+void fleet_drills_handle(FleetApi *api, HttpRequest *request, const char *name) {
+        pass_on(api, request, "/_faering/drills", name, false);
+}
+
 void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char *name) {
         if (*name || http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");

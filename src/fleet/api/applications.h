@@ -15,3 +15,6 @@ void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char 
 
 /* Lists what those engines say about the images that no registry has. */
 void fleet_image_holders_handle(FleetApi *api, HttpRequest *request, const char *name);
+
+/* The records of docs/formats/drills.md. */
+void fleet_drills_handle(FleetApi *api, HttpRequest *request, const char *name);

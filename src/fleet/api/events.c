@@ -5,7 +5,8 @@
 #include "fleet/registry/volumes.h"
 #include "net/url.h"
 
-#define APPLICATION_ACTIONS "started updated rolled-back scaled restarted stopped removed failed allowed disallowed"
+#define APPLICATION_ACTIONS                                                                                            \
+        "started updated rolled-back scaled restarted stopped removed failed allowed disallowed drilled drill-failed"
 #define APPLICATION_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_-"
 
 /* ---- GET ---- */

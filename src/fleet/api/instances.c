@@ -4,6 +4,7 @@
 
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/cluster.h"
+#include "fleet/registry/host-names.h"
 #include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "fleet/schedule/global.h"
@@ -64,6 +65,7 @@ static void write_on_machine(JsonWriter *json, const Registry *registry, const R
         json_field_string(json, "desired", unit_state_to_string(unit->desired));
         json_field_string(json, "machine", id ?: "");
         json_field_string(json, "hostname", machine ? registry_hostname(registry, machine) : "");
+        json_field_string(json, "containerHost", registry_host_name(registry, unit->name).text);
         json_field_string(json, "address", machine ? machine->record.address ?: "" : "");
         json_field_bool(json, "present", machine && machine->present);
         write_state(json, state);
