@@ -1,0 +1,11 @@
+drill_sources = files(
+  'body.c',
+  'record.c',
+  'steps.c',
+)
+drill_dependencies = [app_deploy_dep, app_runner_dep, copier_dep]
+libdrill = static_library('drill', drill_sources, include_directories: source_root, dependencies: drill_dependencies)
+drill_dep = declare_dependency(link_with: libdrill, dependencies: drill_dependencies)
+
+unit_tests += [{'folder': 'drill', 'dependencies': [drill_dep], 'names': ['drill']}]
+fuzzers += [{'name': 'drill', 'dependencies': [drill_dep]}]
