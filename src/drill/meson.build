@@ -1,6 +1,10 @@
 drill_sources = files(
   'body.c',
+  'group.c',
   'record.c',
+  'run.c',
+  'serve.c',
+  'site.c',
   'steps.c',
 )
 drill_dependencies = [app_deploy_dep, app_runner_dep, copier_dep]
