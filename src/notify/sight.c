@@ -19,6 +19,7 @@ const NotifyTopic notify_topics[] = {
         {"certificate", "certificate", "The certificate of ", " needs attention", " needed attention"},
         {"recovery", "recovery", "The recovery of ", " needs attention", " needed attention"},
         {"copy", "copy", "The copy of ", " needs attention", " needed attention"},
+        {"drill", "drill", "The drill of ", " needs attention", " needed attention"},
         {"image", "image", "An image of ", " needs attention", " needed attention"},
         {"unit", "failed ended unhealthy paused unplaced waiting", "", " does not work", " did not work"},
         {0},
@@ -144,6 +145,8 @@ static void find_unknown(Looking *looking) {
                 add_unknown(looking, "entrance", NULL);
         if (json_flag(looking->facts, "applicationsUnknown"))
                 add_unknown(looking, "image", NULL);
+        if (json_flag(looking->facts, "drillsUnknown") || !fact(looking, "volumes", "volumes"))
+                add_unknown(looking, "drill", NULL);
         if (json_object_get(looking->facts, "backupTrouble"))
                 add_unknown(looking, "backup", NULL);
         if (fact(looking, "offsite", "unread"))

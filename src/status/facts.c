@@ -9,6 +9,7 @@
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
 #include "context/context.h"
+#include "drill/record.h"
 #include "fleetclient/entrance.h"
 #include "fleetclient/machines.h"
 #include "notify/records.h"
@@ -265,6 +266,15 @@ static void add_losses(FleetClient *fleet, json_t *facts) {
                 (void)json_object_set(facts, "losses", answer.json);
 }
 
+static void add_drills(FleetClient *fleet, json_t *facts) {
+        json_auto_t *rows = NULL;
+        Error error = ERROR_NONE;
+        const int r = drill_records_load(fleet, &rows, &error);
+
+        if (r != -ENOTSUP && json_object_set(facts, "drills", rows) < 0)
+                (void)json_object_set(facts, "drillsUnknown", json_true());
+}
+
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -297,6 +307,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (report_has_majority(facts) && json_flag(answer.json, "current")) {
                 add_entrance(&fleet, facts);
                 add_applications(&fleet, facts);
+                add_drills(&fleet, facts);
                 if (probes & FACTS_LOSSES)
                         add_losses(&fleet, facts);
         }

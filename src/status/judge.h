@@ -35,6 +35,9 @@ json_t *judge_list_costs(const Judge *judge);
 void judge_next_copy(Judge *judge, const json_t *volume, const char *group);
 void judge_next_backup(Judge *judge);
 
+/* Adds those about drills. */
+void judge_drills(Judge *judge);
+
 /* Adds those about other containers that write to volumes of applications. */
 void judge_writers(Judge *judge);
 

@@ -3,6 +3,7 @@ status_sources = files(
   'costs.c',
   'daemons.c',
   'data.c',
+  'drills.c',
   'entrance-addresses.c',
   'entrance-errors.c',
   'entrance.c',
@@ -17,7 +18,7 @@ status_sources = files(
   'units.c',
   'writers.c',
 )
-status_dependencies = [offsite_dep, notify_dep, entrance_dep]
+status_dependencies = [drill_dep, offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 

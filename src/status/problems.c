@@ -305,6 +305,7 @@ static void judge_all(Judge *judge) {
         judge_network(judge);
         judge_data(judge);
         judge_writers(judge);
+        judge_drills(judge);
         judge->images = judge_images(judge);
         judge_units(judge);
         judge_entrance(judge);

@@ -3,6 +3,7 @@ cli_sources += files(
   'archive.c',
   'command.c',
   'copies.c',
+  'drill.c',
   'list.c',
   'move.c',
   'orders.c',

@@ -9,6 +9,8 @@ const Verb volume_verbs[] = {
          "move records m2", 0},
         {"recover", "VOLUME", "start from the copy when a volume's machine is lost", volume_verb_recover,
          "recover records", 0},
+        {"drill", "NAME", "show that the copy of a volume or an application starts", volume_verb_drill,
+         "drill shop --every 1d", 0},
         {"rewind", "VOLUME --to TIME", "go back to an earlier copy", volume_verb_rewind, "rewind records --to 14:00",
          0},
         {"export", "VOLUME", "write a volume's files as a tar archive", volume_verb_export,

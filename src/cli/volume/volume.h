@@ -17,6 +17,7 @@ VerbRun volume_verb_confirm;
 VerbRun volume_verb_copies;
 VerbRun volume_verb_copy;
 VerbRun volume_verb_discard;
+VerbRun volume_verb_drill;
 VerbRun volume_verb_export;
 VerbRun volume_verb_forget;
 VerbRun volume_verb_import;
