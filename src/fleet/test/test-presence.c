@@ -63,7 +63,10 @@ static void test_partition_is_over_when_the_mirror_has_caught_up(void **state) {
         assert_true(presence_is_partitioned(presence, 171 * USEC_PER_SEC)); /* what it knows may be old */
         bench_fire_timer(&bench);
         assert_false(presence_is_partitioned(presence, 171 * USEC_PER_SEC));
-        assert_int_equal(wakes, 2); /* at its arrival, and now */
+        assert_int_equal(wakes, 4); /* for each registration, and when the mirror has reached it */
+        assert_int_equal(presence_registration(presence)->created, registry_machine(bench.registry, id)->registered);
+        assert_int_equal(presence_registration(presence)->lasts, 29700 * USEC_PER_MSEC);
+        assert_int_equal(presence_regained(presence, 172 * USEC_PER_SEC), presence_registration(presence)->sent);
         bench_deinit(&bench);
         presence_free(presence);
 }
