@@ -43,8 +43,8 @@ static int judge_group(const Engine *engine, const Picture *picture, const CopyG
         static const char *const reasons[] = {
                 [PATIENCE_NONE] = "",
                 [PATIENCE_SHUTDOWN] = "it was shut down, so it has 15 minutes to come back",
-                [PATIENCE_OUTAGE] = "the cluster was without a majority, or its leader has restarted, so the machine "
-                                    "has 15 minutes to come back",
+                [PATIENCE_OUTAGE] = ("the cluster was without a majority, or its leader has restarted, so the machine "
+                                     "has 15 minutes to come back"),
         };
         const Registry *registry = engine->registry;
         RecoveryTerms terms = {
