@@ -78,6 +78,7 @@ int tenure_weight(const Tenure *tenure, bool entrance_answers, bool has_majority
 /* All is borrowed. */
 typedef struct KeepalivedSite {
         const char *folder;
+        const char *shell;      /* a path without links, since keepalived 2.3.3 disables a script that has one */
         const char *own, *link; /* this machine's address, and the link that has it */
         const json_t *peers;    /* the other machines' addresses, by their IDs */
 } KeepalivedSite;

@@ -31,12 +31,12 @@ static void write_common(const KeepalivedSite *site, Buffer *to) {
                             "  enable_script_security\n"
                             "}\n"
                             "vrrp_script fleet {\n"
-                            "  script \"/bin/sh -c 'exec rm %s/" KEEPALIVED_PULSE " 2>/dev/null'\"\n"
+                            "  script \"%s -c 'exec rm %s/" KEEPALIVED_PULSE " 2>/dev/null'\"\n"
                             "  interval 2\n"
                             "  fall 3\n"
                             "  weight 120\n"
                             "}\n",
-                            site->folder);
+                            site->shell, site->folder);
 }
 
 static void write_peers(const KeepalivedSite *site, Buffer *to) {
@@ -88,8 +88,8 @@ int keepalived_add(const KeepalivedSite *site, const EntranceAddress *address, c
                             "  priority 10\n"
                             "  track_script {\n    fleet\n  }\n"
                             "  track_file {\n    %s\n  }\n"
-                            "  notify_master_rx_lower_pri \"/bin/sh -c ': >%s/%s" KEEPALIVED_RIVAL "'\"\n",
-                            name, site->link, address->router, name, site->folder, name);
+                            "  notify_master_rx_lower_pri \"%s -c ': >%s/%s" KEEPALIVED_RIVAL "'\"\n",
+                            name, site->link, address->router, name, site->shell, site->folder, name);
         write_peers(site, to);
         write_address(site, address, link, to);
         return buffer_append_string(to, "}\n");

@@ -96,7 +96,7 @@ static void test_only_a_machine_that_has_never_claimed_yields(void **state) {
 
 static void test_foreign_text_stays_out_of_the_file(void **state) {
         json_auto_t *peers = json_pack("{ss,ss,ss}", "a", "10.0.0.2", "b", "}\nnotify x", "c", "fd00::2");
-        const KeepalivedSite site = {"/run/x", "10.0.0.1", "eth0", peers};
+        const KeepalivedSite site = {"/run/x", "/bin/sh", "10.0.0.1", "eth0", peers};
         const EntranceAddress address = {.text = "10.0.0.5", .router = 201};
         _cleanup_buffer_ Buffer file = BUFFER_INIT;
 

@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         json_auto_t *all = json_loadb((const char *)bytes, length, 0, NULL);
-        const KeepalivedSite site = {"/run/x", json_text(all, "own"), json_text(all, "link"),
+        const KeepalivedSite site = {"/run/x", "/bin/sh", json_text(all, "own"), json_text(all, "link"),
                                      json_object_get(all, "peers")};
         _cleanup_buffer_ Buffer file = BUFFER_INIT;
         EntranceAddress address;

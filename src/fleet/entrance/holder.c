@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
+#include <limits.h>
 #include <signal.h>
 
 #include "base/files-paths.h"
@@ -250,7 +251,9 @@ static bool survey(Holder *holder) {
 static void tend(Holder *holder, const struct ifaddrs *links, Usec now) {
         const bool was_apart = survey(holder);
         const AddressPlace own = holder_locate(links, json_text(holder->plan, "own"));
+        char shell[PATH_MAX];
         const KeepalivedSite site = {.folder = HOLDER_HOME,
+                                     .shell = realpath("/bin/sh", shell) ?: "/bin/sh",
                                      .own = json_text(holder->plan, "own"),
                                      .link = own.is_here ? own.link : "",
                                      .peers = json_object_get(holder->plan, "peers")};
