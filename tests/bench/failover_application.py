@@ -10,7 +10,6 @@ from shared_address import UNIT, Answer, Visitor, add_address, cut_power, holder
 LIMIT_SECONDS = 900
 REST_SECONDS = 5  # and a random time of up to as much again, so that cuts fall anywhere between two heartbeats
 STEADY_ANSWERS = 50  # in a row end a run
-FILE_MEGABYTES = 10
 
 
 def deploy(voter: Host, case: str, *options: str) -> None:
@@ -41,7 +40,7 @@ def fill_volume(home: Host, megabytes: int) -> None:
         return recovery["state"] == "ready" and not recovery.get("slow")
 
     run_long(home, "faering", "app", "exec", "shop", "web", "--", "sh", "-ec",
-             f"cd /data; busybox head -c {megabytes}000000 /dev/urandom | busybox split -a 4 -b {FILE_MEGABYTES}000000; echo well >index.html")
+             f"cd /data; for n in $(busybox seq {megabytes}); do busybox dd if=/dev/urandom of=$n bs=1000000 count=1; done; echo well >index.html")
     # Of the copies that appear from now on, the first may have begun too early. The holder prepares the second meanwhile.
     for _ in range(3):
         known = {copy["id"] for copy in volume()["copies"]}
