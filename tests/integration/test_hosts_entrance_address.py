@@ -17,7 +17,7 @@ pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 ROUTED = "203.0.113.7"
 COMMAND = ("faering", "entrance", "address")
 NO_VRRP = "table inet faering-test {\nchain arriving {\ntype filter hook input priority -200;\nmeta l4proto 112 drop\n}\n}\n"
-NO_STORE = "table inet faering-test {\nchain arriving {\ntype filter hook input priority -200;\nmeta l4proto tcp iif host0 tcp dport != { 443, 8000 } drop\n}\n}\n"
+NO_STORE = NO_VRRP.replace("112", "tcp iif host0 tcp dport != { 443, 8000 }")
 QUIET_SECONDS = 6  # more than keepalived takes to preempt, or fleet to claim
 
 

@@ -6,7 +6,7 @@ from failovers import join
 from host_machines import form_cluster
 from hosts import NET, NET6, Hosts, needs_hosts, run, wait_until
 from released_build import build_release
-from shared_address import ADDRESS, UNIT, add_address, cut_power, holder, holders
+from shared_address import ADDRESS, add_address, cut_power, holder, holders
 from stores import BUILD
 from test_hosts_entrance_address import COMMAND, ROUTED, await_status, cloud, hanging, publish, refusal, settle, visit
 from test_hosts_fall_back import boot
@@ -45,12 +45,14 @@ def test_both_families_outlive_the_only_voter(tmp_path: Path, ipv6: bool) -> Non
             add_address(voter, address.upper())
         assert "another device answers" in refusal(voter, "add", f"{NET6}:1")
         join(other, voter)
+        settle(hosts)
+        with hanging(other, "faering-entrance"):
+            wait_until("the voter has both", lambda: holders(hosts) == holders(hosts, SIX) == [voter])
         for address in (ADDRESS, SIX):
             assert settle(hosts, address)[0] is voter
             visit(hosts, address)
         other.ok("keepalived", "--config-test", "-f", "/run/faering/address/keepalived.conf")
         assert f"src {NET6}:11 " in voter.ok("ip", "route", "get", f"{NET6}:51")
-        assert "MASTER" not in other.journal(UNIT)
         cut_power(voter)
         for address in (ADDRESS, SIX):
             wait_until("the visitor is told unasked", lambda address=address: ":00:02 " in run(*hosts.inside("ip", "neighbor", "show", address)).stdout)
