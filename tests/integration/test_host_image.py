@@ -75,7 +75,7 @@ def test_usr_is_small_read_only_and_without_a_package_manager(host, out):
     assert "Read-only" in host.ssh("sudo touch /usr/x").stderr
     assert host.ssh("command -v apt-get dpkg perl").stdout == ""
     sizes = {name: float(size) for size, _, name in (line.split(None, 2) for line in (out / "sizes_7.txt").read_text().splitlines())}
-    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 175 + (sizes["faering"] if SANITIZED else 0)
+    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 185 + (sizes["faering"] if SANITIZED else 0)
 
 
 @pytest.mark.variant
@@ -236,6 +236,30 @@ def test_a_kept_package_that_has_changed_is_refused(out):
     changed.write_bytes(changed.read_bytes() + b"\0")
     assert f"was written: host/{changed.name};" in build_image(out, "--packages", kept, code=1)
     assert not list(out.glob(".work-*"))
+
+
+@pytest.mark.variant
+def test_addresses_of_the_entrance_move(out, tmp_path_factory):
+    """The image has a newer keepalived than the other test hosts."""
+    with scratch(tmp_path_factory) as folder, open_lab(folder, 120) as lab:
+        first, second = machines = [Container(lab, number, "#cloud-config\n", out / "faering.tree") for number in (1, 2)]
+        for machine in machines:
+            machine.power_on()
+            machine.wait_booted()
+        first.sh(r"""sudo faering cluster init
+            printf '[Service]\nExecStart=/bin/busybox httpd -f -p 8000 -h /etc\n[X-Fleet]\nPublish=shop.test 8000\n' >shop.service
+            printf '#!/bin/sh\necho $1 >/run/claimed\n' >claim
+            faering fleet start shop.service""")
+        first.wait_for("faering entrance show | grep serving")
+        first.sh("faering entrance address add 10.66.0.50; faering entrance address add fd66::50 --claim claim")
+        second.sh("sudo " + re.search("faering cluster join .*", first.sh("sudo faering cluster token"))[0])
+        second.wait_for("journalctl -u faering-keepalived | grep BACKUP")
+        second.sh("sudo keepalived --config-test -f /run/faering/address/keepalived.conf")
+        first.sh("sudo systemctl kill -s STOP faering-fleet")
+        second.wait_for("sudo grep fd66::50 /run/claimed && ip address | grep 10.66.0.50")
+        first.wait_for("! ip address | grep -e 10.66.0.50 -e fd66::50")
+        first.sh("sudo systemctl kill -s CONT faering-fleet")
+        first.wait_for("curl -fsk -m 3 --resolve shop.test:443:10.66.0.50 https://shop.test/passwd")
 
 
 @pytest.mark.variant
