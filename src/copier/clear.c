@@ -11,6 +11,7 @@
 #include <sys/file.h>
 
 #include "base/json.h"
+#include "base/standby-files.h"
 #include "copier/put-back.h"
 #include "copier/ready.h"
 #include "copier/rsync.h"
@@ -213,6 +214,23 @@ static int commit_aside(Job *job, const Roots *roots, const char *folder, const 
         return shelf_commit(job->shelf, folder, manifest, error);
 }
 
+/* A lost home's volumes lose their marks when it returns. If they then cannot be set aside, a prune would take them. A
+ * failure here must not keep the job from saving the data. */
+static void spare_from_prune(const Job *job, const Roots *roots, bool spares) {
+        for (size_t i = 0; i < roots->length; i++) {
+                const char *name = roots->items[i].name;
+                _cleanup_free_ char *path =
+                        str_printf("%s/%s/" VOLUME_OLD_DATA_FILE, local_volumes_folder(&job->volumes), name);
+
+                if (!path || volume_is_path(name))
+                        continue;
+                if (!spares)
+                        (void)unlink(path);
+                else if (file_replace(path, 0600, slice_from(""), true, NULL) == 0)
+                        (void)file_sync_names(path, NULL);
+        }
+}
+
 int clear_set_aside(Job *job, Error *error) {
         const char *id = json_text(job->json, "id");
         _cleanup_free_ char *folder = str_printf("%s/" SHELF_ASIDE "%s", job->shelf, id);
@@ -225,12 +243,16 @@ int clear_set_aside(Job *job, Error *error) {
         if (r < 0 || access(done, F_OK) == 0)
                 return r;
         job_tell(json_pack("{ss}", "doing", "sets aside what it has of the volumes"));
+        if (str_equals(json_text(job->json, "reason"), copy_reason_names[COPY_SET_ASIDE]))
+                spare_from_prune(job, &roots, true);
         r = shelf_prepare(job->shelf, error);
         if (r == 0 && access(data, F_OK) < 0)
                 r = check_room(job, &roots, error) ?: put_back_note_marks(job, folder, error);
         r = r ?: file_make_folder(data, 0700, error) ?: file_sync_names(data, error) ?: file_sync_names(folder, error);
         for (size_t i = 0; r == 0 && i < roots.length; i++)
                 r = set_root_aside(job, &roots.items[i], folder, error);
+        if (r == 0)
+                spare_from_prune(job, &roots, false);
         return r
                        ?: commit_aside(job, &roots, folder, id,
                                        (CopyReason)json_word(job->json, "reason", copy_reason_names, COPY_SET_ASIDE),

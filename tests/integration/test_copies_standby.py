@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import IDLE, prepare
+from applications import IDLE, Application, prepare, service
 from copies import SHELF, Site, Stall, check, describe
 from fleets import wait_for
 from machines import Machines
+from released_build import older_programs, upgrade_programs
 from test_copies import change, fill
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
@@ -192,3 +193,61 @@ def test_another_machine_stands_ready_when_the_holder_is_lost(site: Site) -> Non
             wait_for("another has a copy", lambda: site.volume("relay")["copy"]["hostname"] != holder)
             wait_ready(site, "relay")
         wait_for("the first deletes its tree", lambda: not site.path(holder, READY).exists())
+
+
+@pytest.mark.variant
+def test_the_holder_follows_the_images_of_an_application(site: Site) -> None:
+    site.seed("m1", "shop_rows")
+    with Application(site.machines, "shop", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {"name": "shop_rows", "external": True}}) as app:
+        digests = []
+        for version in ("1", "2"):
+            site.sh("m1", f"echo {version} >/root/bb/version; tar -C /root/bb -c . | docker import - shop:{version}")
+            app.services["db"]["image"] = f"shop:{version}"
+            app.deploy("--copy-every", "1h", "--recover-after", "1h", "--copy-to", "m3")
+            told = wait_for("it has the images", lambda: report(site, "images", "shop_rows"), lambda one: one.get("problem") == "" and one["units"] not in digests)
+            digests.append(told["units"])
+            site.sh("m3", f"docker image prune -af; docker image inspect {app.inspect('db.1')['Image']}")
+
+
+@pytest.mark.variant
+def test_old_data_outlasts_a_full_disk_a_prune_and_a_recovery_back(site: Site) -> None:
+    top = site.seed("m2", "precious")
+    with guarded(site, "precious", "Volume=precious", "MachineName=m2 m3"):
+        wait_ready(site, "precious")
+        (top / "late").write_bytes(os.urandom(2 << 20))
+        old = describe(top)
+        with disk(site, "m2", SHELF, 1):
+            site.sh("m2", "kill -STOP $(pidof faering-fleet)")
+            try:
+                wait_for("it is missed", lambda: site.volume("precious")["state"] == "away")
+                site.faering("volume recover precious --yes")
+            finally:
+                site.sh("m2", "kill -CONT $(pidof faering-fleet)")
+            site.wait_settled("precious")
+        site.sh("m2", "docker volume prune -af")
+        check(top, old)
+        assert site.copy("precious")["hostname"] == "m2"
+        with lost(site, "m3"):
+            site.faering("volume recover precious --yes")
+        for _ in range(4):
+            site.copy("precious")
+        (kept,) = [copy for copy in site.copies("precious") if copy["reason"] == "replaced"]
+        check(site.stored(kept, "precious"), old)
+
+
+@pytest.mark.full
+def test_a_holder_that_has_fallen_back_ignores_its_tree(tmp_path: Path) -> None:
+    older_programs(tmp_path)
+    with Machines(tmp_path) as machines:
+        prepare(machines).sh("m1", f"docker tag bb {IMAGE}")
+        site = Site(machines)
+        top = site.seed("m1", "mixed")
+        with guarded(site, "mixed", "Volume=mixed", "CopyTo=m3"):
+            tree, old = wait_ready(site, "mixed"), describe(top)
+            upgrade_programs(machines, ["m3"], "programs")
+            wait_for("it no longer says that it has the images", lambda: not report(site, "images", "mixed"))
+            (top / "seed").write_text("next\n")
+            check(site.stored(site.copy("mixed"), "mixed"), describe(top))
+            check(tree, old)
+            upgrade_programs(machines, ["m3"])
+            check(wait_ready(site, "mixed"), describe(top))

@@ -259,6 +259,7 @@ static int prune_candidates(const Engine *engine, const json_t *filters, bool al
                 if ((all || json_object_get(labels, VOLUME_ANONYMOUS_LABEL)) && json_object_size(options) == 0 &&
                     !engine_find_volume_user(engine, names.items[i], NULL) &&
                     !volume_is_home(engine->settings->state_dir, names.items[i]) &&
+                    !volume_has_old_data(engine->settings->state_dir, names.items[i]) &&
                     filters_labels(filters, filters_object_has_label, labels))
                         r = string_list_add(ret, names.items[i]);
         }

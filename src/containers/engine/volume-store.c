@@ -6,6 +6,7 @@
 
 #include "base/encode.h"
 #include "base/random.h"
+#include "base/standby-files.h"
 #include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/runtime/copy-tree.h"
@@ -40,6 +41,12 @@ bool volume_exists(const char *state_dir, const char *name) {
 
 bool volume_is_home(const char *state_dir, const char *name) {
         _cleanup_free_ char *path = volume_path(state_dir, name, "/" VOLUME_GENERATION_FILE);
+
+        return !path || access(path, F_OK) == 0;
+}
+
+bool volume_has_old_data(const char *state_dir, const char *name) {
+        _cleanup_free_ char *path = volume_path(state_dir, name, "/" VOLUME_OLD_DATA_FILE);
 
         return !path || access(path, F_OK) == 0;
 }

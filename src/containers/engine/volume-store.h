@@ -22,6 +22,9 @@ bool volume_exists(const char *state_dir, const char *name);
 /* Whether fleet keeps units on this machine for it (Volume=). Its data is needed even while no container uses it. */
 bool volume_is_home(const char *state_dir, const char *name);
 
+/* Whether it has what this machine wrote before the volume was recovered on another. */
+bool volume_has_old_data(const char *state_dir, const char *name);
+
 /* Makes it, with these labels and driver options (NULL: none). One that is there stays as it is, unless fleet has just made it. -EINVAL. */
 int volume_make(Engine *engine, const char *name, const json_t *labels, json_t *options, Error *error);
 
