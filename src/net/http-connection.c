@@ -55,6 +55,7 @@ static void connection_free(HttpConnection *connection) {
         HttpServer *server = connection->server;
 
         list_unlink(&connection->link);
+        http_connection_end_turn(connection);
         http_server_set_timeout(server, connection, TIMEOUT_NONE);
         http_parser_free(connection->parser);
         buffer_deinit(&connection->early);
@@ -100,7 +101,7 @@ void http_connection_finish_idle(HttpConnection *connection) {
 /* No further byte may be parsed now. */
 static bool connection_is_blocked(const HttpConnection *connection) {
         return connection->state == CONNECTION_ANSWER || connection->state == CONNECTION_CLOSING || connection->detached ||
-               connection->output_full;
+               connection->output_full || list_is_linked(&connection->turn_link);
 }
 
 /* A client that asks and does not read must not have its answers pile up here. */
@@ -339,6 +340,8 @@ static bool connection_parse(HttpConnection *connection, Slice bytes) {
         connection->pending = bytes;
         stream_cork(stream);
         while (connection->pending.length > 0 && !connection_is_blocked(connection)) {
+                if (connection->state == CONNECTION_BODY && http_connection_defer_input(connection))
+                        break;
                 connection_step(connection);
                 connection_consider_output(connection);
                 if (!connection->output_full)
@@ -426,6 +429,13 @@ static void connection_resume(HttpConnection *connection) {
         buffer_deinit(&early);
 }
 
+void http_connection_take_turn(HttpConnection *connection) {
+        if (connection->request.active && connection->request.drained)
+                connection->request.drained(&connection->request);
+        else
+                connection_resume(connection);
+}
+
 /* An end within a request loses it; one while an answer is due does not, as the peer may still read. */
 static void on_input_end(Stream *stream) {
         HttpConnection *connection = stream->owner;
@@ -442,7 +452,7 @@ static void on_input_end(Stream *stream) {
                         http_connection_close(connection);
                 break;
         default:
-                if (!connection->output_full) /* otherwise what was asked before is answered first */
+                if (!connection_is_blocked(connection)) /* otherwise what was asked before is answered first */
                         connection_finish(connection);
         }
 }
@@ -518,6 +528,7 @@ int http_connection_start(HttpServer *server, Stream *stream, void *listener_dat
         connection->timeout = TIMEOUT_NONE;
         connection->may_be_tls = server->accepts_both && !stream->filter;
         list_init(&connection->timeout_link);
+        list_init(&connection->turn_link);
         r = stream_start_reading(stream);
         if (r < 0) {
                 http_parser_free(connection->parser);
@@ -613,6 +624,7 @@ static void connection_answered(HttpConnection *connection) {
         HttpRequest *request = &connection->request;
 
         request->active = false;
+        http_connection_end_turn(connection);
         if (connection->state == CONNECTION_CLOSING)
                 return;
         if (request->close_after) {
@@ -679,6 +691,7 @@ void http_respond_begin(HttpRequest *request, unsigned status, const char *heade
         answer_head(connection, status, headers, content_length);
         request->content_left = content_length;
         connection->streamed = true;
+        http_connection_end_turn(connection);
         stream_uncork(stream);
         if (connection->parsing)
                 stream_cork(stream);

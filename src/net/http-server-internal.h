@@ -42,6 +42,12 @@ struct HttpServer {
         uv_timer_t timer;
         StreamGate gate;     /* of handshakes */
         size_t shaking;      /* connections in TIMEOUT_HANDSHAKE */
+        List waiting;        /* connections, for a later turn of the loop */
+        HttpConnection *in_turn; /* the one that has just left that list */
+        uv_idle_t turn;      /* active from the first work of a turn until none waits */
+        Usec turn_began;
+        HttpConnection *with_huge; /* the one that may wait, and whose huge body is being read or answered */
+        List waiting_huge;
         Usec refused_told;
         size_t refused_more;
         bool timer_running;
@@ -83,6 +89,7 @@ struct HttpConnection {
         unsigned note;         /* of the handlers */
         ListNode link;         /* in server->connections */
         ListNode timeout_link;
+        ListNode turn_link;    /* in server->waiting or waiting_huge */
         Usec deadline;
         TimeoutKind timeout;
         ConnectionState state;
@@ -112,6 +119,16 @@ int http_server_begin_tls(HttpServer *server, Stream *stream);
 
 /* Ends a connection between requests; the last answer still goes out. */
 void http_connection_finish_idle(HttpConnection *connection);
+
+/* True: the request's body must wait until http_connection_take_turn() is called. */
+bool http_connection_defer_input(HttpConnection *connection);
+void http_connection_take_turn(HttpConnection *connection);
+
+/* Its request is answered or lost. */
+void http_connection_end_turn(HttpConnection *connection);
+
+/* Closes the oldest connection that may wait, or that has not shown yet whose it is. False: there is none. */
+bool http_server_make_room(HttpServer *server);
 
 /* Time has run out. */
 void http_connection_expire(HttpConnection *connection);

@@ -62,7 +62,11 @@ HttpServer *http_server_new(uv_loop_t *loop, const HttpServerOps *ops, void *use
         server->timer.data = server;
         uv_unref((uv_handle_t *)&server->timer);
         stream_gate_init(&server->gate, loop, server->limits.handshake_steps, server);
-        server->open_handles = 2;
+        list_init(&server->waiting);
+        list_init(&server->waiting_huge);
+        (void)uv_idle_init(loop, &server->turn);
+        server->turn.data = server;
+        server->open_handles = 3;
         return server;
 }
 
@@ -119,6 +123,7 @@ void http_server_close(HttpServer *server, void (*closed)(void *userdata), void 
         list_foreach(&server->connections, node)
                 http_connection_close(container_of(node, HttpConnection, link));
         uv_close((uv_handle_t *)&server->timer, on_handle_closed);
+        uv_close((uv_handle_t *)&server->turn, on_handle_closed);
         stream_gate_close(&server->gate, on_handle_closed);
 }
 
@@ -328,7 +333,8 @@ static void on_connection(uv_stream_t *handle, int status) {
                 stream_close(stream);
                 return;
         }
-        if (server->connection_count >= server->limits.connections) {
+        if (server->connection_count >= server->limits.connections &&
+            !((listener->is_pipe || listener->tls || server->accepts_both) && http_server_make_room(server))) {
                 http_server_refuse(listener, stream);
                 return;
         }

@@ -43,6 +43,9 @@ extern const HttpServerLimits http_server_limits_default;
 /* Enough for a route that takes no body, or a few fields. */
 #define HTTP_BODY_SMALL ((uint64_t)64 << 10)
 
+/* Of the requests that may wait (HttpServerOps.may_wait), one at a time is read beyond this. */
+#define HTTP_BODY_HUGE ((uint64_t)1 << 20)
+
 /* How much the body of one request may hold. */
 typedef struct HttpBodyLimit {
         uint64_t bytes;
@@ -65,6 +68,9 @@ typedef struct HttpServerOps {
         /* May be NULL. A client at `peer` could not be let in by TLS, and why: for the log. At most once a second; `more`:
          * how many others there were since the last time. */
         void (*refused)(void *userdata, const char *peer, const char *why, size_t more);
+        /* May be NULL. Asked when the server is busy: whether the request may wait for others. At the limit of connections it is also
+         * asked between two requests, and such a connection gives way to a new one at a unix socket or with TLS. */
+        bool (*may_wait)(HttpRequest *request);
 } HttpServerOps;
 
 /* `userdata` and ops are borrowed. NULL without memory. */
@@ -197,6 +203,9 @@ void http_respond_abort(HttpRequest *request);
 /* Output of this request that the kernel has not taken; `drained` (may be NULL) is called when it becomes 0. */
 size_t http_request_queued(const HttpRequest *request);
 void http_request_set_drained(HttpRequest *request, void (*drained)(HttpRequest *request));
+
+/* True: the server is busy, and this streamed answer is to write nothing until its `drained` is called. */
+bool http_request_defer_output(HttpRequest *request);
 
 /* Sends the head of the answer (101, or 200 for clients that did not ask) and hands the connection over: *stream is moved
  * out of the server into the caller's care, who must call stream_set_events() and stream_start_reading() and free it

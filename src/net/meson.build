@@ -19,6 +19,7 @@ net_sources = files(
   'http-parse.c',
   'http-request.c',
   'http-server.c',
+  'http-turns.c',
   'http-wait.c',
   'http.c',
   'json-call.c',

@@ -38,3 +38,16 @@ GuardOrigin origin_of_request(HttpRequest *request) {
                 *note = (unsigned)find_origin(request) + 1;
         return (GuardOrigin)(*note - 1);
 }
+
+/* A search for the owner of each connection would itself make the turn long. So root at a port without TLS waits, too,
+ * until its connection has once asked for a guarded key, or has sent a huge body. */
+bool origin_may_wait(HttpRequest *request) {
+        struct sockaddr_storage own, peer;
+
+        if (http_request_client(request) == CLIENT_READ_ONLY || http_request_header(request, GUARD_ORIGIN_FIELD).data)
+                return true;
+        if (*http_request_connection_note(request) != 0 || http_request_peer_is_verified(request) ||
+            http_request_body(request).length > HTTP_BODY_HUGE)
+                return origin_of_request(request) != GUARD_TRUSTED;
+        return http_request_addresses(request, &own, &peer) != -EAFNOSUPPORT;
+}

@@ -5,3 +5,6 @@
 
 /* Asked once for each connection. */
 GuardOrigin origin_of_request(HttpRequest *request);
+
+/* HttpServerOps.may_wait: whether the sender is less than a machine of the cluster, also if a proxy passes it on. */
+bool origin_may_wait(HttpRequest *request);

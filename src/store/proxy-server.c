@@ -150,7 +150,7 @@ static void on_request(void *userdata, HttpRequest *request) {
         proxy_handle(((ProxyServer *)userdata)->proxy, request);
 }
 
-static const HttpServerOps http_ops = {.handle = on_request, .body_limit = body_limit};
+static const HttpServerOps http_ops = {.handle = on_request, .body_limit = body_limit, .may_wait = origin_may_wait};
 
 static int listen_all(ProxyServer *server, uv_loop_t *loop, Inherited *inherited, Error *error) {
         HttpServerLimits limits = http_server_limits_default;
@@ -190,7 +190,7 @@ static int begin(ProxyServer *server, uv_loop_t *loop, Inherited *inherited, Err
                                                   .client_tls = server->client_tls,
                                                   .peer_tls = server->peer_tls,
                                                   .changed = on_changed,
-                                                  .describe = describe_client,
+                                                  .may_wait = origin_may_wait, .describe = describe_client,
                                                   .note = on_note,
                                                   .userdata = server,
                                           });

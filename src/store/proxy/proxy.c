@@ -23,6 +23,7 @@ struct Proxy {
         uv_loop_t *loop;
         ProxyConfig config;
         HttpClient *clients, *peers;
+        HttpClient *trusted; /* has connections of its own, so that a renewal does not wait behind the handshakes of a flood */
         Endpoints endpoints;
         StringList peer_urls; /* whom to ask */
         size_t asked;         /* index of the one that is asked */
@@ -296,7 +297,7 @@ static const HttpCallOps errand_ops = {.head = on_head, .body = on_body, .done =
 static int errand_send(Errand *errand) {
         Slice body = http_request_body(errand->request);
 
-        return http_client_call(errand->proxy->clients,
+        return http_client_call(errand->proxy->config.may_wait(errand->request) ? errand->proxy->clients : errand->proxy->trusted,
                                 &(HttpCallSpec){.url = &errand->url,
                                                 .method = errand->method,
                                                 .target = errand->target,
@@ -386,12 +387,13 @@ Proxy *proxy_new(uv_loop_t *loop, const ProxyConfig *config) {
                 return NULL;
         *proxy = (Proxy){.loop = loop, .config = *config};
         proxy->clients = http_client_new(loop, &(HttpClientConfig){.tls = config->client_tls});
+        proxy->trusted = http_client_new(loop, &(HttpClientConfig){.tls = config->client_tls});
         proxy->peers = http_client_new(loop, &(HttpClientConfig){.tls = config->peer_tls});
         for (size_t i = 0; r >= 0 && i < config->peer_urls->length; i++)
                 r = string_list_add(&proxy->peer_urls, config->peer_urls->items[i]);
         (void)uv_timer_init(loop, &proxy->refresh);
         proxy->refresh.data = proxy;
-        if (!proxy->clients || !proxy->peers || r < 0) {
+        if (!proxy->clients || !proxy->trusted || !proxy->peers || r < 0) {
                 proxy_close(proxy);
                 return NULL;
         }
@@ -408,6 +410,8 @@ static void on_closed(uv_handle_t *handle) {
 }
 
 void proxy_close(Proxy *proxy) {
+        if (proxy->trusted)
+                http_client_close(proxy->trusted);
         if (proxy->clients)
                 http_client_close(proxy->clients);
         if (proxy->peers)

@@ -17,6 +17,7 @@ typedef struct ProxyConfig {
         void (*changed)(void *userdata, const StringList *peer_urls);
         /* Appends header fields that tell members what the client is. The client's own X-Faering-Origin is not passed on. */
         void (*describe)(HttpRequest *request, Buffer *fields);
+        bool (*may_wait)(HttpRequest *request); /* as in HttpServerOps */
         /* A text for the log. */
         void (*note)(void *userdata, bool bad, const char *text);
         void *userdata;
