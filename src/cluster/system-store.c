@@ -298,6 +298,13 @@ uint64_t system_leader(System *system, const char *at) {
         return port == 0 || open_member(&other, system, at, port, NULL) < 0 ? id : store_link_find_leader(&other.link);
 }
 
+int system_read_metrics(System *system, char **ret, Error *error) {
+        _cleanup_connection_ Connection connection = {0};
+        const int r = connection_open(&connection, system, STORE_HERE, error);
+
+        return r < 0 ? r : store_link_get_metrics(&connection.link, ret, error);
+}
+
 /* Not /health, which needs a majority. */
 int system_look(System *system, const char *address, bool *ret_votes, Error *error) {
         _cleanup_free_ char *metrics = NULL;

@@ -43,5 +43,8 @@ int system_follow(System *system, const char *key, KeysChanged changed, Error *e
 /* Whether the member at `address` runs a version that knows read-only and revoked clients. 1, 0, or an error. */
 int system_knows_clients(System *system, const char *address, Error *error);
 
+/* The text of /metrics of STORE_HERE, which the caller frees. */
+int system_read_metrics(System *system, char **ret, Error *error);
+
 /* Starts "faering cluster keep" as the transient unit MACHINE_KEEPER_UNIT unless that runs, and does not wait for it. */
 int system_start_keeper(Error *error);

@@ -113,6 +113,23 @@ static void add_notify(System *system, json_t *facts) {
                 (void)json_object_set_new(facts, "notify", notify_records_parse(&keys.paths, &keys.values));
 }
 
+static json_int_t find_figure(const char *metrics, const char *line_start) {
+        const char *line = strstr(metrics, line_start);
+
+        return line ? strtoll(line + strlen(line_start), NULL, 10) : 0;
+}
+
+/* An older store has no quota, which reads as 0. */
+static void add_quota(System *system, json_t *facts) {
+        _cleanup_free_ char *metrics = NULL;
+
+        if (system_read_metrics(system, &metrics, NULL) < 0 || !metrics)
+                return;
+        (void)json_object_set_new(facts, "quota",
+                                  json_pack("{s:I, s:I}", "bytes", find_figure(metrics, "\nfaering_store_quota_bytes "),
+                                            "used", find_figure(metrics, "\nfaering_store_quota_used_bytes ")));
+}
+
 /* ---- fleet ---- */
 
 /* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
@@ -347,8 +364,10 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
                 add_backup(system, facts);
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
                 (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, is_expected_to_answer(facts)));
-        if (report_has_majority(facts))
+        if (report_has_majority(facts)) {
                 add_notify(system, facts);
+                add_quota(system, facts);
+        }
         *ret = take_ptr(facts);
         return 0;
 }

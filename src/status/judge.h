@@ -51,6 +51,9 @@ typedef enum DiskChoice { DISKS_WITHOUT_DAEMON, DISKS_WITH_DAEMONS } DiskChoice;
 void judge_disks(Judge *judge, DiskChoice choice);
 void judge_memory(Judge *judge);
 
+/* Adds a problem if ordinary keys take nine tenths of the store's quota. */
+void judge_quota(Judge *judge);
+
 /* Adds those of units. */
 void judge_units(Judge *judge);
 

@@ -314,6 +314,7 @@ static void judge_all(Judge *judge) {
         judge_unfinished(judge);
         judge_versions(judge);
         judge_vote_only(judge);
+        judge_quota(judge);
         judge_backup(judge);
         judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;

@@ -1,4 +1,4 @@
-/* What the report says of the disks and the memory of machines. */
+/* What the report says of the disks and the memory of machines, and of the store's quota. */
 #include "base/json.h"
 #include "base/text.h"
 #include "fleetclient/memory-limits.h"
@@ -77,4 +77,18 @@ void judge_memory(Judge *judge) {
         if (buffer_length(&unlimited) > 0) /* such a machine works well as long as no unit needs a limit */
                 judge_add_note(judge, "Memory limits are not enforced on %s: " MEMORY_LIMITS_REASON ".",
                                text_of(&unlimited));
+}
+
+void judge_quota(Judge *judge) {
+        const json_t *quota = json_object_get(judge->facts, "quota");
+        const uint64_t bytes = json_amount(quota, "bytes"), used = json_amount(quota, "used");
+
+        if (bytes == 0 || used < bytes / 10 * 9)
+                return;
+        judge_add_problem(
+                judge, "quota", "",
+                str_printf("The store's ordinary keys take %s, and their quota is %s. Writes that go beyond it are "
+                           "refused.",
+                           amount_of_bytes(used).text, amount_of_bytes(bytes).text),
+                strdup("delete keys (\"faering store ls /\" lists them), or raise ETCD_QUOTA_BYTES on each member"));
 }

@@ -308,7 +308,8 @@ static void on_member_refused(void *userdata, const char *peer, const char *why,
         log_refused("a member", peer, why, more);
 }
 
-static const HttpServerOps client_ops = {.handle = api_handle, .body_limit = api_body_limit, .refused = on_client_refused};
+static const HttpServerOps client_ops = {.handle = api_handle, .body_limit = api_body_limit, .refused = on_client_refused,
+                                         .may_wait = origin_may_wait};
 static const HttpServerOps metrics_ops = {.handle = on_metrics_request, .refused = on_client_refused};
 static const HttpServerOps member_ops = {.handle = on_member_request, .refused = on_member_refused};
 
@@ -480,6 +481,7 @@ int server_new(uv_loop_t *loop, const Settings *settings, Inherited *inherited, 
         server->api.client_key = http_request_client_key;
         server->api.respond_view = on_view_request;
         server->api.max_request_bytes = settings->max_request_bytes;
+        server->api.quota = settings->quota_bytes;
         server->api.demands_certificate = flag_is_given(settings->client_tls.files.ca_file);
         server->api.may_lag = true;
         service_manager_init(&server->manager);

@@ -29,7 +29,7 @@ static const struct {
           "cluster-key-file", "cipher-suites", "tls-min-version", "tls-max-version", "cors", "host-whitelist"}},
         {"Snapshots and limits",
          {"snapshot-count", "snapshot-catchup-entries", "max-connections", "max-request-bytes", "max-waiting-bytes",
-          "max-watch-events"}},
+          "max-watch-events", "quota-bytes"}},
         {"Log", {"log-level", "debug", "experimental-warning-apply-duration"}},
 };
 

@@ -5,6 +5,7 @@
 
 #include "store/api/access.h"
 #include "base/log.h"
+#include "store/api/quota.h"
 #include "store/settings-advertise.h"
 #include "store/settings-file.h"
 #include "store/settings-old.h"
@@ -85,6 +86,8 @@ const Option *settings_options(Settings *s) {
                  "memory for request bodies of all clients, and as much for unsent answers; beyond it large ones are answered with 503 "
                  "(default: 536870912)",
                  &s->max_waiting_bytes, NULL},
+                {"quota-bytes", 0, OPTION_U64, "N", "ETCD_QUOTA_BYTES",
+                 "size of all keys but the cluster's own, beyond which they cannot grow; 0: no quota (default: 268435456)", &s->quota_bytes, NULL},
                 {"max-watch-events", 0, OPTION_U64, "N", "ETCD_MAX_WATCH_EVENTS",
                  "unsent events of a watch; then it ends (default: 100)",
                  &s->max_watch_events, NULL},
@@ -183,6 +186,8 @@ static int settings_check_limits(const Settings *s, Error *error) {
                 r = check_limit("max-request-bytes", s->max_request_bytes, 1024, (uint64_t)512 << 20, error);
         if (r >= 0)
                 r = check_limit("max-waiting-bytes", s->max_waiting_bytes, 1 << 20, (uint64_t)1 << 40, error);
+        if (r >= 0)
+                r = s->quota_bytes == 0 ? 0 : check_limit("quota-bytes", s->quota_bytes, 1 << 20, (uint64_t)1 << 40, error);
         if (r >= 0)
                 r = check_limit("max-watch-events", s->max_watch_events, 10, WATCHER_QUEUE_LIMIT, error);
         if (r >= 0)
@@ -301,6 +306,7 @@ static int settings_fill(Settings *s) {
                 .max_connections = 20000,                                                                                       \
                 .max_request_bytes = (uint64_t)64 << 20,                                                                        \
                 .max_waiting_bytes = (uint64_t)512 << 20,                                                                       \
+                .quota_bytes = QUOTA_DEFAULT,                                                                                   \
                 .max_watch_events = WATCHER_QUEUE_MAX,                                                                          \
         })
 

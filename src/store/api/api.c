@@ -45,6 +45,7 @@ static const struct {
 
 void api_init(Api *api, const StoreBackend *backend, void *userdata, Auth *auth) {
         *api = (Api){.backend = backend, .userdata = userdata, .auth = auth, .max_request_bytes = UINT64_MAX};
+        list_init(&api->ordinary.queued);
         keys_counts_init(&api->metrics);
         (void)guard_init(&api->guard); /* without memory nothing begins */
 }

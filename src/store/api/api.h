@@ -12,6 +12,13 @@
 typedef struct Auth Auth;
 typedef struct Listings Listings;
 
+/* The writes to keys that are not guarded. keys.c lets only a few of them into the log at once. */
+typedef struct OrdinaryWrites {
+        List queued;
+        size_t load, growth; /* the sums of those that are proposed */
+        bool is_admitting;
+} OrdinaryWrites;
+
 typedef struct Api {
         const StoreBackend *backend; /* borrowed, with its data */
         void *userdata;
@@ -44,6 +51,9 @@ typedef struct Api {
         void (*respond_view)(void *userdata, HttpRequest *request);
 
         uint64_t max_request_bytes; /* lowers the body limits of all routes */
+
+        uint64_t quota; /* see quota.h */
+        OrdinaryWrites ordinary;
 
         bool may_lag; /* the cluster has not answered this member since it started */
 
@@ -90,6 +100,9 @@ bool api_guard_change(Api *api, HttpRequest *request);
 
 /* The same for a copy of all keys. GUARD_OMIT: it must not have users and roles; GUARD_REFUSE: it was answered. */
 GuardVerdict api_guard_backup(Api *api, HttpRequest *request);
+
+/* Whether the sender is GUARD_TRUSTED, and no proxy says otherwise. */
+bool api_is_trusted(const Api *api, HttpRequest *request);
 
 /* Whether root of this machine, or a user of the unix socket, sends the request. */
 bool api_is_local_root(const Api *api, HttpRequest *request);

@@ -30,6 +30,10 @@ static Slice worker_of(const Api *api, HttpRequest *request) {
         return api->worker && origin_of(api, request) == GUARD_TRUSTED ? api->worker(request).name : none;
 }
 
+bool api_is_trusted(const Api *api, HttpRequest *request) {
+        return origin_of(api, request) == GUARD_TRUSTED;
+}
+
 bool api_is_local_root(const Api *api, HttpRequest *request) {
         return origin_of(api, request) == GUARD_TRUSTED && !(api->is_secure && api->is_secure(request));
 }

@@ -15,6 +15,7 @@
 /* Codes that are born here; the tree has its own in tree-error.h. */
 typedef enum KeysCode {
         KEYS_UNAUTHORIZED = 110,
+        KEYS_OVER_QUOTA = 111, /* etcd has no such code */
         KEYS_PREV_VALUE_REQUIRED = 201,
         KEYS_TTL_NOT_A_NUMBER = 202,
         KEYS_INDEX_NOT_A_NUMBER = 203,

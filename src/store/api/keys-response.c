@@ -21,6 +21,7 @@ static const KeysErrorText errors[] = {
         {107, 400, "Root is read only"},
         {108, 403, "Directory not empty"},
         {110, 401, "The request requires user authentication"},
+        {111, 403, "The store's quota is exceeded"},
         {201, 400, "PrevValue is Required in POST form"},
         {202, 400, "The given TTL in POST form is not a number"},
         {203, 400, "The given index in POST form is not a number"},

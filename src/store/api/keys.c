@@ -5,6 +5,8 @@
 #include "store/api/keys-request.h"
 #include "store/api/keys-response.h"
 #include "store/api/listings.h"
+#include "store/api/quota.h"
+#include "store/tree/weight.h"
 
 /* A stream whose client lags behind by more gets no further events until it has caught up; the watcher's queue fills
  * meanwhile, and when that is full the watch is over. */
@@ -13,6 +15,16 @@
 /* Bytes of a listing that leaves in one piece. */
 #define LISTING_WHOLE_MAX ((size_t)256 * 1024)
 
+/* The load of the ordinary writes that a member has in the log at once, and the least load of one. */
+#define WINDOW_LOAD ((size_t)1 << 20)
+#define WRITE_LOAD_MIN ((size_t)2 << 10)
+
+/* A write that has been queued for so long fails with one that has timed out. */
+#define QUEUE_PATIENCE ((WallUsec)(5 * USEC_PER_SEC))
+
+/* The reboot lock and the notes of host updates are the cluster's own, although they are not guarded. */
+#define UPDATE_KEYS TREE_KEYS "/coreos.com/updateengine"
+
 /* A request that waits: for the cluster, or for events. */
 typedef struct KeysCall {
         Api *api;
@@ -20,6 +32,8 @@ typedef struct KeysCall {
         KeysRequest request;
         Watcher *watcher;
         WallUsec begun;
+        ListNode link;       /* among the queued ordinary writes */
+        size_t load, growth; /* of an ordinary write that is proposed */
         GuardMode mode;    /* in which the watch was allowed */
         bool sees_guarded; /* its events may be about guarded keys */
         bool busy; /* the pump is writing: who learns meanwhile that the connection is lost leaves the rest to it */
@@ -31,6 +45,7 @@ static void keys_call_free(KeysCall *call) {
                 http_request_set_gone(call->http, NULL, false);
                 http_request_set_drained(call->http, NULL);
         }
+        list_unlink(&call->link);
         (void)watcher_free(call->watcher);
         keys_request_deinit(&call->request);
         free(call);
@@ -43,6 +58,7 @@ static KeysCall *keys_call_new(Api *api, HttpRequest *http, KeysRequest *request
                 return NULL;
         *call = (KeysCall){.api = api, .http = http, .request = *request};
         *request = (KeysRequest){0};
+        list_init(&call->link);
         http_request_set_data(http, call);
         return call;
 }
@@ -199,6 +215,8 @@ static void keys_call_gone(HttpRequest *http) {
 
         /* the outcome still comes, and then finds nobody */
         call->http = NULL;
+        if (list_is_linked(&call->link)) /* unless it was never proposed */
+                keys_call_free(call);
 }
 
 static void keys_count(const KeysCall *call, const StoreOutcome *outcome) {
@@ -239,6 +257,77 @@ static void keys_outcome(void *data, const StoreOutcome *outcome) {
         keys_call_free(call);
 }
 
+/*
+ * The log has one order, so a renewal waits for all that was proposed before it. Ordinary writes therefore pass through a
+ * window, and the rest of them wait here, where the writes to guarded keys overtake them.
+ */
+
+static void keys_admit(Api *api);
+
+static KeysCall *keys_first_queued(Api *api) {
+        return list_is_empty(&api->ordinary.queued) ? NULL : container_of(api->ordinary.queued.next, KeysCall, link);
+}
+
+/* Without a majority, each window would take its own time to fail. */
+static void keys_ordinary_outcome(void *data, const StoreOutcome *outcome) {
+        KeysCall *call = data;
+        Api *api = call->api;
+
+        api->ordinary.load -= call->load;
+        api->ordinary.growth -= call->growth;
+        do {
+                list_unlink(&call->link);
+                keys_outcome(call, outcome);
+                call = outcome->r == -ETIMEDOUT ? keys_first_queued(api) : NULL;
+        } while (call && call->begun + QUEUE_PATIENCE <= api->backend->now(api->userdata));
+        keys_admit(api);
+}
+
+/* False: the call was answered and freed. */
+static bool keys_pass_quota(Api *api, KeysCall *call, const Tree *tree) {
+        HttpRequest *http = call->http;
+        Error why;
+
+        if ((call->growth == 0 || quota_check(&api->guard, tree, api->quota, api->ordinary.growth + call->growth, &why) == 0) &&
+            (quota_check_history(tree, api->quota, call->request.command.value.length, &why) == 0 || api_is_trusted(api, http)))
+                return true;
+        keys_counts_fail(&api->metrics, call->request.method, (unsigned)keys_error_text(KEYS_OVER_QUOTA)->status);
+        keys_call_free(call);
+        keys_fail(api, http, KEYS_OVER_QUOTA, slice_from(why.text), tree->index, NULL);
+        return false;
+}
+
+/* What a write replaces or deletes is load, too: a short request can be answered with a large value, or remove many keys. */
+static void keys_admit(Api *api) {
+        OrdinaryWrites *writes = &api->ordinary;
+        KeysCall *call;
+
+        if (writes->is_admitting) /* an answer may bring the connection's next request */
+                return;
+        writes->is_admitting = true;
+        while ((call = keys_first_queued(api))) {
+                const Tree *tree = api->backend->tree(api->userdata);
+                const Command *command = &call->request.command;
+
+                call->growth = weight_added_by(tree, command);
+                call->load = max_of(WRITE_LOAD_MIN, command->path.length + command->value.length + command->prev_value.length +
+                                                            call->growth + (command->unique ? 0 : weight_at(tree, command->path)));
+                if (writes->load > 0 && writes->load + call->load > WINDOW_LOAD)
+                        break;
+                list_unlink(&call->link);
+                if (!keys_pass_quota(api, call, tree))
+                        continue;
+                writes->load += call->load;
+                writes->growth += call->growth;
+                api->backend->propose(api->userdata, command, keys_ordinary_outcome, call);
+        }
+        writes->is_admitting = false;
+}
+
+static bool keys_are_own(Api *api, HttpRequest *http, Slice path) {
+        return guard_reach(&api->guard, path) == GUARD_INSIDE || (path_is_within(path, slice_from(UPDATE_KEYS)) && api_is_trusted(api, http));
+}
+
 static void keys_submit(Api *api, HttpRequest *http, KeysRequest *request, WallUsec begun) {
         KeysCall *call = keys_call_new(api, http, request);
 
@@ -250,8 +339,12 @@ static void keys_submit(Api *api, HttpRequest *http, KeysRequest *request, WallU
         http_request_set_gone(http, keys_call_gone, false);
         if (call->request.method == KEYS_GET)
                 api->backend->read_index(api->userdata, 0, keys_outcome, call);
-        else
+        else if (keys_are_own(api, http, call->request.path))
                 api->backend->propose(api->userdata, &call->request.command, keys_outcome, call);
+        else {
+                list_append(&api->ordinary.queued, &call->link);
+                keys_admit(api);
+        }
 }
 
 /* ---- watches ---- */
@@ -295,11 +388,10 @@ static int keys_send_event(HttpRequest *http, Event *event) {
 
 /* Sends what the client can take. False when the connection is of no more use. */
 static bool keys_watch_send(KeysCall *call) {
-        while (call->http && http_request_queued(call->http) < KEYS_STREAM_BACKLOG) {
+        while (call->http && http_request_queued(call->http) < KEYS_STREAM_BACKLOG && watcher_queued(call->watcher) > 0 &&
+               !http_request_defer_output(call->http)) {
                 _cleanup_event_ Event *event = watcher_take(call->watcher);
 
-                if (!event)
-                        break;
                 if (keys_send_event(call->http, event) < 0)
                         return false;
         }

@@ -29,6 +29,7 @@ api_sources = files(
   'metrics.c',
   'password-pool.c',
   'password.c',
+  'quota.c',
   'stats.c',
 )
 libstore_api = static_library('store-api', api_sources, include_directories: source_root,
@@ -44,7 +45,7 @@ executable('store-fake-server', 'fake-server.c', include_directories: source_roo
            install: false)
 
 unit_tests += [{'folder': 'store/api', 'priority': 1, 'dependencies': [store_api_fake_dep], 'names': [
-  'access', 'admin', 'auth', 'auth-json', 'auth-rules', 'form', 'guard', 'keys', 'keys-request', 'keys-response',
+  'access', 'admin', 'auth', 'auth-json', 'auth-rules', 'form', 'guard', 'keys', 'keys-request', 'keys-response', 'quota',
 ]}]
 fuzzers += [
   {'name': 'auth', 'dependencies': [store_api_dep]},

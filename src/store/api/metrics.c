@@ -4,6 +4,7 @@
 
 #include "base/metrics-text.h"
 #include "store/api/handlers.h"
+#include "store/api/quota.h"
 
 static void write_server(Buffer *text, const StoreStatus *status, const StoreMetrics *metrics) {
         bool leads = status->leader_id == status->member_id;
@@ -191,6 +192,15 @@ static void write_requests(Buffer *text, const KeysCounts *metrics) {
         }
 }
 
+static void write_quota(Buffer *text, Api *api) {
+        const Tree *tree = api->backend->tree(api->userdata);
+
+        guard_refresh(&api->guard, tree);
+        metrics_figure(text, "faering_store_quota_bytes", "gauge", "The quota of ordinary keys, or 0.", api->quota);
+        metrics_figure(text, "faering_store_quota_used_bytes", "gauge", "What ordinary keys take of their quota.",
+                       quota_used(&api->guard, tree));
+}
+
 void metrics_handle(Api *api, HttpRequest *request, Slice path) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         StoreStatus status = api_status(api);
@@ -203,6 +213,7 @@ void metrics_handle(Api *api, HttpRequest *request, Slice path) {
         write_disk(&text, &metrics);
         write_peers(&text, &status, &metrics);
         write_tree(&text, api->backend->tree(api->userdata));
+        write_quota(&text, api);
         write_requests(&text, &api->metrics);
         metrics_process(&text);
         if (buffer_failed(&text))

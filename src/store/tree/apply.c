@@ -6,6 +6,7 @@
 #include "store/tree/lookup.h"
 #include "store/tree/snapshot.h"
 #include "store/tree/view.h"
+#include "store/tree/weight.h"
 
 /*
  * How commands change the tree. Each function first finds out whether the command is allowed, then makes all that needs
@@ -77,6 +78,7 @@ static int tree_write(Tree *tree, Node *node, const Command *command, EventActio
         _cleanup_event_ Event *event = event_new(action, command->path);
         bool becomes_dir = action == EVENT_SET && command->dir, was_dir = node->dir;
         uint64_t index = tree->index + 1;
+        const size_t weight = weight_of(node);
         Value *value = NULL;
         int r;
 
@@ -122,6 +124,7 @@ static int tree_write(Tree *tree, Node *node, const Command *command, EventActio
         if (action == EVENT_SET)
                 node->created = index;
         tree->bytes += node_payload(node);
+        weight_change(node, weight, weight_of(node));
 
         event->has_previous = true;
         event->node = node_describe(node);
@@ -203,6 +206,7 @@ static int tree_make(Tree *tree, const Lookup *lookup, Slice path, const Command
         top->parent = lookup->node;
         tree->index++;
         tree_count_chain(tree, top);
+        weight_add_chain(top, node);
         views_note_new(tree, top, node);
 
         event->node = node_describe(node);
@@ -320,6 +324,7 @@ static void tree_remove(Tree *tree, Node *top, Event *event) {
 
         node_write_path(top, path, length);
         snapshot_leave(tree, top);
+        weight_change(top, weight_of(top), 0);
         for (;;) {
                 Node *child = node->dir ? children_first(&node->children) : NULL, *parent;
 

@@ -121,7 +121,7 @@ static int children_start(Children *children) {
                 return -ENOMEM;
         table->length = 1;
         table->capacity = CHILD_TABLE_FIRST;
-        table->count = 0;
+        table->count = table->weight = 0;
         children->table = take_ptr(table);
         return 0;
 }

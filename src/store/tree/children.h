@@ -15,6 +15,7 @@ typedef struct ChildTable {
         uint32_t length;   /* runs */
         uint32_t capacity;
         size_t count;      /* children in all runs */
+        size_t weight;     /* of all that is below the directory; weight.c keeps it */
         ChildRun *runs[];
 } ChildTable;
 

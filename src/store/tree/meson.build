@@ -16,6 +16,7 @@ tree_sources = files(
   'tree-error.c',
   'tree.c',
   'view.c',
+  'weight.c',
 )
 libtree = static_library('store-tree', tree_sources, include_directories: source_root, dependencies: base_dep)
 tree_dep = declare_dependency(link_with: libtree, include_directories: source_root, dependencies: base_dep)

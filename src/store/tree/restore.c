@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "store/tree/lookup.h"
+#include "store/tree/weight.h"
 
 void tree_restore_begin(Tree *tree) {
         heap_deinit(&tree->expiries);
@@ -55,6 +56,7 @@ int tree_restore_node(Tree *tree, Slice path, Node *node) {
                 return r;
         }
         node->parent = lookup.node;
+        weight_add_chain(node, node);
         tree->count++;
         tree->bytes += node_payload(node);
         return 0;

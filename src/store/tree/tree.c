@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "store/tree/lookup.h"
+#include "store/tree/weight.h"
 
 static int tree_add_top(Tree *tree, const char *path) {
         _cleanup_(node_freep) Node *node = node_new(path_name(slice_from(path)), true);
@@ -15,6 +16,7 @@ static int tree_add_top(Tree *tree, const char *path) {
         if (r < 0)
                 return r;
         node->parent = tree->root;
+        weight_add_chain(node, node);
         tree->count++;
         tree->bytes += node_payload(node);
         (void)take_ptr(node);
