@@ -131,7 +131,8 @@ def test_a_bad_tree_still_gives_the_right_data(site: Site, fault: str) -> None:
         change(top)
         site.copy(fault)
         tree = wait_ready(site, fault)
-        with lost(site, "m2"), Stall(site, "m3", '"do":"aside"', "after") as stall, site.running(f"volume recover {fault} --from {first['id']} --yes") as command:
+        order = f"volume recover {fault} --from {first['id']} --yes"
+        with lost(site, "m2"), Stall(site, "m3", '"do":"aside"', "after") as stall, site.running(order) as command:
             stall.wait()
             if fault == "missing":
                 shutil.rmtree(tree)
@@ -204,7 +205,8 @@ def test_the_holder_follows_the_images_of_an_application(site: Site) -> None:
             site.sh("m1", f"echo {version} >/root/bb/version; tar -C /root/bb -c . | docker import - shop:{version}")
             app.services["db"]["image"] = f"shop:{version}"
             app.deploy("--copy-every", "1h", "--recover-after", "1h", "--copy-to", "m3")
-            told = wait_for("it has the images", lambda: report(site, "images", "shop_rows"), lambda one: one.get("problem") == "" and one["units"] not in digests)
+            told = wait_for("it has the images", lambda: report(site, "images", "shop_rows"),
+                            lambda one: one.get("problem") == "" and one["units"] not in digests)
             digests.append(told["units"])
             site.sh("m3", f"docker image prune -af; docker image inspect {app.inspect('db.1')['Image']}")
 
