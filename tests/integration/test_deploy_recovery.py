@@ -1,10 +1,12 @@
 """What `faering deploy` does about recovery by itself, on three local machines. src/app/test-guard.c has each refusal."""
+import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from applications import Application, prepare, service
+from fleets import wait_for
 from machines import Machines
 from test_deploy_copies import CHECK, needs_root, printed, shop
 
@@ -58,3 +60,47 @@ def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: M
             assert "db no longer recovers by itself" in app.deploy("--recover-after", "never") and not guarded(app)
             other.deploy()
             assert "other-reader@1.service" in app.try_deploy(*GUARDED).stderr and not guarded(app)
+
+
+def outlook(three: Machines, name: str) -> dict:
+    volumes = json.loads(three.sh("m1", "curl -sf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/volumes"))["volumes"]
+    return next(one for one in volumes if one["name"] == f"{name}_rows")
+
+
+def reserve(three: Machines, name: str, machines: str) -> None:
+    three.write("m1", f"/root/{name}.service", f"[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nMemory=35%\nMachineName={machines}\n")
+    three.sh("m1", f"fleetctl start /root/{name}.service")
+
+
+@pytest.mark.full
+@needs_root
+def test_the_holder_needs_room_for_all_that_the_home_leaves_to_it(three: Machines) -> None:
+    """Each unit takes 35 % of a machine, and m2 has one already."""
+    kilobytes = int(three.sh("m1", "grep MemTotal /proc/meminfo").split()[1]) * 35 // 100
+
+    def deploy_on_m3(name: str) -> None:
+        db = service(volumes=["rows:/rows"], deploy={"resources": {"reservations": {"memory": f"{kilobytes}k"}}})
+        app = Application(three, name, {"db": db}, volumes={"rows": {}}, **{"x-faering": {"machines": ["m2", "m3"]}})
+        three.sh("m1", "faering machine cordon m2")
+        app.deploy()
+        three.sh("m1", "faering machine uncordon m2")
+        app.deploy("--copy-every", "1min", "--recover-after", "20s", "--copy-to", "m2")
+
+    def await_no_room(name: str) -> None:
+        wait_for("it is held back", lambda: "could not run" in outlook(three, name)["recovery"]["why"], seconds=60)
+
+    reserve(three, "resident", "m2")
+    deploy_on_m3("one")
+    wait_for("it could recover", lambda: outlook(three, "one")["recovery"]["state"] == "ready", seconds=60)
+    three.sh("m1", "faering machine cordon m2")
+    reserve(three, "mover", "m2 m3")
+    three.sh("m1", "faering machine uncordon m2")
+    await_no_room("one")
+
+    three.sh("m1", "fleetctl destroy mover")
+    deploy_on_m3("two")
+    await_no_room("two")
+    three.pull_plug("m3")
+    wait_for("the first runs on m2", lambda: "one.db" in three.sh("m2", "docker ps"), seconds=120)
+    await_no_room("two")
+    assert outlook(three, "two")["hostname"] == "m3" and not outlook(three, "two")["transfers"]

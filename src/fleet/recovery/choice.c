@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "fleet/schedule/homes.h"
+#include "fleet/schedule/schedule.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/guarded.h"
 
@@ -56,6 +58,41 @@ const RegistryNote *recovery_newest_copy(const Registry *registry, const CopyGro
         return newest;
 }
 
+/* Gives the volume to the holder in `after`, if its group would recover there. */
+static int move_if_bound_for(const Registry *registry, const Picture *picture, const RegistryVolume *volume,
+                             const char *holder, Picture *after) {
+        const VolumeFence *fence = registry_fence(registry, volume);
+        _cleanup_copy_group_ CopyGroup group = {0};
+        const RegistryNote *copy;
+
+        if (!fence || !fence->is_proven || fence->copy_rank == 0)
+                return 0;
+        if (copy_group_of(picture, volume->name, &group) < 0)
+                return -ENOMEM;
+        copy = recovery_is_wanted(&group) ? recovery_newest_copy(registry, &group, NULL) : NULL;
+        return copy && str_equals(copy->machine, holder) ? picture_set_home(after, volume->name, holder) : 0;
+}
+
+/* The holder's room also goes to the home's units without data, which move first, and to its other guarded groups. */
+static int find_misfit_after_loss(const Registry *registry, const Picture *picture, const CopyGroup *group,
+                                  const char *holder, Buffer *why) {
+        const char *home = registry_volume(registry, group->volumes.items[0])->record.machine;
+        _cleanup_picture_ Picture after = {0};
+        _cleanup_plan_ Plan plan = {0};
+
+        if (picture_copy(picture, &after) < 0 || picture_remove_machine(&after, home) < 0 ||
+            schedule_plan(&after, &plan) < 0)
+                return -ENOMEM;
+        map_foreach (registry_volumes(registry), entry) {
+                const RegistryVolume *volume = entry->value;
+
+                if (str_equals(volume->record.machine, home) &&
+                    move_if_bound_for(registry, picture, volume, holder, &after) < 0)
+                        return -ENOMEM;
+        }
+        return copy_group_find_misfit(&after, group, holder, why);
+}
+
 /* A worker writes its own manifests. It must not get an application, with its visitors, by making one up. */
 static int check_holder(const Registry *registry, const Picture *picture, const CopyGroup *group,
                         const RegistryNote *copy, Error *why) {
@@ -70,11 +107,12 @@ static int check_holder(const Registry *registry, const Picture *picture, const 
                 return error_set(why, -EAGAIN,
                                  "the current copy is on %s, which is neither a voter nor named for the copies",
                                  holder->id);
-        r = copy_group_find_misfit(picture, group, holder->id, &misfit);
+        r = find_misfit_after_loss(registry, picture, group, holder->id, &misfit);
         if (r < 0)
                 return r;
         if (r > 0)
-                return error_set(why, -EAGAIN, "%s", buffer_string(&misfit));
+                return error_set(why, -EAGAIN, "%s, counting all that moves when its home is lost",
+                                 buffer_string(&misfit));
         return registry_check_holder(registry, group, copy, why);
 }
 
