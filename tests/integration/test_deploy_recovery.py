@@ -67,6 +67,17 @@ def outlook(three: Machines, name: str) -> dict:
     return next(one for one in volumes if one["name"] == f"{name}_rows")
 
 
+@pytest.mark.full
+@needs_root
+def test_the_status_names_a_one_off_that_keeps_a_group_guarded(three: Machines) -> None:
+    with Application(three, "left", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
+        app.deploy(*GUARDED)
+        status = three.sh("m1", """cd /srv/left; mkfifo /root/stay
+            faering app run left db -- sh -c 'echo runs; read line' <>/root/stay |
+            { read line; faering deploy --yes --recover-after never && faering status || :; echo >/root/stay; }""")
+        assert re.search(r"left-db@\d{4,}.service has RecoverAfter=, but left-db@1.service", status), status
+
+
 def reserve(three: Machines, name: str, machines: str) -> None:
     three.write("m1", f"/root/{name}.service", f"[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nMemory=35%\nMachineName={machines}\n")
     three.sh("m1", f"fleetctl start /root/{name}.service")

@@ -118,6 +118,13 @@ static int check_holder(const Registry *registry, const Picture *picture, const 
 
 /* ---- the group and its home ---- */
 
+static const char *name_guarded(const CopyGroup *group) {
+        for (size_t i = 0; i < group->users.length; i++)
+                if (group->users.items[i]->requirements->copying.recover_after > 0)
+                        return picture_unit_name(group->users.items[i]);
+        return "no unit";
+}
+
 static int check_group(const Registry *registry, const CopyGroup *group, Error *why) {
         const PictureUnit *unguarded = recovery_find_unguarded(group);
         const size_t voters = registry_roles(registry)->voters;
@@ -125,8 +132,9 @@ static int check_group(const Registry *registry, const CopyGroup *group, Error *
         if (!recovery_is_wanted(group))
                 return error_set(why, -EAGAIN, "its units are stopped");
         if (unguarded)
-                return error_set(why, -EAGAIN, "%s belongs to its group and has no RecoverAfter=, so nothing fences it",
-                                 picture_unit_name(unguarded));
+                return error_set(why, -EAGAIN,
+                                 "%s has RecoverAfter=, but %s of its group has no RecoverAfter=, so nothing fences it",
+                                 name_guarded(group), picture_unit_name(unguarded));
         if (group->every == 0)
                 return error_set(why, -EAGAIN, "none of its units has CopyEvery=");
         if (voters == 0)
