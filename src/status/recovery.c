@@ -58,7 +58,8 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                                   str_printf("The data of %s could not recover by itself now: %s.", group,
                                              json_text(recovery, "why")),
                                   strdup("After a deploy, a move or a recovery, that lasts until the services are "
-                                         "healthy and have been copied."));
+                                         "healthy and have been copied. If it lasts longer, remove the cause that is "
+                                         "named above."));
         else if (*json_text(recovery, "slow"))
                 judge_add_problem(judge, "recovery", name,
                                   str_printf("A recovery of %s would first have to duplicate its copy: %s.", group,
