@@ -243,7 +243,7 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
     monkeypatch.setenv("MALLOC_ARENA_MAX", "1")  # each further arena reserves 64 MiB of the capped address space
     known = re.findall(r'^ +\{"([A-Z]+)", "(\S+)", ', (ROOT / "src/containers/api/routes.c").read_text(), re.M)
     large = ["POST /containers/create", "POST /containers/one/exec", "POST /commit", "POST /networks/create", "POST /volumes/create"]
-    archives = ["PUT /containers/one/archive", "POST /images/load", "POST /build"]
+    archives = ["PUT /containers/one/archive", "POST /images/load", "POST /build", "POST /faering/confined/build"]
     limits = dict.fromkeys(large, 4 * MIB) | dict.fromkeys(archives, 1024 * GIB) | {"PUT /faering/network": 8 * MIB}
     images = tmp_path / "images.sock"
     assert len(known) > 60
