@@ -10,6 +10,7 @@ NOT_RESTARTED = {
     "faering-gate@.service": "it ends with its command, and a restart would abandon a deploy",
     "faering-assemble.service": "it ends by itself once the cluster stands",
     "faering-entrance.service": "it runs HAProxy, and none of our programs",
+    "faering-keepalived.service": "it runs keepalived, and none of our programs",
     "faering-renew.service": "it ends by itself with the renewal",
     "faering-secure.service": "it ends by itself once the store has certificates",
     "locksmithd.service": "it runs only on the host image, which reboots into a new version",
