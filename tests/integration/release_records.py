@@ -40,6 +40,8 @@ ADDED_LINES = [
     r"^The cluster would have no majority: .*\n",
     r"^\nWith a third machine that is not a worker, .*\n",
     rf"^{NO_CLUSTER}\.\n",
+    r"^(APPLICATION +IF LOST .*\n)?shop +h1 +until the machine is back +up to .*\n\n",
+    r"^Application shop\. Outage: .*\n",
 ]
 
 
