@@ -30,6 +30,7 @@ os_sources = files(
   'socket-holder.c',
   'socket-owner.c',
   'start-program.c',
+  'tcp-abort.c',
   'unix-socket.c',
 )
 os_dependencies = [base_dep, libuv, library_headers, libdl, libmnl]

@@ -3,10 +3,12 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/guarded.h"
+#include "os/link.h"
 
 enum { SHORT_ID_LENGTH = 12 };
 
@@ -114,4 +116,42 @@ void cluster_places_make_room(void *engine, const ClusterDocument *document, boo
                 if (place && place->up && (all || is_displaced(document, place)))
                         displace(entry->value, place);
         }
+}
+
+static int abort_inside(void *ends, Error *error) {
+        (void)error;
+        return tcp_abort(ends);
+}
+
+static int abort_connection(const Engine *engine, TcpEnds ends) {
+        map_foreach (&engine->by_id, entry) {
+                const Container *container = entry->value;
+                const Endpoint *place = endpoint_find_place(container);
+                _cleanup_free_ char *path = NULL;
+                _cleanup_close_ int inside = -1;
+
+                if (!place || !place->up || parse_address(place->address) != ends.local)
+                        continue;
+                path = container_network_namespace(engine->network, container->id);
+                if (!path)
+                        return -ENOMEM;
+                inside = open(path, O_RDONLY | O_CLOEXEC);
+                return inside < 0 ? -errno : net_namespace_run(inside, abort_inside, &ends, NULL);
+        }
+        return tcp_abort(&ends);
+}
+
+void cluster_places_reset(void *engine, const TcpEnds *ends) {
+        const Engine *own = engine;
+        const int r = abort_connection(own, *ends);
+        char room[ADDRESS_TEXT];
+        Error error = ERROR_NONE;
+
+        if (r >= 0)
+                return;
+        (void)error_set_errno(
+                &error, r,
+                "a connection of %s to the former holder of a role is cut, but is reset only when it next sends",
+                cluster_address_format(ends->local, room));
+        own->settings->note(error.text);
 }

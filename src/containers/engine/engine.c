@@ -47,6 +47,7 @@ static int open_cluster_network(Engine *engine, Error *error) {
                                           .note = engine->settings->note,
                                           .find_group = find_lasting_group,
                                           .make_room = cluster_places_make_room,
+                                          .reset = cluster_places_reset,
                                           .userdata = engine};
 
         return engine->network ? cluster_network_new(&settings, &engine->cluster, error) : 0;

@@ -198,7 +198,8 @@ static int add_offer(const Reader *reader, const json_t *json, const char *appli
         ClusterOffer *offer = &service->offers[service->n_offers++];
         int r;
 
-        *offer = (ClusterOffer){.application = application, .is_direct = json_flag(json, "direct")};
+        *offer = (ClusterOffer){
+                .application = application, .is_direct = json_flag(json, "direct"), .is_role = json_flag(json, "role")};
         r = read_addresses(reader, json, "instances", &offer->instances);
         if (r < 0)
                 return r;

@@ -41,6 +41,7 @@ typedef struct ClusterOffer {
         ClusterAddresses instances; /* that get new connections */
         ClusterAddresses tasks;     /* all that run */
         bool is_direct;             /* the name has their addresses in place of its own */
+        bool is_role;               /* the connections to one that leaves `tasks` are reset */
 } ClusterOffer;
 
 typedef struct ClusterService {

@@ -88,7 +88,8 @@ static const ClusterService *choose_service(const Search *search, const char *na
 static ClusterAnswer answer_service(const Search *search, const ClusterService *service, bool wants_tasks) {
         const ClusterMember *member = search->asker->member;
         const ClusterOffer *offer = cluster_service_offer(service, member->application);
-        const bool is_asker = search->network ? serves(member, service) : has_name(member, service->name);
+        const bool is_asker =
+                !offer->is_role && (search->network ? serves(member, service) : has_name(member, service->name));
 
         if (is_asker)
                 add_address(search, member->address);

@@ -87,8 +87,17 @@ static void forget_flows(const ClusterDocument *before, const ClusterDocument *d
         conntrack_forget_addresses(gone, n);
 }
 
+/* A client that waits for an answer sends nothing, so it would not notice that its flow is gone. `offer` may be NULL. */
+static void reset_former_holders(const ClusterSettings *settings, uint32_t name, const ClusterOffer *old,
+                                 const ClusterOffer *offer) {
+        for (size_t i = 0; old->is_role && i < old->tasks.length; i++)
+                if (!offer || !cluster_addresses_have(&offer->tasks, old->tasks.items[i]))
+                        conntrack_forget_offered(name, old->tasks.items[i], settings->reset, settings->userdata);
+}
+
 /* A UDP flow has no end. For as long as its sender keeps sending, it would stay with an instance that is stopped or unhealthy. */
-static void forget_withdrawn(const ClusterDocument *before, const ClusterDocument *document) {
+static void forget_withdrawn(const ClusterNetwork *cluster, const ClusterDocument *document) {
+        const ClusterDocument *before = cluster->document;
         _cleanup_free_ uint32_t *withdrawn = NULL;
         size_t n = 0, capacity = 0;
 
@@ -99,6 +108,7 @@ static void forget_withdrawn(const ClusterDocument *before, const ClusterDocumen
                 for (const ClusterOffer *old = earlier->offers; old < earlier->offers + earlier->n_offers; old++) {
                         const ClusterOffer *offer = service ? cluster_service_offer(service, old->application) : NULL;
 
+                        reset_former_holders(&cluster->settings, earlier->address, old, offer);
                         for (size_t k = 0; k < old->instances.length; k++)
                                 if ((!offer || !cluster_addresses_have(&offer->instances, old->instances.items[k])) &&
                                     array_reserve(&withdrawn, &capacity, n + 1) == 0)
@@ -217,8 +227,8 @@ static void adopt(ClusterNetwork *cluster, ClusterDocument *document, ContainerN
         container_network_set_gateway(cluster->routed, cluster_address_format(document->own, room));
         route_sizes_set_tunnel(cluster->routed, document->mtu);
         if (cluster->document) {
+                forget_withdrawn(cluster, document); /* first, since it finds the connections by their flows */
                 forget_flows(cluster->document, document);
-                forget_withdrawn(cluster->document, document);
         }
         cluster_document_free(cluster->document);
         cluster->document = document;

@@ -7,6 +7,7 @@
 #include "containers/network/mending.h"
 #include "containers/network/network.h"
 #include "containers/network/wireguard.h"
+#include "os/tcp-abort.h"
 
 /* All is borrowed for the network's life. */
 typedef struct ClusterSettings {
@@ -19,6 +20,8 @@ typedef struct ClusterSettings {
         /* `document` is about to come into force; NULL: none is. Containers that it has no room for must part. With `all` that is every
          * container, because the routed network is replaced. */
         void (*make_room)(void *userdata, const ClusterDocument *document, bool all);
+        /* Ends a connection of the container that has its local address, or else of the machine. */
+        void (*reset)(void *userdata, const TcpEnds *ends);
         void *userdata;
 } ClusterSettings;
 

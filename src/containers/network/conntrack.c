@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <libmnl/libmnl.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
@@ -16,6 +17,9 @@ typedef struct Sweep {
         PortSet ports;
         const uint32_t *addresses; /* sorted */
         size_t n_addresses;
+        uint32_t name;                                    /* the address that the client has connected to */
+        void (*end)(void *userdata, const TcpEnds *ends); /* may be NULL */
+        void *userdata;
         int fd; /* for deletions; the socket of the dump is busy */
 } Sweep;
 
@@ -58,12 +62,37 @@ static const struct nlattr *find_tuple(const struct nlmsghdr *flow, uint16_t typ
                             mnl_nlmsg_get_payload_tail(flow), type);
 }
 
+static uint32_t address_of(const struct nlattr *tuple, uint16_t type) {
+        const struct nlattr *address = find_nested(find_nested(tuple, CTA_TUPLE_IP), type);
+
+        return address ? ntohl(mnl_attr_get_u32(address)) : 0;
+}
+
+static uint16_t port_of(const struct nlattr *tuple, uint16_t type) {
+        const struct nlattr *port = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), type);
+
+        return port ? ntohs(mnl_attr_get_u16(port)) : 0;
+}
+
+static bool is_open_tcp(const struct nlmsghdr *flow) {
+        const struct nlattr *state =
+                find_nested(find_nested(find_tuple(flow, CTA_PROTOINFO), CTA_PROTOINFO_TCP), CTA_PROTOINFO_TCP_STATE);
+
+        return state && mnl_attr_get_u8(state) < TCP_CONNTRACK_TIME_WAIT;
+}
+
 static int on_flow(const struct nlmsghdr *header, void *userdata) {
         const Sweep *sweep = userdata;
         const struct nlattr *tuple = find_tuple(header, CTA_TUPLE_ORIG);
 
-        if (tuple && sweep->is_meant(sweep, header))
-                (void)send_request(sweep->fd, IPCTNL_MSG_CT_DELETE, tuple);
+        if (!tuple || !sweep->is_meant(sweep, header))
+                return MNL_CB_OK;
+        /* The client's reset reaches the server only while the flow still translates it. */
+        if (sweep->end && is_open_tcp(header))
+                sweep->end(sweep->userdata,
+                           &(TcpEnds){address_of(tuple, CTA_IP_V4_SRC), address_of(tuple, CTA_IP_V4_DST),
+                                      port_of(tuple, CTA_PROTO_SRC_PORT), port_of(tuple, CTA_PROTO_DST_PORT)});
+        (void)send_request(sweep->fd, IPCTNL_MSG_CT_DELETE, tuple);
         return MNL_CB_OK;
 }
 
@@ -111,10 +140,8 @@ static int compare_addresses(const void *a, const void *b) {
 }
 
 static bool comes_from_address(const Sweep *sweep, const struct nlattr *tuple) {
-        const struct nlattr *source = find_nested(find_nested(tuple, CTA_TUPLE_IP), CTA_IP_V4_SRC);
-
-        return source && bsearch(&(uint32_t){ntohl(mnl_attr_get_u32(source))}, sweep->addresses, sweep->n_addresses,
-                                 sizeof(*sweep->addresses), compare_addresses);
+        return bsearch(&(uint32_t){address_of(tuple, CTA_IP_V4_SRC)}, sweep->addresses, sweep->n_addresses,
+                       sizeof(*sweep->addresses), compare_addresses);
 }
 
 /* The sources of both directions are the real ends, whatever was translated. */
@@ -145,4 +172,14 @@ void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses) {
 
 void conntrack_forget_udp_to(uint32_t *addresses, size_t n_addresses) {
         sweep_addresses((Sweep){.is_meant = is_udp_to_address}, addresses, n_addresses);
+}
+
+static bool is_offered(const Sweep *sweep, const struct nlmsghdr *flow) {
+        return address_of(find_tuple(flow, CTA_TUPLE_ORIG), CTA_IP_V4_DST) == sweep->name &&
+               comes_from_address(sweep, find_tuple(flow, CTA_TUPLE_REPLY));
+}
+
+void conntrack_forget_offered(uint32_t name, uint32_t instance, void (*end)(void *userdata, const TcpEnds *ends),
+                              void *userdata) {
+        sweep_addresses((Sweep){.is_meant = is_offered, .name = name, .end = end, .userdata = userdata}, &instance, 1);
 }
