@@ -89,7 +89,8 @@ static void on_health_failed(void *userdata, const char *name) {
 int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober) {
         agent->health = health_new(ops, prober, on_health, on_health_failed, agent);
         agent->ports = health_new(ops, prober, agent_ports_changed, NULL, agent);
-        if (!agent->health || !agent->ports)
+        agent->roles = health_new(ops, prober, agent_roles_changed, NULL, agent);
+        if (!agent->health || !agent->ports || !agent->roles)
                 return -ENOMEM;
         health_set_eager(agent->ports);
         return 0;
@@ -114,6 +115,7 @@ bool agent_is_copying(Agent *agent, const char *name, Usec now) {
 void agent_disable_health(Agent *agent) {
         agent->health = health_free(agent->health);
         agent->ports = health_free(agent->ports);
+        agent->roles = health_free(agent->roles);
 }
 
 /* ---- failures ---- */

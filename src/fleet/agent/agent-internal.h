@@ -162,6 +162,7 @@ struct Agent {
         Usec now;        /* of the last run */
         Health *health;  /* NULL: nothing is asked */
         Health *ports; /* asks published ports; NULL without `health` */
+        Health *roles; /* checks roles; likewise */
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
         SecretService *sealing;   /* NULL: no bundles are unpacked */
@@ -294,6 +295,11 @@ void agent_tend_disks(Agent *agent);
 
 /* agent-health.c: begins or ends the unit's check, as the unit is active or not. */
 void agent_follow_health(AgentUnit *unit);
+
+/* agent-roles.c. `room` keeps the record's text. */
+void agent_roles_attach(Agent *agent);
+void agent_roles_changed(void *userdata, const char *key, HealthState state, const char *why);
+void agent_roles_describe(const AgentUnit *unit, Buffer *room, StateRecord *record);
 
 /* agent-ports.c */
 void agent_follow_ports(AgentUnit *unit);

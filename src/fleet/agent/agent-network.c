@@ -10,6 +10,7 @@
 
 void agent_enable_network(Agent *agent, Networking *networking) {
         agent->networking = networking;
+        agent_roles_attach(agent);
 }
 
 static bool is_running(const AgentUnit *unit) {

@@ -79,7 +79,7 @@ static bool has_yet_to_begin(const AgentUnit *unit) {
 
 void agent_write_state(AgentUnit *unit) {
         Agent *agent = unit->agent;
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT, roles = BUFFER_INIT;
         char hash[UNIT_HASH_HEX_SIZE];
         StateRecord record;
 
@@ -99,6 +99,7 @@ void agent_write_state(AgentUnit *unit) {
                 return;
         }
         record = unit_record(unit, hash);
+        agent_roles_describe(unit, &roles, &record);
         agent_runs_note_progress(unit, &record);
         if (state_record_write(&record, &text) < 0 || !buffer_string(&text))
                 return;
@@ -147,10 +148,11 @@ static bool state_is_told(const AgentUnit *unit, const RegistryState *told) {
 /* What the store has, word for word, is what would be told. */
 static bool state_stands(const AgentUnit *unit, char **ret_text) {
         const RegistryState *told = registry_state(unit->agent->registry, unit->agent->machine, unit->name);
-        _cleanup_buffer_ Buffer theirs = BUFFER_INIT, ours = BUFFER_INIT;
+        _cleanup_buffer_ Buffer theirs = BUFFER_INIT, ours = BUFFER_INIT, roles = BUFFER_INIT;
         char hash[UNIT_HASH_HEX_SIZE];
         StateRecord record = unit_record(unit, hash);
 
+        agent_roles_describe(unit, &roles, &record);
         if (!told || state_record_write(&told->record, &theirs) < 0 || state_record_write(&record, &ours) < 0 ||
             !str_equals(buffer_string(&theirs) ?: "", buffer_string(&ours) ?: ""))
                 return false;

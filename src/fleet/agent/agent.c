@@ -357,6 +357,8 @@ void agent_run(Agent *agent, Usec now) {
                 health_run(agent->health, now);
         if (agent->ports)
                 health_run(agent->ports, now);
+        if (agent->roles)
+                health_run(agent->roles, now);
         agent_settle_leave(agent);
 }
 
@@ -380,6 +382,7 @@ Usec agent_next(const Agent *agent) {
                         again = min_of(again, agent->stays.next);
         }
         again = min_of(again, agent->ports ? health_next(agent->ports) : USEC_INFINITY);
+        again = min_of(again, agent->roles ? health_next(agent->roles) : USEC_INFINITY);
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
 }
 

@@ -87,7 +87,7 @@ static void on_timeout(uv_timer_t *timer) {
 static void on_http_head(HttpCall *call) {
         HealthProbe *probe = http_call_userdata(call);
         unsigned status = http_call_status(call);
-        _cleanup_free_ char *why = status >= 200 && status < 400 ? strdup("") : str_printf("HTTP status %u", status);
+        _cleanup_free_ char *why = status >= 200 && status < (probe->check->is_strict ? 300 : 400) ? strdup("") : str_printf("HTTP status %u", status);
 
         probe_tell(probe, why ?: "out of memory"); /* the body tells nothing: the call is cancelled */
 }
@@ -96,10 +96,13 @@ static void on_http_done(HttpCall *call, int r, const Error *error) {
         HealthProbe *probe = http_call_userdata(call);
 
         probe->call = NULL;
-        probe_tell(probe, r < 0 ? error->text : "");
+        if (r < 0)
+                probe_tell(probe, error->text);
+        else
+                on_http_head(call);
 }
 
-static const HttpCallOps http_ops = {.head = on_http_head, .done = on_http_done};
+static const HttpCallOps http_ops = {.head = on_http_head, .done = on_http_done}, strict_ops = {.done = on_http_done};
 
 static int start_http(HealthProbe *probe, Usec timeout) {
         Url url = {.scheme = URL_HTTP, .port = probe->check->port};
@@ -109,7 +112,9 @@ static int start_http(HealthProbe *probe, Usec timeout) {
         if (strlen(probe->check->host) >= sizeof(url.host))
                 return -EINVAL;
         memcpy(url.host, probe->check->host, strlen(probe->check->host) + 1);
-        return http_client_call(probe->prober->http, &spec, &http_ops, probe, &probe->call);
+        if (probe->check->is_strict) /* a server that takes no new connections must fail */
+                spec.headers = "Connection: close\r\n";
+        return http_client_call(probe->prober->http, &spec, probe->check->is_strict ? &strict_ops : &http_ops, probe, &probe->call);
 }
 
 /* ---- containers ---- */

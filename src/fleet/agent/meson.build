@@ -11,6 +11,7 @@ fleet_agent_sources = files(
   'agent-network.c',
   'agent-paths.c',
   'agent-ports.c',
+  'agent-roles.c',
   'agent-runs.c',
   'agent-states.c',
   'agent-stays.c',

@@ -31,6 +31,10 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
         json_field_bool(json, "interrupted", record->interrupted);
         json_field_bool(json, "young", record->young);
         json_field_u64(json, "closedPort", record->closed_port);
+        if (record->role_weight > 0) {
+                json_field_string(json, "roles", record->roles);
+                json_field_u64(json, "roleWeight", record->role_weight);
+        }
 }
 
 static int write_wait(JsonWriter *json, const Registry *registry, const Picture *picture, const PictureUnit *unit) {

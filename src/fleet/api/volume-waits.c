@@ -114,7 +114,9 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
         if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
                 return -EINVAL;
         key = unit_networking_new_form(&requirements.networking);
-        older = key ? fleet_name_below(api->registry, APPLICATIONS_ROUTES) : NULL;
+        older = key ? fleet_name_below(api->registry,
+                                       requirements.networking.n_roles > 0 ? APPLICATIONS_ROLES : APPLICATIONS_ROUTES)
+                    : NULL;
         if (older)
                 return error_set(error, -EINVAL,
                                  "%s has %s, and machine %s runs a release that does not know that. Upgrade all "

@@ -36,10 +36,12 @@ typedef struct Offer {
         Fitness fitness;
         uint32_t address;
         const DirectoryText *text;
+        bool is_role;
 } Offer;
 
 typedef struct Draft {
         const Directory *directory;
+        const RoleChecks *checks;
         const Registry *registry;
         const char *machine;
         JsonWriter json;
@@ -329,7 +331,8 @@ static void write_member(Draft *draft, const Member *member) {
                 json_field_array(json, "names");
                 for (size_t i = 0; i < networking->n_networks; i++)
                         for (size_t k = 0; k < networking->networks[i].names.length; k++)
-                                json_write_string(json, slice_from(networking->networks[i].names.items[k]));
+                                if (!unit_networking_find_role(networking, networking->networks[i].names.items[k]))
+                                        json_write_string(json, slice_from(networking->networks[i].names.items[k]));
                 json_end_array(json);
         }
         json_end_object(json);
@@ -337,8 +340,24 @@ static void write_member(Draft *draft, const Member *member) {
 
 /* ---- services ---- */
 
+/* A role goes by its check alone. But a holder that is about to stop gets new connections only if no other holds it. */
+static Fitness fitness_for(const Draft *draft, const Member *member, const char *network, const char *name) {
+        const Fitness fitness = directory_fitness(draft->directory, member->unit, member->instance);
+        const UnitRole *role = unit_networking_find_role(member->networking, name);
+        const char *unit = member->unit->name;
+
+        if (!networking_has_name(member->networking, network, name))
+                return FITNESS_NONE;
+        if (!role)
+                return fitness;
+        if (!role_is_held(draft->checks, unit, member->address, role,
+                          registry_state(draft->registry, member->instance->machine, unit)))
+                return FITNESS_NONE;
+        return fitness == FITNESS_NONE ? FITNESS_RUNNING : FITNESS_HEALTHY;
+}
+
 /* Adds an offer for each of the unit's names that `member` has, too. Without a member they are the services' own. 1: a name has no address. */
-static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *member, Fitness fitness) {
+static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *member) {
         const UnitNetworking *wanted = &unit->wanted.networking;
         bool lacks = false;
 
@@ -348,14 +367,16 @@ static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *mem
                         char room[SERVICE_KEY_SIZE];
                         const RegistryGrant *service =
                                 map_get(&draft->services, registry_service_key(network, name, room));
+                        const Fitness fitness = member ? fitness_for(draft, member, network, name) : FITNESS_NONE;
 
                         lacks |= !service;
-                        if (!service || (member && !networking_has_name(member->networking, network, name)))
+                        if (!service || (member && fitness == FITNESS_NONE))
                                 continue;
                         if (array_reserve(&draft->offers, &draft->offers_capacity, draft->n_offers + 1) < 0)
                                 return -ENOMEM;
                         draft->offers[draft->n_offers++] =
-                                (Offer){service, fitness, member ? member->address : 0, &unit->wanted};
+                                (Offer){service, fitness, member ? member->address : 0, &unit->wanted,
+                                        unit_networking_find_role(wanted, name) != NULL};
                 }
         return lacks;
 }
@@ -374,7 +395,7 @@ static int find_offers(Draft *draft) {
         if (registry_index_services(draft->registry, &draft->services) < 0)
                 return -ENOMEM;
         map_foreach (&draft->directory->units, entry) {
-                const int r = add_offers(draft, entry->value, NULL, FITNESS_NONE);
+                const int r = add_offers(draft, entry->value, NULL);
 
                 if (r < 0)
                         return r;
@@ -382,11 +403,8 @@ static int find_offers(Draft *draft) {
         }
         for (size_t i = 0; i < draft->n_members; i++) {
                 const Member *member = &draft->members[i];
-                const Fitness fitness = member->instance
-                                                ? directory_fitness(draft->directory, member->unit, member->instance)
-                                                : FITNESS_NONE;
 
-                if (fitness != FITNESS_NONE && add_offers(draft, member->unit, member, fitness) < 0)
+                if (member->instance && add_offers(draft, member->unit, member) < 0)
                         return -ENOMEM;
         }
         if (draft->n_offers > 0)
@@ -420,20 +438,23 @@ static void write_addresses(JsonWriter *json, const char *key, const Offers *off
 /* The members of a database must find each other before any of them is healthy, so "tasks" has all that run. */
 static void write_offers(JsonWriter *json, const Offers *offers) {
         Fitness best = FITNESS_NONE;
-        bool has_more = false, is_direct = true;
+        bool has_more = false, is_direct = true, is_role = true;
 
         for (const Offer *offer = offers->begin; offer < offers->end; offer++) {
                 if (!counts(offers, offer))
                         continue;
                 best = max_of(best, offer->fitness);
                 has_more |= offer->fitness == FITNESS_RUNNING && best > FITNESS_RUNNING;
-                is_direct &= offer->text->endpoint == ENDPOINT_DIRECT;
+                is_direct &= offer->text->endpoint == ENDPOINT_DIRECT && !offer->is_role;
+                is_role &= offer->is_role;
         }
         write_addresses(json, "instances", offers, best);
         if (has_more)
                 write_addresses(json, "tasks", offers, FITNESS_RUNNING);
         if (is_direct)
                 json_field_bool(json, "direct", true);
+        if (is_role)
+                json_field_bool(json, "role", true);
 }
 
 static int write_applications(JsonWriter *json, const Offers *all) {
@@ -489,9 +510,13 @@ static int write_services(Draft *draft) {
         return 0;
 }
 
-int document_write(const Directory *directory, const char *machine, const Map *own, Buffer *to) {
-        _cleanup_(draft_deinit) Draft draft = {
-                .directory = directory, .registry = directory->registry, .machine = machine, .json = json_writer(to)};
+int document_write(const Directory *directory, const RoleChecks *checks, const char *machine, const Map *own,
+                   Buffer *to) {
+        _cleanup_(draft_deinit) Draft draft = {.directory = directory,
+                                               .checks = checks,
+                                               .registry = directory->registry,
+                                               .machine = machine,
+                                               .json = json_writer(to)};
         const AddressPlan *plan = &registry_network(directory->registry)->plan;
         JsonWriter *json = &draft.json;
         int lacks;

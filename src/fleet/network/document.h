@@ -1,6 +1,6 @@
 #pragma once
 /* Derives the container engine's document (docs/formats/network.md) from a settled directory. Equal facts give equal texts. Pure. */
-#include "fleet/network/directory.h"
+#include "fleet/network/role-checks.h"
 
 /* A unit that is loaded on this machine. */
 typedef struct OwnMember {
@@ -13,4 +13,5 @@ typedef struct OwnMember {
 int document_list_blocks(const Registry *registry, const char *machine, uint32_t **ret, size_t *ret_count);
 
 /* `own` maps units to OwnMember. Returns 1 if a name still waits for its address, and else 0. -ENOMEM. */
-int document_write(const Directory *directory, const char *machine, const Map *own, Buffer *to);
+int document_write(const Directory *directory, const RoleChecks *checks, const char *machine, const Map *own,
+                   Buffer *to);

@@ -21,6 +21,7 @@ struct Networking {
         const NetworkingEvents *events;
         void *userdata;
         Directory directory;
+        RoleChecks roles;
         Usec now;
         bool changed; /* routes and document are to be derived again */
         Usec not_before;
@@ -75,6 +76,7 @@ Networking *networking_free(Networking *networking) {
         map_foreach (&networking->members, entry)
                 member_free(entry->value);
         map_deinit(&networking->members);
+        role_checks_deinit(&networking->roles);
         directory_deinit(&networking->directory);
         ipam_deinit(&networking->ipam);
         json_decref(networking->routes);
@@ -86,7 +88,7 @@ Networking *networking_free(Networking *networking) {
         return NULL;
 }
 
-static void touch(Networking *networking) {
+void networking_touch(Networking *networking) {
         networking->changed = true;
         networking->events->wake(networking->userdata);
 }
@@ -170,7 +172,7 @@ static uint32_t add_member(Networking *networking, const char *unit, const UnitN
                 return 0;
         }
         member = earlier;
-        touch(networking);
+        networking_touch(networking);
         return address;
 }
 
@@ -210,7 +212,7 @@ void networking_part(Networking *networking, const char *unit) {
                 return;
         ipam_give_up(&networking->ipam, unit);
         member_free(member);
-        touch(networking);
+        networking_touch(networking);
 }
 
 /* ---- the machine's key ---- */
@@ -314,7 +316,8 @@ static int send_document(Networking *networking) {
 
         if (registry_network(networking->registry)->unreadable || !has_block(networking))
                 return 0;
-        r = document_write(&networking->directory, networking->self->id, &networking->members, &text);
+        r = document_write(&networking->directory, &networking->roles, networking->self->id, &networking->members,
+                           &text);
         if (r < 0)
                 return r;
         networking->lacks_names = r > 0 && has_room_for_names(networking);
@@ -371,7 +374,8 @@ static void follow_changes(Networking *networking) {
                 return;
         networking->changed = false;
         networking->unsent = true;
-        if (directory_settle(&networking->directory, networking->now) < 0 || follow_routes(networking) < 0)
+        if (directory_settle(&networking->directory, networking->now) < 0 || follow_routes(networking) < 0 ||
+            role_checks_follow(&networking->roles, &networking->directory, &networking->members) < 0)
                 networking->failed = true;
         if (networking->directory.units.length > 0)
                 networking->not_before = networking->now + GATHER;
@@ -421,8 +425,12 @@ const Directory *networking_directory(const Networking *networking) {
         return &networking->directory;
 }
 
+RoleChecks *networking_role_checks(Networking *networking) {
+        return &networking->roles;
+}
+
 uint64_t networking_ask(Networking *networking) {
-        touch(networking);
+        networking_touch(networking);
         return ++networking->asked;
 }
 

@@ -1,11 +1,11 @@
 #pragma once
 /*
  * This machine's part of the cluster network. It gives addresses to its units, keeps the container engine's document
- * current, tells the others its key, and derives the entrance's routes. It acts only on events of the mirror, so it
- * changes nothing while the store is away.
+ * current, tells the others its key, and derives the entrance's routes. It acts only on events of the mirror, so
+ * nothing but the holders of roles changes while the store is away.
  */
-#include "fleet/network/directory.h"
 #include "fleet/network/host.h"
+#include "fleet/network/role-checks.h"
 
 typedef struct Networking Networking;
 
@@ -31,6 +31,10 @@ const json_t *networking_routes(const Networking *networking);
 const Directory *networking_directory(const Networking *networking);
 
 /* ---- for the agent ---- */
+
+/* The agent sets their checker and notes their results. It calls networking_touch() after a new result. */
+RoleChecks *networking_role_checks(Networking *networking);
+void networking_touch(Networking *networking);
 
 /* Makes the unit a member, or keeps it one, and returns its address. 0: there is none for it now. */
 uint32_t networking_join(Networking *networking, const char *unit, const UnitNetworking *keys);

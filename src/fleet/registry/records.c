@@ -125,6 +125,10 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_string(&json, "address", record->address);
         if (record->host_name && *record->host_name)
                 json_field_string(&json, "hostName", record->host_name);
+        if (record->role_weight > 0) {
+                json_field_string(&json, "roles", record->roles);
+                json_field_u64(&json, "roleWeight", record->role_weight);
+        }
         if (record->leaving)
                 json_field_bool(&json, "leaving", true);
         json_end_object(&json);
@@ -292,6 +296,7 @@ static const struct {
         {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
         {"ended", offsetof(StateRecord, ended)}, {"awaits", offsetof(StateRecord, awaits)},
         {"address", offsetof(StateRecord, address)}, {"hostName", offsetof(StateRecord, host_name)},
+        {"roles", offsetof(StateRecord, roles)},
 };
 
 static Slice state_string(json_t *object, size_t i) {
@@ -335,6 +340,7 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.finished = read_amount(object, "finished");
                 record.round = read_amount(object, "round");
                 record.young = json_is_true(json_object_get(object, "young"));
+                record.role_weight = (unsigned)read_amount(object, "roleWeight");
                 record.closed_port = (uint16_t)read_amount(object, "closedPort");
                 record.interrupted = json_is_true(json_object_get(object, "interrupted"));
                 record.leaving = json_is_true(json_object_get(object, "leaving"));

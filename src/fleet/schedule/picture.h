@@ -29,7 +29,8 @@ enum {
         APPLICATIONS_PATHS = 4,   /* NeedsPath= */
         APPLICATIONS_ROUTES = 5,  /* Redirect=, and wildcards, TCP ports and options in Publish= */
         APPLICATIONS_RECOVER = 6, /* RecoverAfter=, drills, and addresses of the entrance */
-        APPLICATIONS_NEWEST = APPLICATIONS_RECOVER,
+        APPLICATIONS_ROLES = 7,   /* Role=, and an application's keys in the store */
+        APPLICATIONS_NEWEST = APPLICATIONS_ROLES,
 };
 
 typedef struct PictureMachine PictureMachine;
@@ -115,6 +116,8 @@ struct PictureUnit {
         PicturePatterns matched;             /* those that match its name */
         bool counted;                        /* it is an occupant of its target, and of its source if it has one */
         bool *runs_on;                       /* global units: by slot, whether it is an occupant */
+        unsigned role_weight;                /* as in its state, or the highest of its team. Only the engine sets it, in a drain */
+        bool is_spared;                      /* likewise: it holds a role, and is stopped only after the units that hold less */
         size_t planned;                      /* marks of the planner */
 };
 

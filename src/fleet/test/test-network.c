@@ -14,6 +14,9 @@
 typedef struct Scene {
         Bench bench;
         Directory directory;
+        RoleChecks checks;
+        StringList checked; /* the keys of the checks that have begun */
+        size_t ended;
         Usec now;
 } Scene;
 
@@ -80,6 +83,8 @@ static int set_up(void **state) {
 static int tear_down(void **state) {
         Scene *scene = *state;
 
+        role_checks_deinit(&scene->checks);
+        string_list_deinit(&scene->checked);
         directory_deinit(&scene->directory);
         bench_deinit(&scene->bench);
         free(scene);
@@ -103,7 +108,7 @@ static json_t *derive(Scene *scene) {
 
         bench_settle(&scene->bench);
         assert_int_equal(directory_settle(&scene->directory, scene->now), 0);
-        assert_true(document_write(&scene->directory, "a", &(Map){0}, &text) >= 0);
+        assert_true(document_write(&scene->directory, &scene->checks, "a", &(Map){0}, &text) >= 0);
         return json_loads(buffer_string(&text), 0, NULL);
 }
 
@@ -242,9 +247,62 @@ static void test_routes_have_options_only_where_they_apply(void **state) {
         assert_true(json_equal(routes, expected));
 }
 
+static int begin_check(void *scene, const char *key, uint32_t address, const UnitRole *role) {
+        assert_string_equal(address_text(address, 0).text, "10.210.1.3");
+        assert_string_equal(role->check, "tcp://:1");
+        return string_list_add(&((Scene *)scene)->checked, key);
+}
+
+static void end_check(void *scene, const char *key) {
+        assert_true(string_list_contains(&((Scene *)scene)->checked, key));
+        ((Scene *)scene)->ended++;
+}
+
+/* This machine has one container, in that network. */
+static void check_holders(Scene *scene, const char *network, const char *holders) {
+        json_auto_t *document = derive(scene);
+        const json_t *role = json_array_get(json_object_get(document, "services"), 1);
+        OwnMember client = {.networking = {.networks = &(UnitNetwork){.name = (char *)network}, .n_networks = 1}};
+        _cleanup_map_ Map own = {0};
+
+        assert_true(json_is_true(json_object_get(role, "role")));
+        check_addresses(json_object_get(role, "instances"), holders);
+        assert_true(map_put(&own, slice_from("client"), &client, NULL) >= 0);
+        assert_int_equal(role_checks_follow(&scene->checks, &scene->directory, &own), 0);
+}
+
+static void test_the_own_check_of_a_role_counts_more_than_the_state(void **state) {
+        static const char text[] = "[X-Fleet]\nNetwork=shop\nRole=db tcp://:1\n";
+        Scene *scene = *state;
+
+        scene->checks.checker = (RoleChecker){begin_check, end_check, scene};
+        assert_int_equal(registry_create_grant(scene->bench.registry, GRANT_SERVICE, 2, "shop db", NULL, NULL), 0);
+        put_unit(scene, "pg.service", OTHER_HASH, text, "b");
+        put_unit(scene, "liar.service", OTHER_HASH, text, "c");
+        report(scene, "c", "liar.service", (StateRecord){.address = "192.0.2.9", .hash = OTHER_HASH});
+        report(scene, "b", "pg.service",
+               (StateRecord){.address = "10.210.1.3", .hash = OTHER_HASH, .roles = "db", .role_weight = 1});
+        check_holders(scene, "blog", "1.3");
+        assert_int_equal(scene->checked.length, 0);
+        check_holders(scene, "shop", "1.3");
+        check_holders(scene, "shop", "1.3");
+        assert_int_equal(scene->checked.length, 1);
+
+        assert_string_equal(role_checks_note(&scene->checks, scene->checked.items[0], false), "pg.service");
+        check_holders(scene, "shop", "");
+        report(scene, "b", "pg.service",
+               (StateRecord){.address = "10.210.1.3", .hash = OTHER_HASH, .health = "failing", .leaving = true});
+        (void)role_checks_note(&scene->checks, scene->checked.items[0], true);
+        check_holders(scene, "blog", "1.3");
+        assert_int_equal(scene->ended, 1);
+        check_holders(scene, "blog", "");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_the_own_check_of_a_role_counts_more_than_the_state, set_up,
+                                                tear_down),
                 cmocka_unit_test_setup_teardown(test_a_destroyed_unit_may_finish_its_work, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_machine_cannot_claim_what_is_not_its_own, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_bad_record_costs_only_its_machine_the_tunnel, set_up, tear_down),

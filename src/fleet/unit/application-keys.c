@@ -179,6 +179,10 @@ static int read_redirect(const char *line, UnitRequirements *to, Error *error) {
         return unit_networking_add_redirect(&to->networking, line, error);
 }
 
+static int read_role(const char *line, UnitRequirements *to, Error *error) {
+        return unit_networking_add_role(&to->networking, line, error);
+}
+
 typedef struct ApplicationKey {
         const char *name;
         int (*read)(const char *value, UnitRequirements *to, Error *error);
@@ -203,6 +207,7 @@ static const ApplicationKey keys[] = {
         {"InternalNetwork", read_internal_network, false},
         {"Publish", read_publish, false},
         {"Redirect", read_redirect, false},
+        {"Role", read_role, false},
 };
 
 static const ApplicationKey *find_key(const char *name) {

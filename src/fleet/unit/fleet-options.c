@@ -303,6 +303,7 @@ static const KeySpellings spellings_network = {{"Network"}};
 static const KeySpellings spellings_internal = {{"InternalNetwork"}};
 static const KeySpellings spellings_publish = {{"Publish"}};
 static const KeySpellings spellings_redirect = {{"Redirect"}};
+static const KeySpellings spellings_role = {{"Role"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,    &spellings_conflicts,     &spellings_replaces,
@@ -313,7 +314,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_name,           &spellings_files,    &spellings_needs,         &spellings_once,
         &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep,     &spellings_copy_pause,
         &spellings_copy_before,    &spellings_network,  &spellings_internal,      &spellings_publish,
-        &spellings_path,           &spellings_redirect, &spellings_recover_after,
+        &spellings_path,           &spellings_redirect, &spellings_recover_after, &spellings_role,
 };
 
 bool unit_requirement_is_known(const char *key) {

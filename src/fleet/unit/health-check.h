@@ -15,6 +15,7 @@ typedef struct HealthCheck {
         char *host; /* of HTTP and TCP: a name or an address */
         uint16_t port;
         char *what; /* HTTP: the target; EXEC: a line for /bin/sh; CONTAINER: its name; TCP: "" */
+        bool is_strict; /* HTTP: the whole answer must come, with a status below 300 */
 } HealthCheck;
 
 void health_check_deinit(HealthCheck *check);

@@ -1,8 +1,10 @@
-/* Reads the lines of Network=, InternalNetwork=, Publish= and Redirect=. What passes is plain text wherever it is written. */
+/* Reads the lines of Network=, InternalNetwork=, Publish=, Redirect= and Role=. What passes is plain text wherever it is written. */
 #include "fleet/unit/network-keys.h"
 
 #include <errno.h>
 #include <stdlib.h>
+
+#include "fleet/unit/health-check.h"
 
 #define BLANKS " \t\n\v\f\r"
 #define DIGITS "0123456789"
@@ -26,6 +28,11 @@ void unit_networking_deinit(UnitNetworking *networking) {
         }
         for (size_t i = 0; i < networking->n_published; i++)
                 published_deinit(&networking->published[i]);
+        for (size_t i = 0; i < networking->n_roles; i++) {
+                free(networking->roles[i].name);
+                free(networking->roles[i].check);
+        }
+        free(networking->roles);
         free(networking->networks);
         free(networking->published);
         *networking = (UnitNetworking){0};
@@ -55,6 +62,17 @@ static int append_published(UnitNetworking *to, const UnitPublished *from) {
         return added->host && added->path && (added->redirect || !from->redirect) ? 0 : -ENOMEM;
 }
 
+static int append_role(UnitNetworking *to, const UnitRole *from) {
+        UnitRole *larger = reallocarray(to->roles, to->n_roles + 1, sizeof(*larger)), *added;
+
+        if (!larger)
+                return -ENOMEM;
+        to->roles = larger;
+        added = &larger[to->n_roles++];
+        *added = (UnitRole){strdup(from->name), strdup(from->check), from->is_optional};
+        return added->name && added->check ? 0 : -ENOMEM;
+}
+
 int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to) {
         to->is_guarded = from->is_guarded;
         for (size_t i = 0; i < from->n_networks; i++) {
@@ -65,6 +83,9 @@ int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to) {
         }
         for (size_t i = 0; i < from->n_published; i++)
                 if (append_published(to, &from->published[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < from->n_roles; i++)
+                if (append_role(to, &from->roles[i]) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -99,7 +120,12 @@ int unit_network_name_check(const char *name, Error *error) {
         return 0;
 }
 
-static int add_names(UnitNetwork *network, const char *at, Error *error) {
+static int refuse_plain_role(const char *name, Error *error) {
+        return error_set(error, -EINVAL, "%s cannot be both a role and an ordinary name, which leads to all instances",
+                         name);
+}
+
+static int add_names(const UnitNetworking *networking, UnitNetwork *network, const char *at, Error *error) {
         for (;;) {
                 _cleanup_free_ char *name = next_word(&at);
 
@@ -110,9 +136,11 @@ static int add_names(UnitNetwork *network, const char *at, Error *error) {
                 if (unit_network_name_check(name, error) < 0)
                         return -EINVAL;
                 (void)str_lower(name);
+                if (unit_networking_find_role(networking, name))
+                        return refuse_plain_role(name, error);
                 if (string_list_contains(&network->names, name))
                         continue;
-                if (network->names.length == UNIT_NAMES_MAX)
+                if (network->names.length == UNIT_NAMES_MAX + networking->n_roles)
                         return error_set(error, -EINVAL, "a unit may have at most %d names in a network",
                                          UNIT_NAMES_MAX);
                 if (string_list_add(&network->names, name) < 0)
@@ -138,8 +166,67 @@ int unit_networking_add_network(UnitNetworking *to, const char *line, bool inter
                 return error_set(error, -EINVAL, "%s stands both in Network= and in InternalNetwork=", name);
         if (!network && to->n_networks == UNIT_NETWORKS_MAX)
                 return error_set(error, -EINVAL, "a unit may be in at most %d networks", UNIT_NETWORKS_MAX);
-        network = network ?: append_network(to, name, internal);
-        return network ? add_names(network, line, error) : -ENOMEM;
+        if (network)
+                return add_names(to, network, line, error);
+        network = append_network(to, name, internal);
+        if (!network)
+                return -ENOMEM;
+        for (size_t i = 0; i < to->n_roles; i++)
+                if (string_list_add(&network->names, to->roles[i].name) < 0)
+                        return -ENOMEM;
+        return add_names(to, network, line, error);
+}
+
+/* ---- roles ---- */
+
+const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name) {
+        for (size_t i = 0; i < networking->n_roles; i++)
+                if (str_equals(networking->roles[i].name, name))
+                        return &networking->roles[i];
+        return NULL;
+}
+
+static int validate_role_check(const char *text, Error *error) {
+        _cleanup_health_check_ HealthCheck check = {0};
+        const int r = health_check_parse(text, &check, NULL);
+
+        if (r == -ENOMEM)
+                return r;
+        if (r < 0 || !check.host || (!str_equals(check.host, "localhost") && !str_equals(check.host, "127.0.0.1")))
+                return error_set(error, -EINVAL,
+                                 "expected a check such as http://localhost:8008/primary or tcp://localhost:6379. It "
+                                 "always goes to the instance's own container");
+        if (strlen(text) > ROLE_CHECK_MAX || text[strspn(text, ALPHANUMERIC "/_.-~+@:,=?&")])
+                return error_set(error, -EINVAL, "a check may have up to %d letters, digits and \"/_.-~+@:,=?&\"",
+                                 ROLE_CHECK_MAX);
+        return 0;
+}
+
+int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error) {
+        _cleanup_free_ char *name = next_word(&line), *check = next_word(&line), *option = next_word(&line);
+        int r;
+
+        if (!name || !check || !option)
+                return -ENOMEM;
+        if (unit_network_name_check(str_lower(name), error) < 0)
+                return -EINVAL;
+        r = validate_role_check(check, error);
+        if (r < 0)
+                return r;
+        if ((*option && !str_equals(option, "optional")) || line[strspn(line, BLANKS)])
+                return error_set(error, -EINVAL, "only the word \"optional\" may follow the check");
+        if (unit_networking_find_role(to, name))
+                return error_set(error, -EINVAL, "the role %s is given twice", name);
+        if (to->n_roles == UNIT_ROLES_MAX)
+                return error_set(error, -EINVAL, "there may be at most %d roles", UNIT_ROLES_MAX);
+        for (size_t i = 0; i < to->n_networks; i++)
+                if (string_list_contains(&to->networks[i].names, name))
+                        return refuse_plain_role(name, error);
+
+        for (size_t i = 0; i < to->n_networks; i++)
+                if (string_list_add(&to->networks[i].names, name) < 0)
+                        return -ENOMEM;
+        return append_role(to, &(UnitRole){name, check, *option != '\0'});
 }
 
 /* ---- published names ---- */
@@ -353,6 +440,10 @@ void unit_networking_drop_redirects(UnitNetworking *networking) {
 }
 
 int unit_networking_check(const UnitNetworking *networking, Error *error) {
+        if (networking->n_roles > 0 && networking->n_networks == 0)
+                return error_set(error, -EINVAL,
+                                 "Role=%s: a role is a name in the unit's networks, so the unit needs Network=",
+                                 networking->roles[0].name);
         for (size_t i = 0; networking->n_networks == 0 && i < networking->n_published; i++) {
                 const UnitPublished *one = &networking->published[i];
 
@@ -366,6 +457,8 @@ int unit_networking_check(const UnitNetworking *networking, Error *error) {
 }
 
 const char *unit_networking_new_form(const UnitNetworking *networking) {
+        if (networking->n_roles > 0)
+                return "Role=";
         for (size_t i = 0; i < networking->n_published; i++) {
                 const UnitPublished *one = &networking->published[i];
 

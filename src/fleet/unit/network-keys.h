@@ -1,5 +1,5 @@
 #pragma once
-/* The values of Network=, InternalNetwork=, Publish= and Redirect=. docs/units.md says what they mean. Pure. */
+/* The values of Network=, InternalNetwork=, Publish=, Redirect= and Role=. docs/units.md says what they mean. Pure. */
 #include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
@@ -11,6 +11,8 @@ enum {
         UNIT_NETWORKS_MAX = 256, /* lines of both keys */
         UNIT_NAMES_MAX = 256,    /* in one network */
         UNIT_PUBLISHED_MAX = 1024,
+        UNIT_ROLES_MAX = 16,
+        ROLE_CHECK_MAX = 1024,
 };
 
 typedef struct UnitNetwork {
@@ -37,11 +39,20 @@ typedef struct UnitPublished {
         unsigned options; /* of PublishOption */
 } UnitPublished;
 
+/* A line of Role=: a name that leads to the unit only while it passes the check. */
+typedef struct UnitRole {
+        char *name;       /* in lower case. It is also among the names of each of the unit's networks */
+        char *check;      /* for health_check_parse(); its host stands for the container */
+        bool is_optional; /* it is no problem if no instance holds it */
+} UnitRole;
+
 typedef struct UnitNetworking {
         UnitNetwork *networks; /* each once */
         size_t n_networks;
         UnitPublished *published;
         size_t n_published;
+        UnitRole *roles; /* the most important first */
+        size_t n_roles;
         bool is_guarded; /* the unit has RecoverAfter=, so its link needs a lease */
 } UnitNetworking;
 
@@ -54,11 +65,15 @@ int unit_networking_copy(const UnitNetworking *from, UnitNetworking *to);
 int unit_networking_add_network(UnitNetworking *to, const char *line, bool internal, Error *error);
 int unit_networking_add_published(UnitNetworking *to, const char *line, Error *error);
 int unit_networking_add_redirect(UnitNetworking *to, const char *line, Error *error);
+int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error);
+
+/* NULL: the unit has no role of that name. */
+const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name);
 
 /* Leaves only those of `published` that lead to a port of the unit. */
 void unit_networking_drop_redirects(UnitNetworking *networking);
 
-/* Refuses a TCP port that the entrance and the unit would both open on a machine. -EINVAL with `error`. */
+/* Refuses a role without a network, and a TCP port that the entrance and the unit would both open on a machine. -EINVAL with `error`. */
 int unit_networking_check(const UnitNetworking *networking, Error *error);
 
 /* The first thing in these keys that 0.3.0 does not know, such as "Redirect="; NULL: there is none. */

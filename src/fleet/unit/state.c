@@ -27,5 +27,11 @@ StateRecord state_record_borrow(const json_t *row) {
                 .awaits = "",
                 .since = json_amount(row, "since"),
                 .address = "",
+                .roles = json_text(row, "roles"),
+                .role_weight = json_count(row, "roleWeight"),
         };
+}
+
+bool state_holds_role(const StateRecord *state, const char *role) {
+        return state->role_weight > 0 && slice_find_word(slice_from(state->roles), ' ', slice_from(role)) >= 0;
 }

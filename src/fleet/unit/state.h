@@ -65,6 +65,8 @@ typedef struct StateRecord {
         bool young;           /* its container has not been running for VERDICT_STEADY yet */
         const char *address;  /* of its container in the cluster network; may be "" or NULL */
         bool leaving;         /* it is about to be stopped, and takes no new connections */
+        const char *roles; /* those of its Role= whose checks it passes, with blanks between them; may be "" or NULL */
+        unsigned role_weight; /* the earlier the first of these stands in its file, the higher; 0: it holds none */
         /* That of its container, if the cluster has another on record; may be "" or NULL. */
         const char *host_name;
         char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
@@ -72,3 +74,5 @@ typedef struct StateRecord {
 
 /* From a row of /faering/v1/states or /faering/v1/instances, or from NULL. The strings are the row's, and never NULL. */
 StateRecord state_record_borrow(const json_t *row);
+
+bool state_holds_role(const StateRecord *state, const char *role);

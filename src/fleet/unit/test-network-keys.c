@@ -186,9 +186,48 @@ static void test_lint_wants_the_key_and_the_container_together(void **state) {
         }
 }
 
+static void test_a_role_is_a_name_in_each_network(void **state) {
+        _cleanup_unit_requirements_ UnitRequirements read = {0};
+        const UnitNetworking *found = &read.networking;
+
+        (void)state;
+        read_lines("Network=a\nRole=DB http://:8008/primary\nNetwork=b\nRole=read tcp://localhost:1 optional", &read);
+        assert_null(read.fault);
+        assert_true(found->n_roles == 2 && !found->roles[0].is_optional && found->roles[1].is_optional);
+        for (size_t i = 0; i < 2; i++)
+                assert_true(string_list_contains(&found->networks[i].names, "db") &&
+                            string_list_contains(&found->networks[i].names, "read"));
+}
+
+static void test_a_bad_role_is_named(void **state) {
+        static const char *const cases[][2] = {
+                {"Role=db", "expected a check"},
+                {"Role=db exec:true", "expected a check"},
+                {"Role=db https://localhost:1", "expected a check"},
+                {"Role=db http://192.0.2.1/", "own container"},
+                {"Role=db http://:1/\"", "a check may have"},
+                {"Role=d/b tcp://:1", "cannot be a name"},
+                {"Role=db tcp://:1 optional now", "only the word"},
+                {"Role=db tcp://:1\nRole=DB tcp://:2", "given twice"},
+                {"Role=db tcp://:1\nNetwork=a DB", "both a role and"},
+                {"Network=a db\nRole=db tcp://:1", "both a role and"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_unit_requirements_ UnitRequirements read = {0};
+
+                read_lines(cases[i][0], &read);
+                if (!read.fault || !strstr(read.fault, cases[i][1]))
+                        fail_msg("%s gives: %s", cases[i][0], read.fault ?: "no fault");
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_lines_of_one_network_add_up),
+                cmocka_unit_test(test_a_role_is_a_name_in_each_network),
+                cmocka_unit_test(test_a_bad_role_is_named),
                 cmocka_unit_test(test_published_names_have_one_form),
                 cmocka_unit_test(test_options_are_written_in_one_order),
                 cmocka_unit_test(test_new_forms_are_told_from_those_of_older_releases),
