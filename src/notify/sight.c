@@ -21,6 +21,7 @@ const NotifyTopic notify_topics[] = {
         {"copy", "copy", "The copy of ", " needs attention", " needed attention"},
         {"drill", "drill", "The drill of ", " needs attention", " needed attention"},
         {"image", "image", "An image of ", " needs attention", " needed attention"},
+        {"role", "role", "The role ", " does not work", " did not work"},
         {"unit", "failed ended unhealthy paused unplaced waiting", "", " does not work", " did not work"},
         {0},
 };

@@ -54,8 +54,9 @@ void judge_memory(Judge *judge);
 /* Adds a problem if ordinary keys take nine tenths of the store's quota. */
 void judge_quota(Judge *judge);
 
-/* Adds those of units. */
+/* These add those of units, and of their roles. */
 void judge_units(Judge *judge);
+void judge_roles(Judge *judge);
 
 /* Adds the problems of the cluster network. */
 void judge_network(Judge *judge);

@@ -14,6 +14,7 @@ status_sources = files(
   'outlook.c',
   'problems.c',
   'recovery.c',
+  'roles.c',
   'resources.c',
   'units.c',
   'writers.c',

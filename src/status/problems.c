@@ -308,6 +308,7 @@ static void judge_all(Judge *judge) {
         judge_drills(judge);
         judge->images = judge_images(judge);
         judge_units(judge);
+        judge_roles(judge);
         judge_entrance(judge);
         judge_entrance_addresses(judge);
         judge_entrance_errors(judge);

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleet/api/conditions.h"
+#include "fleet/api/volume-waits.h"
 #include "fleet/registry/disks.h"
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
@@ -155,6 +156,54 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return buffer_failed(&rows);
 }
 
+static int add_role(json_t *roles, const Registry *registry, const DirectoryUnit *unit, const UnitRole *role) {
+        const DirectoryText *text = &unit->wanted;
+        const char *scope = text->is_of_application ? text->owner : text->networking.networks[0].name;
+        _cleanup_free_ char *key = str_printf("%s of %s", role->name, scope);
+
+        if (!key || (!json_object_get(roles, key) &&
+                     json_object_set_new(roles, key,
+                                         json_pack("{s:s, s:s, s:b, s:[]}", "unit", unit->name, "check", role->check,
+                                                   "optional", role->is_optional, "holders")) < 0))
+                return -ENOMEM;
+        for (size_t i = 0; i < unit->n_instances; i++) {
+                const RegistryState *state =
+                        registry_live_state(registry, unit->instances[i].machine, registry_unit(registry, unit->name));
+
+                if (state && state_holds_role(&state->record, role->name) &&
+                    json_array_append_new(json_object_get(json_object_get(roles, key), "holders"),
+                                          json_string(unit->name)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The roles of all launched units, and a machine whose release does not know roles. */
+static int write_roles(JsonWriter *json, const Registry *registry, const Directory *directory) {
+        json_auto_t *roles = json_object();
+        _cleanup_free_ char *text = NULL;
+
+        map_foreach (&directory->units, entry) {
+                const DirectoryUnit *unit = entry->value;
+                const UnitNetworking *keys = &unit->wanted.networking;
+                const RegistryUnit *known = registry_unit(registry, unit->name);
+
+                for (size_t i = 0;
+                     known && known->desired == UNIT_LAUNCHED && keys->n_networks > 0 && i < keys->n_roles; i++)
+                        if (add_role(roles, registry, unit, &keys->roles[i]) < 0)
+                                return -ENOMEM;
+        }
+        if (json_object_size(roles) == 0)
+                return 0;
+        text = json_dumps(roles, JSON_COMPACT | JSON_SORT_KEYS);
+        if (!text)
+                return -ENOMEM;
+        json_key(json, "roles");
+        json_write_raw(json, slice_from(text));
+        json_field_string(json, "withoutRoles", fleet_name_below(registry, APPLICATIONS_ROLES) ?: "");
+        return 0;
+}
+
 void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const bool is_readable = registry_is_readable(api->registry);
         const Picture *picture = is_readable ? api->picture(api->userdata) : NULL;
@@ -174,8 +223,10 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
         json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
         if (picture && picture->with_guards > 0) /* the status cannot list volumes without a majority */
                 json_field_u64(&json, "guarded", picture->with_guards);
-        if (is_readable && (!picture || write_machines(&json, api->registry) < 0 ||
-                            write_units(&json, api->registry, picture, has_list) < 0)) {
+        if (is_readable &&
+            (!picture || write_machines(&json, api->registry) < 0 ||
+             write_units(&json, api->registry, picture, has_list) < 0 ||
+             (api->networking && write_roles(&json, api->registry, networking_directory(api->networking)) < 0))) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
