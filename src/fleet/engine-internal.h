@@ -97,6 +97,9 @@ bool engine_has_applications(const Engine *engine);
 /* engine-move.c: what has become of the move under way, and the next one. Appends to the plan. -ENOMEM. */
 int engine_plan_moves(Engine *engine, Picture *picture);
 
+/* engine-drain.c: call it before a round is planned. */
+void engine_weigh_roles(const Engine *engine, Picture *picture);
+
 /* engine-volumes.c: gives volumes their homes. -ENOMEM. */
 int engine_tend_volumes(Engine *engine, const Picture *picture);
 

@@ -336,6 +336,7 @@ static void engine_make_plan(Engine *engine) {
         engine->dirty = engine->stops_data = false;
         engine->figures.rounds++;
         engine_ban_failing(engine, picture);
+        engine_weigh_roles(engine, picture);
         (void)schedule_order_drains(picture, engine->moving);
         r = schedule_plan(picture, &engine->plan);
         if (r >= 0)
@@ -463,7 +464,8 @@ void engine_state_changed(Engine *engine, const char *name) {
         if (unit->requirements->move_after > 0 && !string_list_contains(&engine->suspects, name) &&
             string_list_add(&engine->suspects, name) < 0)
                 engine->suspect_all = true;
-        if (unit->requirements->move_after > 0 || unit->source || engine->proving || (engine->moving && str_equals(engine->moving, name)))
+        if (unit->requirements->move_after > 0 || unit->requirements->networking.n_roles > 0 || unit->source || engine->proving ||
+            (engine->moving && str_equals(engine->moving, name)))
                 engine->dirty = true;
 }
 

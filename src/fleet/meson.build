@@ -14,6 +14,7 @@ subdir('api')
 
 fleet_sources = files(
   'dump.c',
+  'engine-drain.c',
   'engine-events.c',
   'engine-failures.c',
   'engine-metrics.c',

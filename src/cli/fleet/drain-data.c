@@ -2,6 +2,7 @@
 #include "cli/fleet/drain-data.h"
 
 #include "base/json.h"
+#include "cli/fleet/drain-order.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "cluster/rules/roster.h"
@@ -129,7 +130,8 @@ static int for_each_group(FleetGroup *group, VolumeStep *step, const StringList 
                 json_auto_t *all = NULL;
                 const json_t *volumes;
 
-                if (fleet_get_volumes(group, &all) != 0)
+                if (fleet_get_volumes(group, &all) != 0 ||
+                    drain_sort_volumes(group, json_object_get(all, "volumes")) != 0)
                         return CLI_FAILED;
                 volumes = json_object_get(all, "volumes");
                 code = -1;

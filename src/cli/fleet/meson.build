@@ -1,6 +1,7 @@
 cli_sources += files(
   'change.c',
   'drain-data.c',
+  'drain-order.c',
   'drain-outage.c',
   'dry-run-units.c',
   'dry-run.c',

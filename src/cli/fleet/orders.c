@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/fleet/drain-data.h"
+#include "cli/fleet/drain-order.h"
 #include "cli/fleet/drain-outage.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/volumes.h"
@@ -296,6 +297,8 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
                 return dry_run_refuse(group, "--with-data", "each volume's machine is chosen only when the one before it has moved");
         if (dry)
                 return dry_run_machines(group, "drain", "draining", &ids);
+        if (drain_sort_machines(group, &ids) != 0)
+                return CLI_FAILED;
         if (with_data)
                 return drain_with_data(group, &ids, target);
         for (size_t i = 1; code == 0 && i < ids.length; i++) /* or the first machine's units could move to these */

@@ -56,6 +56,17 @@ int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to,
         return r < 0 ? r : picture_set_target(picture, name, id);
 }
 
+void schedule_weigh_unit(Picture *picture, PictureUnit *unit, unsigned role_weight, bool is_spared) {
+        if (unit->is_spared != is_spared)
+                picture_touch_machine(picture, unit->target);
+        unit->role_weight = role_weight;
+        unit->is_spared = is_spared;
+}
+
+static bool is_drained_earlier(const PictureUnit *unit, const PictureUnit *other) {
+        return unit->role_weight == other->role_weight ? picture_is_older(unit, other) : unit->role_weight < other->role_weight;
+}
+
 PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decision) {
         PictureUnit *oldest = NULL;
 
@@ -68,7 +79,7 @@ PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decisio
                         PictureUnit *unit = machine->occupants.items[i];
                         Decision decision;
 
-                        if (unit->requirements->global || unit->source || unit->target != machine || (oldest && picture_is_older(oldest, unit)))
+                        if (unit->requirements->global || unit->source || unit->target != machine || (oldest && is_drained_earlier(oldest, unit)))
                                 continue;
                         decision = schedule_decide(picture, unit);
                         if (!decision.machine)

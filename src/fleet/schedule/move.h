@@ -16,7 +16,11 @@ int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to,
 /* The same for all placed members of a team; schedule_move() of a member comes here. */
 int schedule_move_team(Picture *picture, PictureTeam *team, const PictureMachine *to, const char *reason, Plan *plan);
 
-/* The oldest unit on a machine that is being drained for which there is another; ret_decision says which. NULL: none. */
+/* Sets these two members of a placed unit. */
+void schedule_weigh_unit(Picture *picture, PictureUnit *unit, unsigned role_weight, bool is_spared);
+
+/* The oldest unit on a machine that is being drained for which there is another, and holders of roles last; ret_decision says
+ * which machine. NULL: none. */
 PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decision);
 
 /*

@@ -118,7 +118,7 @@ static bool is_closed_to(const Picture *picture, const PictureUnit *unit, const 
 static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         const UnitRequirements *requirements = unit->requirements;
         bool staying = question == MAY_STAY, has_volumes = requirements->volumes.length > 0 && !requirements->global;
-        bool stops_data = machine->cordon == CORDON_DRAINING && !machine->only_reboots && !picture->drain_moves;
+        bool stops_data = machine->cordon == CORDON_DRAINING && !machine->only_reboots && !picture->drain_moves && !unit->is_spared;
         ObstacleKind kind;
 
         if (staying && !machine->present && team_is_tied_to(picture, unit, machine) && !picture_has_volume_elsewhere(picture, unit, machine))
