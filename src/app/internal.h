@@ -50,6 +50,10 @@ int app_find_bridge_need(const AppInput *input, Version *version);
 /* networks.c: notes the service's bridges and its names in the cluster network, and changes the container's body to match. */
 int app_draft_networks(Drafting *service, json_t *body, Error *error);
 
+/* roles.c: reads the roles of a service that has its networks; once all are drafted, refuses a role that is another's name. */
+int app_draft_roles(Drafting *service, Error *error);
+int app_check_roles(const ComposeProject *project, const AppDraft *draft, Error *error);
+
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
 

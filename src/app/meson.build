@@ -16,6 +16,7 @@ app_sources = files(
   'placement.c',
   'publish.c',
   'revise.c',
+  'roles.c',
   'schedule.c',
   'traefik.c',
   'unit-settings.c',

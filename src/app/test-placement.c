@@ -1,4 +1,4 @@
-/* Global services, and services that are kept apart: what their keys become, and what is refused. */
+/* Global services, and services that are kept apart or have roles: what their keys become, and what is refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +10,7 @@
 #include "fleet/unit/glob.h"
 
 #define GLOBAL "deploy: {mode: global}"
+#define ROLE "x-faering: {roles: {db: 'tcp://:1'}}"
 #define APART "x-faering: {apart: db}"
 
 typedef struct Drafted {
@@ -194,9 +195,32 @@ static void test_the_stored_form_keeps_it(void **state) {
         assert_true(version_service(older, "a")->has_old_placement);
 }
 
+static void test_roles_keep_their_order_and_stand_only_in_role_lines(void **state) {
+        (void)state;
+        expect("x-faering: {roles: {Write: 'http://:1/a?b=c', read: {check: 'tcp://:2', optional: true}}}", "",
+               "Role=write http://:1/a?b=c\nRole=read tcp://:2 optional\n", " read");
+        expect(ROLE, ROLE, "Role=db tcp://:1\n", " db");
+}
+
+static void test_a_role_that_could_not_work_is_refused(void **state) {
+        (void)state;
+        expect("x-faering: {roles: [db]}", "", "must be a mapping", NULL);
+        expect("x-faering: {roles: {db: 8008}}", "", "must be a check", NULL);
+        expect("x-faering: {roles: {db: \"tcp://:1\\noptional\"}}", "", "must be a check", NULL);
+        expect("x-faering: {roles: {db: {check: 'tcp://:1', interval: 1s}}}", "", "must be a check", NULL);
+        expect("x-faering: {roles: {'a b': 'tcp://:1'}}", "", "cannot be a name", NULL);
+        expect("x-faering: {roles: {One: 'tcp://:1'}}", "", "already a name of all instances", NULL);
+        expect("x-faering: {roles: {db: 'tcp://:1'}, once: true}", "", "it is a job", NULL);
+        expect(ROLE, "hostname: DB", "also a name of the service two", NULL);
+        expect(ROLE ", network_mode: host", "", "no network of its own", NULL);
+        expect(ROLE, "external_links: [x]", "two has external_links", NULL);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_nothing_ties_a_global_service),
+                cmocka_unit_test(test_roles_keep_their_order_and_stand_only_in_role_lines),
+                cmocka_unit_test(test_a_role_that_could_not_work_is_refused),
                 cmocka_unit_test(test_what_would_tie_it_is_refused),
                 cmocka_unit_test(test_apart),
                 cmocka_unit_test(test_only_instances_conflict),

@@ -70,14 +70,16 @@ static void write_placement(Buffer *to, const Writing *writing) {
         (void)buffer_printf(to, "Avoids=%.*s*.service\n", (int)strlen(template.text) - 1, template.text);
 }
 
-static void write_networks(Buffer *to, const Service *service) {
+/* The names of `roles` stand only in Role=. Otherwise 0.3.0 would lead them to all instances. */
+static void write_networks(Buffer *to, const Service *service, const json_t *roles) {
         for (size_t i = 0; i < service->n_cluster; i++) {
                 const ServiceNetwork *network = &service->cluster[i];
 
                 (void)buffer_printf(to, "%sNetwork=", network->is_internal ? "Internal" : "");
                 app_encode_name(network->network, to);
                 for (size_t k = 0; k < network->names.length; k++)
-                        (void)buffer_printf(to, " %s", network->names.items[k]);
+                        if (!json_object_get(roles, network->names.items[k]))
+                                (void)buffer_printf(to, " %s", network->names.items[k]);
                 (void)buffer_append_byte(to, '\n');
         }
         for (size_t i = 0; i < service->publish.keys.length; i++) {
@@ -200,7 +202,7 @@ static int write_service(Buffer *to, const Writing *writing) {
                 (void)buffer_printf(to, "Environment=" UNIT_CLIENT_NAME_VARIABLE "=%s\n",
                                     json_text(settings, "containerName"));
         write_placement(to, writing);
-        write_networks(to, service);
+        write_networks(to, service, json_object_get(settings, "roles"));
         (void)buffer_printf(to, "Files=%s\n", service->bundle);
         if (service->kind != SERVICE_SCHEDULED)
                 write_needs(to, writing);

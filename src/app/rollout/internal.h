@@ -3,6 +3,7 @@
 #include "app/rollout/rollout.h"
 
 #define TELL (3 * USEC_PER_SEC) /* a shorter wait is not worth a line */
+#define ROLE_LINE "\nRole="
 
 typedef enum Phase {
         PHASE_PENDING,
@@ -67,6 +68,8 @@ struct Part {
         const char *broken;       /* the service that has failed and keeps this one from working; may be its own name */
         const char *obstacle;     /* the same, but never its own name */
         bool has_run_on_data;
+        bool has_roles;
+        bool awaits_roles; /* it depends, directly or not, on a service with roles that does not work yet */
 };
 
 typedef enum Stage {
@@ -109,6 +112,7 @@ struct Rollout {
         Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
         Usec data_missed;   /* likewise, for `without_data` */
         bool has_named_engine;
+        Usec holder_missed; /* since when only the holder of a role is waited for; 0: it is not */
 
         /* Of this step: */
         Usec now, until;
@@ -217,9 +221,18 @@ bool rollout_upload(Rollout *run);
 /* Asks the unit to stop, and removes it afterwards if `destroys`. Returns whether nothing is left to do. */
 bool rollout_stop_unit(Rollout *run, const Instance *instance, bool destroys);
 
+/* ---- roles.c ---- */
+
+/* Whether a unit with roles must keep running for now, because another instance is being changed or goes first. */
+bool roles_hold_back(Rollout *run, const Unit *unit);
+
+/* Once all units work: whether each role of a changed service has a holder. If that takes too long, the service fails. */
+bool roles_are_settled(Rollout *run);
+
 /* ---- run.c ---- */
 
 bool rollout_run(Rollout *run);
+bool unit_is_settled(Rollout *run, const Unit *unit);
 
 /* ---- unit.c ---- */
 

@@ -3,6 +3,7 @@ app_rollout_sources = files(
   'global.c',
   'prepare.c',
   'report.c',
+  'roles.c',
   'rollout.c',
   'run.c',
   'unit.c',

@@ -68,6 +68,7 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
         int unchanged;
 
         *part = (Part){.service = service, .replicas = application_replicas(run->app, service)};
+        part->has_roles = strstr(service->unit, ROLE_LINE);
         part->starts_first = is_switch(run->request.verb) && !list_has(run->request.crowded, service->name) &&
                              application_order(run->app, run->version, service) == ORDER_STARTS_FIRST;
         for (size_t form = 0; form < forms; form++) {

@@ -6,7 +6,7 @@
 #include "app/rollout/internal.h"
 
 /* A health check may pass at once, and the program may still find a missing setting a moment later. */
-static bool is_settled(Rollout *run, const Unit *unit) {
+bool unit_is_settled(Rollout *run, const Unit *unit) {
         const Usec steady = unit->watch.running_since + VERDICT_STEADY;
 
         if (unit->phase != PHASE_GOOD || !unit_counts(unit) || unit->watch.running_since == 0 || unit->is_timer ||
@@ -18,7 +18,7 @@ static bool is_settled(Rollout *run, const Unit *unit) {
 
 static bool is_part_settled(Rollout *run, const Part *part) {
         for (size_t i = 0; i < part->n_units; i++)
-                if (!is_settled(run, &part->units[i]))
+                if (!unit_is_settled(run, &part->units[i]))
                         return false;
         return true;
 }
@@ -80,7 +80,7 @@ static bool needs_stand_in(const Rollout *run, const Part *part) {
 static void follow_stand_in(Rollout *run, Part *part) {
         if (part->stand_in <= STAND_IN_SERVES)
                 unit_follow(run, &part->extra);
-        if (part->stand_in == STAND_IN_STARTS && part->extra.phase == PHASE_GOOD && is_settled(run, &part->extra))
+        if (part->stand_in == STAND_IN_STARTS && part->extra.phase == PHASE_GOOD && unit_is_settled(run, &part->extra))
                 part->stand_in = STAND_IN_SERVES;
         if (part->stand_in == STAND_IN_LEAVES && !unit_instance(run, &part->extra)->exists)
                 part->stand_in = STAND_IN_GONE;
@@ -125,21 +125,26 @@ static bool begin_undisturbed(Rollout *run, Part *part, bool is_ready) {
                         continue;
                 if (unit->phase == PHASE_PENDING && is_ready)
                         unit_begin(run, unit);
-                is_busy |= !is_settled(run, unit);
+                is_busy |= !unit_is_settled(run, unit);
         }
         return is_busy || run->has_failed;
 }
 
-/* Services that are kept apart stand in for each other, so they take turns like the instances of one. */
+/* Services that are kept apart stand in for each other, so they take turns like the instances of one. With roles, those set the order. */
 static bool awaits_partner(const Rollout *run, const Part *part) {
         const Service *service = part->service;
 
-        for (const Part *other = run->parts; service->is_apart && other < part; other++) {
+        for (const Part *other = run->parts; service->is_apart && other < run->parts + run->n_parts; other++) {
+                const bool is_any_order = part->has_roles || other->has_roles;
+
+                if (other == part || (other > part && !is_any_order))
+                        continue;
                 if (!service_conflicts_with(service, run->app->name, other->service->name) &&
                     !service_conflicts_with(other->service, run->app->name, service->name))
                         continue;
                 for (size_t i = 0; i < other->n_units; i++)
-                        if (other->units[i].phase < PHASE_GOOD)
+                        if (other->units[i].phase < PHASE_GOOD &&
+                            (!is_any_order || other->units[i].phase != PHASE_PENDING))
                                 return true;
         }
         return false;
@@ -157,9 +162,13 @@ static void begin_units(Rollout *run, Part *part, bool is_ready) {
         for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
                 const bool waits = is_busy && (unit->is_timer || is_disturbed(run, unit));
 
+                if (part->has_roles && !part->obstacle && unit->phase == PHASE_PENDING && is_disturbed(run, unit) &&
+                    roles_hold_back(run, unit))
+                        continue;
                 if (unit->phase == PHASE_PENDING && (part->obstacle || (is_ready && !waits)))
                         unit_begin(run, unit);
-                is_busy |= part->service->publish.keys.length > 0 ? !is_settled(run, unit) : unit->phase < PHASE_GOOD;
+                is_busy |=
+                        part->service->publish.keys.length > 0 ? !unit_is_settled(run, unit) : unit->phase < PHASE_GOOD;
         }
 }
 
@@ -210,10 +219,12 @@ bool rollout_run(Rollout *run) {
                 advance_part(run, &run->parts[i]);
         for (const Part *part = run->parts; part && part < run->parts + run->n_parts; part++) {
                 for (const Unit *unit = part->units; unit < part->units + part->n_units; unit++)
-                        is_over &= run->has_failed ? !must_finish(run, unit) : is_settled(run, unit);
+                        is_over &= run->has_failed ? !must_finish(run, unit) : unit_is_settled(run, unit);
                 is_over &= run->has_failed || part->broken || part->stand_in == STAND_IN_NONE ||
                            part->stand_in == STAND_IN_GONE;
         }
+        if (is_over && !run->has_failed && !roles_are_settled(run))
+                return false;
         if (is_over && !run->has_acted &&
             (!run->has_failed || (run->version->number == run->app->head.current && !rollout_can_go_back(run))))
                 launch_the_rest(run);

@@ -119,18 +119,20 @@ static json_t *make_row(const App *app, const Instance *instance, const json_t *
                 (void)buffer_append_string(&note,
                                            words.verdict.reason == REASON_UNHEALTHY ? "unhealthy: " : "restarting: ");
         (void)buffer_append_string(&note, why ?: "");
+        if (instance->state.role_weight > 0)
+                (void)buffer_printf(&note, "%sholds %s", separate(&note), instance->state.roles);
         note_restarts(&told, &note);
         if (is_additional(app, instance))
                 (void)buffer_printf(&note, "%sadditional, until the change has finished", separate(&note));
         if (!ports && service)
                 ports = json_from_list(&service->ports);
-        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b}", "service",
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b, s:s}", "service",
                          instance->service.text, "instance", instance->number, "unit", instance->unit, "machine",
                          *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address",
                          instance->address, "state", app_state_name(words.state), "health", instance->state.health,
                          "why", text_of(&note), "since", (json_int_t)instance->state.since, "image",
                          service ? service->image.name : "", "ports", ports, "restarts", (json_int_t)told.restarts,
-                         "lastFailure", told.crash, "crashing", told.is_crashing);
+                         "lastFailure", told.crash, "crashing", told.is_crashing, "roles", instance->state.roles);
 }
 
 static void note_unasked(const App *app, const json_t *rows, const json_t *running) {
