@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/app-keys.h"
 #include "os/neighbor.h"
 #include "os/socket-owner.h"
 
@@ -44,7 +45,8 @@ GuardOrigin origin_of_request(HttpRequest *request) {
 bool origin_may_wait(HttpRequest *request) {
         struct sockaddr_storage own, peer;
 
-        if (http_request_client(request) == CLIENT_READ_ONLY || http_request_header(request, GUARD_ORIGIN_FIELD).data)
+        if (http_request_client(request) == CLIENT_READ_ONLY || http_request_header(request, GUARD_ORIGIN_FIELD).data ||
+            http_request_header(request, APP_KEYS_FIELD).data)
                 return true;
         if (*http_request_connection_note(request) != 0 || http_request_peer_is_verified(request) ||
             http_request_body(request).length > HTTP_BODY_HUGE)

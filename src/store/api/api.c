@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/app-keys.h"
 #include "base/json-write.h"
 #include "base/log.h"
 #include "store/api/body-limits.h"
@@ -19,6 +20,7 @@ static const struct {
         void (*handle)(Api *api, HttpRequest *request, Slice path);
 } routes[] = {
         {KEYS_PREFIX, true, keys_handle},
+        {APP_KEYS_ROUTE, true, application_keys_handle},
         {"/v2/auth/enable", false, auth_enable_handle},
         {"/v2/auth/roles", true, auth_roles_handle},
         {"/v2/auth/users", true, auth_users_handle},

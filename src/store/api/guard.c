@@ -3,13 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/app-keys.h"
 #include "net/client.h"
 #include "net/tls.h"
 
 static const char *const own_keys[] = {TREE_KEYS "/_faering", TREE_KEYS FLEET_PREFIX_DEFAULT};
-/* Tokens, and the boards on which machines hand each other the CA's key. */
+/* Tokens, the boards on which machines hand each other the CA's key, and the keys of applications. */
 static const char *const secret_keys[] = {TREE_KEYS "/_faering/tokens", TREE_KEYS "/_faering/renewal",
-                                          TREE_KEYS "/_faering/conversion", TREE_KEYS "/_faering/founding"};
+                                          TREE_KEYS "/_faering/conversion", TREE_KEYS "/_faering/founding",
+                                          TREE_KEYS APP_KEYS_DIRECTORY};
 static const char *const mode_names[] = {
         [GUARD_OPEN] = "open", [GUARD_MACHINES] = "machines", [GUARD_CLOSED] = "closed", [GUARD_TLS] = "tls"};
 
@@ -183,6 +185,19 @@ static bool is_about(const Guard *guard, Slice path, Slice machine) {
         return false;
 }
 
+/* Applications run only on the workers that may have secrets, which fleet notes at PREFIX/secrets/ID. */
+static bool runs_applications(const Guard *guard, const Tree *tree, Slice machine) {
+        for (size_t i = 0; i < guard->keys.length; i++) {
+                _cleanup_free_ char *path =
+                        str_printf("%s/secrets/%.*s", guard->keys.items[i], (int)machine.length, machine.data);
+                const Node *node;
+
+                if (path && tree_find(tree, slice_from(path), &node, NULL) == 0)
+                        return true;
+        }
+        return false;
+}
+
 GuardVerdict guard_judge_worker(const Guard *guard, const Tree *tree, Slice worker, Slice path, bool changes,
                                 bool removes) {
         char record_path[RECORD_PATH_MAX],
@@ -201,9 +216,11 @@ GuardVerdict guard_judge_worker(const Guard *guard, const Tree *tree, Slice work
         if (slice_equals(path, slice_from(follower_path)))
                 return GUARD_PASS;
         value = value_slice(record->value);
-        return slice_split(&value, ' ', &machine) && machine.length > 0 && is_about(guard, path, machine)
-                       ? GUARD_PASS
-                       : GUARD_REFUSE;
+        if (!slice_split(&value, ' ', &machine) || machine.length == 0)
+                return GUARD_REFUSE;
+        if (path_is_within(path_parent(path), slice_from(TREE_KEYS APP_KEYS_DIRECTORY)))
+                return runs_applications(guard, tree, machine) ? GUARD_PASS : GUARD_REFUSE;
+        return is_about(guard, path, machine) ? GUARD_PASS : GUARD_REFUSE;
 }
 
 /* ---- clients ---- */

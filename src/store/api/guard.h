@@ -86,7 +86,7 @@ static inline bool guard_allows(const Guard *guard, GuardOrigin origin) {
 /* For a request that reaches guarded keys. `changes`: it writes. */
 GuardVerdict guard_judge(const Guard *guard, GuardReach reach, bool changes, GuardOrigin origin);
 
-/* Workers (net/worker.h) read what is guarded, and write only what is about themselves. */
+/* Workers (net/worker.h) read what is guarded, and write only what is about themselves, and the keys of applications. */
 #define GUARD_FOLLOWERS_KEY "/_faering/renewal/machines" /* each writes its own key there, see src/cluster/renewal.h */
 #define GUARD_WORKER_NAME_MAX ((size_t)63)
 

@@ -3,6 +3,7 @@
 #include "store/api/api.h"
 
 void keys_handle(Api *api, HttpRequest *request, Slice path);
+void application_keys_handle(Api *api, HttpRequest *request, Slice path);
 void auth_enable_handle(Api *api, HttpRequest *request, Slice path);
 void auth_roles_handle(Api *api, HttpRequest *request, Slice path);
 void auth_users_handle(Api *api, HttpRequest *request, Slice path);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/app-keys.h"
 #include "store/api/form.h"
 #include "store/tree/path.h"
 #include "store/tree/tree.h"
@@ -200,11 +201,16 @@ static int make_path(const KeysInput *input, KeysRequest *request, size_t *ret_a
 
         *ret_at = buffer_length(&request->text);
         (void)buffer_append_string(&request->text, TREE_KEYS);
+        if (input->application.length > 0) {
+                (void)buffer_append_string(&request->text, APP_KEYS_DIRECTORY);
+                (void)buffer_append(&request->text, input->application.data, input->application.length);
+                request->scope = strlen(APP_KEYS_DIRECTORY) + input->application.length;
+        }
         r = append_clean(input->path, &request->text);
         if (r < 0)
                 return r;
         /* the root of the keys has no slash at its end */
-        if (buffer_length(&request->text) - *ret_at == sizeof(TREE_KEYS))
+        if (buffer_length(&request->text) - *ret_at == sizeof(TREE_KEYS) + request->scope)
                 buffer_truncate(&request->text, buffer_length(&request->text) - 1);
         return 0;
 }

@@ -39,6 +39,7 @@ typedef enum KeysMethod {
 typedef struct KeysInput {
         KeysMethod method;
         Slice path;         /* decoded and clean (keys_clean_path()), what follows KEYS_PREFIX */
+        Slice application;  /* "/NAME": `path`, which then need not be clean, is within its directory; empty: none */
         Slice query;        /* as sent, without '?' */
         Slice content_type; /* data NULL: none */
         Slice body;
@@ -48,6 +49,7 @@ typedef struct KeysInput {
 typedef struct KeysRequest {
         KeysMethod method;
         Slice path; /* full internal path */
+        size_t scope; /* the length of the application's directory, which follows TREE_KEYS in `path`; 0: none */
         bool recursive, sorted, quorum;
         bool wait, stream;
         uint64_t wait_index;

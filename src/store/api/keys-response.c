@@ -55,6 +55,13 @@ Slice keys_trim_path(Slice path) {
         return (Slice){path.data + length, path.length - length};
 }
 
+Slice keys_trim_scope(Slice path, size_t scope) {
+        const Slice key = keys_trim_path(path);
+        const size_t hidden = key.length < path.length ? min_of(scope, key.length) : 0;
+
+        return hidden > 0 ? (Slice){key.data + hidden, key.length - hidden} : key;
+}
+
 int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index, const char *refusal) {
         JsonWriter json = json_writer(buffer);
 
@@ -138,8 +145,8 @@ static void reserve_sides(Buffer *buffer, size_t sides, size_t key, size_t value
         (void)buffer_reserve(buffer, sides * (key + SIDE_ROOM) + values);
 }
 
-int keys_write_event(Buffer *buffer, const Event *event, bool bare) {
-        Slice key = keys_trim_path(event_path(event));
+int keys_write_event(Buffer *buffer, const Event *event, size_t scope, bool bare) {
+        Slice key = keys_trim_scope(event_path(event), scope);
         JsonWriter json = json_writer(buffer);
 
         reserve_sides(buffer, 2, key.length, value_slice(event->node.value).length + value_slice(event->previous.value).length);
@@ -161,8 +168,8 @@ int keys_write_event(Buffer *buffer, const Event *event, bool bare) {
 /* ---- reading ---- */
 
 /* All of a node but the end of its object, which for a directory comes behind what is in it. */
-static void write_node(JsonWriter *json, const ViewNode *node, WallUsec now) {
-        Slice key = keys_trim_path(node->path);
+static void write_node(JsonWriter *json, const ViewNode *node, size_t scope, WallUsec now) {
+        Slice key = keys_trim_scope(node->path, scope);
 
         json_begin_object(json);
         if (key.length > 0)
@@ -191,7 +198,7 @@ static void end_get(JsonWriter *json) {
         (void)buffer_append_byte(json->buffer, '\n');
 }
 
-int keys_write_file(Buffer *buffer, Slice path, const Node *node, WallUsec now) {
+int keys_write_file(Buffer *buffer, Slice path, size_t scope, const Node *node, WallUsec now) {
         JsonWriter json = json_writer(buffer);
         ViewNode file = {
                 .path = path,
@@ -205,7 +212,7 @@ int keys_write_file(Buffer *buffer, Slice path, const Node *node, WallUsec now) 
         assert(!node->dir);
         reserve_sides(buffer, 1, path.length, file.value.length);
         begin_get(&json);
-        write_node(&json, &file, now);
+        write_node(&json, &file, scope, now);
         end_node(&json, &file);
         end_get(&json);
         return buffer_failed(buffer);
@@ -215,16 +222,17 @@ struct KeysListing {
         TreeView *view;
         JsonWriter json;
         WallUsec now;
+        size_t scope;
         bool begun;
         bool entered; /* a directory, and nothing of what is in it was written yet */
 };
 
-KeysListing *keys_listing_new(Tree *tree, const Node *directory, bool recursive, const StringList *omit, WallUsec now) {
+KeysListing *keys_listing_new(Tree *tree, const Node *directory, size_t scope, bool recursive, const StringList *omit, WallUsec now) {
         KeysListing *listing = calloc(1, sizeof(*listing));
 
         if (!listing)
                 return NULL;
-        *listing = (KeysListing){.view = view_new(tree, directory, recursive, omit), .now = now};
+        *listing = (KeysListing){.view = view_new(tree, directory, recursive, omit), .now = now, .scope = scope};
         return listing->view ? listing : keys_listing_free(listing);
 }
 
@@ -245,7 +253,7 @@ static void listing_write(KeysListing *listing, ViewStep step, const ViewNode *n
                 if (listing->entered) {
                         json_field_array(json, "nodes");
                 }
-                write_node(json, node, listing->now);
+                write_node(json, node, listing->scope, listing->now);
         }
         listing->entered = step == VIEW_ENTER;
         if (step != VIEW_ENTER)

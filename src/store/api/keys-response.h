@@ -15,15 +15,18 @@ const KeysErrorText *keys_error_text(int code);
 /* Takes the prefix TREE_KEYS off an internal path, and off an error's cause. */
 Slice keys_trim_path(Slice path);
 
+/* Also takes KeysRequest.scope off a path. Nothing is left of a directory above that. */
+Slice keys_trim_scope(Slice path, size_t scope);
+
 /* {"errorCode":…} and a line end, appended. `cause` is shown as it is. -ENOMEM; all three write to the end of a
  * buffer that may hold something. */
 int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index, const char *refusal);
 
 /* An event. With `bare` the answer that noValueOnSuccess asks for, if the event is of a kind that knows it. */
-int keys_write_event(Buffer *buffer, const Event *event, bool bare);
+int keys_write_event(Buffer *buffer, const Event *event, size_t scope, bool bare);
 
 /* The answer to a get of a file. `now` is what TTLs in seconds are counted from. */
-int keys_write_file(Buffer *buffer, Slice path, const Node *node, WallUsec now);
+int keys_write_file(Buffer *buffer, Slice path, size_t scope, const Node *node, WallUsec now);
 
 /* The answer to a get of a directory with its children, or with all below it, in the order of their names, whether the client asked for
  * that or not, without the directories `omit` (as in KeysRequest). It is written piece by piece, and as a whole says what was there when the
@@ -33,7 +36,7 @@ typedef struct KeysListing KeysListing;
 /* Nodes that one piece has at most: a millisecond's work. */
 #define KEYS_LISTING_NODES ((size_t)2000)
 
-KeysListing *keys_listing_new(Tree *tree, const Node *directory, bool recursive, const StringList *omit, WallUsec now); /* NULL without memory */
+KeysListing *keys_listing_new(Tree *tree, const Node *directory, size_t scope, bool recursive, const StringList *omit, WallUsec now); /* NULL without memory */
 KeysListing *keys_listing_free(KeysListing *listing); /* NULL is allowed; returns NULL */
 CLEANUP_DEFINE(KeysListing, keys_listing_free)
 

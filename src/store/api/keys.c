@@ -1,5 +1,7 @@
 #include <errno.h>
+#include <inttypes.h>
 
+#include "base/app-keys.h"
 #include "store/api/auth.h"
 #include "store/api/handlers.h"
 #include "store/api/keys-request.h"
@@ -101,10 +103,17 @@ static void keys_fail(Api *api, HttpRequest *http, int code, Slice cause, uint64
                     buffer_slice(&body));
 }
 
-static void keys_fail_tree(Api *api, HttpRequest *http, const TreeError *error) {
-        Slice cause = buffer_slice(&error->cause);
+static void keys_fail_tree(Api *api, HttpRequest *http, const KeysRequest *request, const TreeError *error) {
+        Slice cause = keys_trim_scope(buffer_slice(&error->cause), request->scope);
 
-        keys_fail(api, http, error->code, keys_trim_path(cause), error->index, NULL);
+        if (request->scope > 0 && cause.length == 0) /* the application has no directory yet */
+                cause = keys_trim_scope(request->path, request->scope);
+        keys_fail(api, http, error->code, cause, error->index, NULL);
+}
+
+/* Like the root of all keys, that of an application is always there and cannot be changed. */
+static bool keys_is_application_root(const KeysRequest *request) {
+        return request->scope > 0 && keys_trim_scope(request->path, request->scope).length == 0;
 }
 
 static void keys_succeed(Api *api, HttpRequest *http, unsigned code, uint64_t index, Buffer *body) {
@@ -148,7 +157,7 @@ static const ListingSource answer_source = {.write = answer_write, .free = answe
 static void keys_list(Api *api, HttpRequest *http, const KeysRequest *request, const Node *directory, WallUsec begun) {
         Tree *tree = api->backend->tree(api->userdata);
         _cleanup_(keys_listing_freep) KeysListing *listing =
-                keys_listing_new(tree, directory, request->recursive, request->omit, api->backend->now(api->userdata));
+                keys_listing_new(tree, directory, request->scope, request->recursive, request->omit, api->backend->now(api->userdata));
         _cleanup_buffer_ Buffer headers = BUFFER_INIT, body = BUFFER_INIT;
         StoreStatus status = api_status(api);
         KeysAnswer *rest = NULL;
@@ -190,9 +199,14 @@ static void keys_read(Api *api, HttpRequest *http, const KeysRequest *request, W
         int r;
 
         r = tree_get(tree, request->path, &node, &error);
+        if (r == TREE_KEY_NOT_FOUND && keys_is_application_root(request)) {
+                (void)buffer_append_string(&body, "{\"action\":\"get\",\"node\":{\"dir\":true}}\n");
+                keys_succeed(api, http, 200, tree->index, &body);
+                return;
+        }
         if (r > 0) {
                 keys_counts_fail(&api->metrics, request->method, (unsigned)keys_error_text(error.code)->status);
-                keys_fail_tree(api, http, &error);
+                keys_fail_tree(api, http, request, &error);
                 return;
         }
         if (r < 0) {
@@ -203,7 +217,7 @@ static void keys_read(Api *api, HttpRequest *http, const KeysRequest *request, W
                 keys_list(api, http, request, node, begun);
                 return;
         }
-        (void)keys_write_file(&body, request->path, node, api->backend->now(api->userdata));
+        (void)keys_write_file(&body, request->path, request->scope, node, api->backend->now(api->userdata));
         keys_succeed(api, http, 200, tree->index, &body);
         keys_counts_succeed(&api->metrics, request->method, begun, api->backend->now(api->userdata));
 }
@@ -245,11 +259,11 @@ static void keys_outcome(void *data, const StoreOutcome *outcome) {
                 if (outcome->r < 0)
                         keys_fail(call->api, http, KEYS_RAFT_INTERNAL, slice_from(api_reason(outcome)), 0, NULL);
                 else if (outcome->r > 0)
-                        keys_fail_tree(call->api, http, outcome->error);
+                        keys_fail_tree(call->api, http, &call->request, outcome->error);
                 else if (call->request.method == KEYS_GET)
                         keys_read(call->api, http, &call->request, call->begun);
                 else {
-                        (void)keys_write_event(&body, outcome->event, call->request.no_value_on_success);
+                        (void)keys_write_event(&body, outcome->event, call->request.scope, call->request.no_value_on_success);
                         keys_succeed(call->api, http, event_created(outcome->event) ? 201 : 200,
                                      event_index(outcome->event), &body);
                 }
@@ -283,12 +297,20 @@ static void keys_ordinary_outcome(void *data, const StoreOutcome *outcome) {
         keys_admit(api);
 }
 
+static int keys_check_growth(const Api *api, const KeysCall *call, const Tree *tree, Error *error) {
+        const Slice directory = {call->request.path.data, strlen(TREE_KEYS) + call->request.scope};
+
+        if (call->request.scope > 0) /* the writes in the window may be those of others */
+                return quota_check_application(tree, directory, call->growth, error);
+        return quota_check(&api->guard, tree, api->quota, api->ordinary.growth + call->growth, error);
+}
+
 /* False: the call was answered and freed. */
 static bool keys_pass_quota(Api *api, KeysCall *call, const Tree *tree) {
         HttpRequest *http = call->http;
         Error why;
 
-        if ((call->growth == 0 || quota_check(&api->guard, tree, api->quota, api->ordinary.growth + call->growth, &why) == 0) &&
+        if ((call->growth == 0 || keys_check_growth(api, call, tree, &why) == 0) &&
             (quota_check_history(tree, api->quota, call->request.command.value.length, &why) == 0 || api_is_trusted(api, http)))
                 return true;
         keys_counts_fail(&api->metrics, call->request.method, (unsigned)keys_error_text(KEYS_OVER_QUOTA)->status);
@@ -339,7 +361,7 @@ static void keys_submit(Api *api, HttpRequest *http, KeysRequest *request, WallU
         http_request_set_gone(http, keys_call_gone, false);
         if (call->request.method == KEYS_GET)
                 api->backend->read_index(api->userdata, 0, keys_outcome, call);
-        else if (keys_are_own(api, http, call->request.path))
+        else if (call->request.scope == 0 && keys_are_own(api, http, call->request.path))
                 api->backend->propose(api->userdata, &call->request.command, keys_outcome, call);
         else {
                 list_append(&api->ordinary.queued, &call->link);
@@ -367,20 +389,20 @@ static void keys_watch_end(KeysCall *call) {
         keys_call_free(call);
 }
 
-/* Renders an event once, however many watchers it has. */
-static int keys_send_event(HttpRequest *http, Event *event) {
+/* Renders an event once, however many watchers it has. Those of an application see another key. */
+static int keys_send_event(HttpRequest *http, Event *event, size_t scope) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         size_t length;
         char *json;
         int r;
 
-        if (event->json)
+        if (event->json && scope == 0)
                 return http_respond_write(http, (Slice){event->json, event->json_length});
-        r = keys_write_event(&body, event, false);
+        r = keys_write_event(&body, event, scope, false);
         if (r < 0)
                 return r;
         r = http_respond_write(http, buffer_slice(&body));
-        json = buffer_steal_string(&body, &length);
+        json = scope == 0 ? buffer_steal_string(&body, &length) : NULL;
         if (json)
                 event_keep_json(event, json, length);
         return r;
@@ -392,7 +414,7 @@ static bool keys_watch_send(KeysCall *call) {
                !http_request_defer_output(call->http)) {
                 _cleanup_event_ Event *event = watcher_take(call->watcher);
 
-                if (keys_send_event(call->http, event) < 0)
+                if (keys_send_event(call->http, event, call->request.scope) < 0)
                         return false;
         }
         return call->http;
@@ -463,13 +485,16 @@ static void keys_watch(Api *api, HttpRequest *http, KeysRequest *request) {
         r = tree_watch(api->backend->tree(api->userdata), &options, &call->watcher, &error);
         if (r == 0) {
                 append_index_headers(&headers, &status, watcher_start_index(call->watcher));
+                if (call->request.scope > 0 && !options.stream)
+                        (void)buffer_printf(&headers, APP_KEYS_WAIT_FIELD ": %" PRIu64 "\r\n",
+                                            options.since ?: watcher_start_index(call->watcher) + 1);
                 api_append_cors(http, &headers);
                 (void)buffer_append_string(&headers, "Content-Type: application/json\r\n");
         }
         if (r != 0 || buffer_failed(&headers) || !buffer_string(&headers)) {
                 keys_call_free(call);
-                if (r > 0)
-                        keys_fail_tree(api, http, &error);
+                if (r > 0) /* its cause has indices, and no key */
+                        keys_fail(api, http, error.code, buffer_slice(&error.cause), error.index, NULL);
                 else
                         api_respond_no_memory(http);
                 return;
@@ -523,6 +548,8 @@ static void keys_carry_out(Api *api, HttpRequest *http, KeysRequest *request, Wa
                 keys_watch(api, http, request);
         else if (keys_is_local_read(request))
                 keys_read(api, http, request, begun);
+        else if (keys_is_application_root(request) && (request->method == KEYS_PUT || request->method == KEYS_DELETE))
+                keys_fail(api, http, TREE_ROOT_READ_ONLY, slice_from("/"), api->backend->tree(api->userdata)->index, NULL);
         else
                 keys_submit(api, http, request, begun);
 }
@@ -552,12 +579,13 @@ void keys_refuse_form(HttpRequest *http, unsigned status, const char *message) {
         keys_fail(http_request_server_data(http), http, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0, NULL);
 }
 
-void keys_handle(Api *api, HttpRequest *http, Slice path) {
+static void keys_serve(Api *api, HttpRequest *http, Slice application, Slice path) {
         _cleanup_keys_request_ KeysRequest request = {0};
         _cleanup_buffer_ Buffer cause = BUFFER_INIT;
         KeysInput input = {
                 .method = keys_method(http_request_method(http)),
                 .path = path,
+                .application = application,
                 .query = http_request_query(http),
                 .content_type = http_request_header(http, "Content-Type"),
                 .body = http_request_body(http),
@@ -575,9 +603,22 @@ void keys_handle(Api *api, HttpRequest *http, Slice path) {
                 api_respond_no_memory(http);
         if (r != 0 || (!keys_is_local_read(&request) && !api_catch_up(api, http, keys_fail_cluster)))
                 return;
-        verdict = auth_judge_key(api, http, path, request.recursive);
+        verdict = auth_judge_key(api, http, request.scope > 0 ? keys_trim_path(request.path) : path, request.recursive);
         if (verdict != AUTH_GRANTED)
                 keys_refuse(api, http, verdict);
         else if (keys_pass_guard(api, http, &request))
                 keys_carry_out(api, http, &request, input.now);
+}
+
+void keys_handle(Api *api, HttpRequest *http, Slice path) {
+        keys_serve(api, http, (Slice){0}, path);
+}
+
+void application_keys_handle(Api *api, HttpRequest *http, Slice path) {
+        _cleanup_buffer_ Buffer key = BUFFER_INIT;
+
+        if (path.length < 2 || url_decode(&key, http_request_header(http, APP_KEYS_FIELD), false, NULL) < 0)
+                api_respond_text(http, 400, NULL, "400 Bad Request");
+        else
+                keys_serve(api, http, path, buffer_slice(&key));
 }

@@ -33,6 +33,16 @@ int quota_check(const Guard *guard, const Tree *tree, uint64_t quota, uint64_t g
                          quota_used(guard, tree), quota, growth);
 }
 
+int quota_check_application(const Tree *tree, Slice directory, size_t growth, Error *error) {
+        const size_t used = weight_at(tree, directory);
+
+        if (used + growth <= QUOTA_OF_APPLICATION)
+                return 0;
+        return error_set(error, -EDQUOT,
+                         "the application's keys take %zu of %zu bytes, and %zu more do not fit. Delete some of them",
+                         used, QUOTA_OF_APPLICATION, growth);
+}
+
 int quota_check_history(const Tree *tree, uint64_t quota, size_t value_length, Error *error) {
         const uint64_t most = max_of(quota, QUOTA_DEFAULT);
         uint64_t held = 0;

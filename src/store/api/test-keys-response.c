@@ -13,7 +13,7 @@ static void assert_event(Tree *tree, Command command, bool bare, const char *exp
 
         command.time = NOW;
         assert_int_equal(tree_apply(tree, &command, &event, NULL), 0);
-        assert_int_equal(keys_write_event(&json, event, bare), 0);
+        assert_int_equal(keys_write_event(&json, event, 0, bare), 0);
         assert_string_equal(buffer_string(&json), expected);
 }
 
@@ -46,8 +46,8 @@ static int write_get(Buffer *json, Tree *tree, const char *path, const Node *nod
         _cleanup_(keys_listing_freep) KeysListing *listing = NULL;
 
         if (!node->dir)
-                return keys_write_file(json, slice_from(path), node, NOW);
-        listing = keys_listing_new(tree, node, recursive, NULL, NOW);
+                return keys_write_file(json, slice_from(path), 0, node, NOW);
+        listing = keys_listing_new(tree, node, 0, recursive, NULL, NOW);
         assert_non_null(listing);
         return keys_listing_write(listing, json, SIZE_MAX);
 }
