@@ -23,6 +23,7 @@
 #include "fleet/engine.h"
 #include "fleet/entrance/entrance.h"
 #include "fleet/guarded-prefix.h"
+#include "fleet/keys/ports.h"
 #include "fleet/listeners.h"
 #include "fleet/presence.h"
 #include "fleet/registry/names.h"
@@ -59,6 +60,7 @@ struct FleetServer {
         SecretService *sealing;     /* of the agent and the API */
         char *files_dir, *prefix; /* for that */
         Entrance *entrance;
+        KeyPorts key_ports;
         Supervisor *supervisor;
         HttpServer *http;
         HttpClient *others;   /* asks other machines' daemons */
@@ -486,6 +488,15 @@ static int server_open_copying(FleetServer *server) {
         return server->copying ? 0 : -ENOMEM;
 }
 
+static void server_open_key_ports(FleetServer *server) {
+        Error error = ERROR_NONE;
+
+        if (str_equals(server->files_dir, FILES_DIRECTORY) &&
+            key_ports_open(&server->key_ports, server->loop, server->client, server->settings->servers,
+                           server->store_tls ?: server->api_tls, &error) < 0)
+                log_warning("applications on this machine cannot reach the store: %s", error.text);
+}
+
 int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer **ret_server, Error *error) {
         FleetServer *server = calloc(1, sizeof(*server));
         const EngineConfig engine = {
@@ -597,6 +608,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return r;
         if (r == LISTENERS_PORT_TAKEN)
                 (void)uv_timer_start(&server->listen, on_listen_timer, LISTEN_MSEC, LISTEN_MSEC);
+        server_open_key_ports(server);
         (void)uv_check_start(&server->check, on_check);
         recorder_enable(server->registry, &(RecorderConfig){
                 .machine = server->settings->machine.id,
@@ -637,6 +649,7 @@ static void server_close(FleetServer *server) {
                 http_server_close(server->http, NULL, NULL);
         if (server->http)
                 fleet_tunnels_close(&server->api);
+        key_ports_close(&server->key_ports);
         copying_close(server->copying);
         local_copier_close(server->copier);
         if (server->agent)

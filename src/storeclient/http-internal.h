@@ -11,6 +11,7 @@ typedef struct HttpStore {
         Url *endpoints;
         size_t endpoint_count;
         size_t current; /* the endpoint that answered last */
+        const Url *detour; /* is asked in place of each endpoint; NULL: none */
         char *headers;  /* of each request, or NULL */
         char *form_headers; /* the same, of those with a form; NULL: the form's alone */
         List calls;

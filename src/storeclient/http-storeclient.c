@@ -261,7 +261,7 @@ static const HttpCallOps http_ops = {.done = on_done};
 static int call_try(HttpStoreCall *call) {
         HttpStore *store = call->store;
         const HttpCallSpec spec = {
-                .url = &store->endpoints[store->current],
+                .url = store->detour ?: &store->endpoints[store->current],
                 .method = call->method,
                 .target = call->target,
                 .headers = call->headers,
@@ -387,6 +387,28 @@ int http_storeclient_set_user(StoreClient *client, const char *user, const char 
         return store->headers && store->form_headers ? 0 : -ENOMEM;
 }
 
+const char *http_storeclient_credentials(StoreClient *client) {
+        return client_store(client)->headers ?: "";
+}
+
+void http_storeclient_set_detour(StoreClient *client, const Url *url) {
+        HttpStore *store = client_store(client);
+        Error why;
+
+        store->detour = url;
+        store->current = 0;
+        store->busy = true;
+        list_foreach (&store->calls, node) {
+                HttpStoreCall *call = container_of(node, HttpStoreCall, link);
+
+                call->endpoint = 0;
+                if (url && call->http) /* end_waiting() then takes it for a watch */
+                        call->timeout = 0;
+        }
+        end_waiting(store, 0, error_set(&why, -ETIMEDOUT, "another member of the store is asked from now on"), &why);
+        store_end_busy(store);
+}
+
 int http_storeclient_new(uv_loop_t *loop, const Url *endpoints, size_t count, StoreClient **ret_client) {
         HttpStore *store = calloc(1, sizeof(*store));
 
@@ -431,7 +453,7 @@ StoreClient *http_storeclient_free(StoreClient *client) {
 
 int http_storeclient_get(StoreClient *client, const char *target, Usec timeout, const HttpCallOps *ops, void *userdata) {
         const HttpStore *store = container_of(client, HttpStore, client);
-        const HttpCallSpec spec = {.url = &store->endpoints[store->current],
+        const HttpCallSpec spec = {.url = store->detour ?: &store->endpoints[store->current],
                                    .method = "GET",
                                    .target = target,
                                    .headers = store->headers,

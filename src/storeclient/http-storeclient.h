@@ -25,5 +25,12 @@ void http_storeclient_set_tls(StoreClient *client, TlsContext *tls);
 /* Who asks, for a store that wants to know: goes with each request. -ENOMEM. */
 int http_storeclient_set_user(StoreClient *client, const char *user, const char *password);
 
+/* The header field with that user, or "". */
+const char *http_storeclient_credentials(StoreClient *client);
+
+/* Sends all requests to `url`, which is borrowed, or with NULL to the endpoints again. Watches end with -ETIMEDOUT, and with a
+ * `url` so do all other calls under way. Not to be called from within a reply. */
+void http_storeclient_set_detour(StoreClient *client, const Url *url);
+
 /* A GET of a route beside the keys, at the endpoint that answered last. Errors as of http_client_call(). */
 int http_storeclient_get(StoreClient *client, const char *target, Usec timeout, const HttpCallOps *ops, void *userdata);

@@ -1,0 +1,15 @@
+#pragma once
+/* etcd's v2 API as an application sees it. The store keeps each request within the application's directory. */
+#include "fleet/keys/members.h"
+#include "net/http-server.h"
+
+typedef struct KeyForwarder {
+        KeyMembers members;
+        List requests;
+} KeyForwarder;
+
+/* `application` is borrowed for as long as the request lasts. */
+void key_forwarder_handle(KeyForwarder *forwarder, const char *application, HttpRequest *request);
+
+/* KeyMembers.tick for the members of a forwarder. */
+void key_forwarder_tick(KeyMembers *members, Usec now);

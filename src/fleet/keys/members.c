@@ -1,0 +1,137 @@
+/* Sends the probes, and keeps the list of members. */
+#include "fleet/keys/members.h"
+
+#include <errno.h>
+
+#include "base/app-keys.h"
+#include "base/log.h"
+
+#define ANSWER_TIME (3 * USEC_PER_SEC)
+#define LISTING_INTERVAL (5 * USEC_PER_SEC)
+
+enum {
+        TICK_MSEC = 125,
+        GATHER_MSEC = 2, /* the requests of this time share a probe; it also slows a flood down */
+        IDLE_CONNECTIONS = 64,
+};
+
+static void on_tick(uv_timer_t *timer);
+
+static void tick_soon(KeyMembers *members) {
+        if (!uv_is_active((uv_handle_t *)&members->timer) || uv_timer_get_due_in(&members->timer) > GATHER_MSEC)
+                (void)uv_timer_start(&members->timer, on_tick, GATHER_MSEC, TICK_MSEC);
+}
+
+static void on_listed(HttpCall *call, int r, _unused_ const Error *error) {
+        KeyMembers *members = http_call_userdata(call);
+        Slice rest = http_call_body(call), word;
+
+        if (r < 0 || http_call_status(call) != 200)
+                return;
+        members->length = 1;
+        while (members->length < KEY_MEMBERS_MAX && slice_split(&rest, ',', &word)) {
+                _cleanup_free_ char *text = slice_dup(slice_trim(word));
+                KeyMember *member = &members->items[members->length];
+                Url url;
+
+                if (!text || url_parse(text, 0, &url, NULL) < 0 || url.scheme == URL_UNIX)
+                        continue;
+                if (!str_equals(url.host, member->url.host) || url.port != member->url.port)
+                        member->probe =
+                                (Probe){.is_pending = member->probe.is_pending}; /* its answer confirms nothing */
+                member->url = url;
+                member->all = members;
+                members->length++;
+        }
+}
+
+/* A store of an older release does not know the route, and so is passed over. */
+static void on_probed(HttpCall *call, int r, _unused_ const Error *error) {
+        KeyMember *member = http_call_userdata(call);
+        Probe *probe = &member->probe;
+
+        tick_soon(member->all);
+        probe->is_pending = false;
+        probe->has_failed = r < 0 || http_call_status(call) != 200;
+        if (probe->has_failed)
+                return;
+        probe->confirmed = probe->asked;
+        probe->answered = clock_monotonic();
+}
+
+static void send_probe(KeyMember *member, Usec now) {
+        static const HttpCallOps ops = {.done = on_probed};
+        const HttpCallSpec spec = {.url = &member->url,
+                                   .target = APP_KEYS_ROUTE "/-?quorum=true", /* no application has that name */
+                                   .headers = http_storeclient_credentials(member->all->store),
+                                   .connect_timeout = ANSWER_TIME,
+                                   .head_timeout = ANSWER_TIME,
+                                   .idle_timeout = ANSWER_TIME};
+        HttpCall *call;
+
+        member->probe.asked = now;
+        member->probe.is_pending = http_client_call(member->all->http, &spec, &ops, member, &call) >= 0;
+        member->probe.has_failed |= !member->probe.is_pending;
+}
+
+/* fleet takes the same way as its applications. Otherwise they would keep their locks on a machine that counts as dead. */
+static void steer_fleet(KeyMembers *members, Usec now) {
+        const bool is_well = probe_vouches(&members->items[0].probe, 0, now);
+        const KeyMember *detour = is_well ? NULL : key_members_choose(members, 0, now);
+
+        if ((!is_well && !detour) || detour == members->detour ||
+            (detour && members->detour && probe_vouches(&members->detour->probe, 0, now)))
+                return;
+        if (detour)
+                log_warning("this machine's store does not work, so fleet and its applications use that of %s",
+                            detour->url.host);
+        else
+                log_info("this machine's store works again");
+        members->detour = detour;
+        http_storeclient_set_tls(members->store, http_client_config(members->http)->tls);
+        http_storeclient_set_detour(members->store, detour ? &detour->url : NULL);
+}
+
+static void on_tick(uv_timer_t *timer) {
+        static const HttpCallOps ops = {.done = on_listed};
+        KeyMembers *members = timer->data;
+        const Usec now = clock_monotonic();
+
+        if (now >= members->next_listing &&
+            http_storeclient_get(members->store, "/v2/machines", ANSWER_TIME, &ops, members) >= 0)
+                members->next_listing = now + (members->length > 1 ? LISTING_INTERVAL : USEC_PER_SEC);
+        for (size_t i = 0; i < members->length; i++)
+                if (probe_is_due(&members->items[i].probe, &members->items[min_of(i, members->first)].probe,
+                                 members->wanted, now))
+                        send_probe(&members->items[i], now);
+        members->tick(members, now);
+        steer_fleet(members, now);
+}
+
+Usec key_members_wake(KeyMembers *members) {
+        tick_soon(members);
+        members->wanted = clock_monotonic();
+        return members->wanted;
+}
+
+const KeyMember *key_members_choose(const KeyMembers *members, Usec since, Usec now) {
+        for (size_t i = members->first; i < members->length; i++)
+                if (probe_vouches(&members->items[i].probe, since, now))
+                        return &members->items[i];
+        return NULL;
+}
+
+int key_members_init(KeyMembers *members, uv_loop_t *loop, const Url *own, TlsContext *tls) {
+        members->http = http_client_new(loop, &(HttpClientConfig){.tls = tls, .idle_connections = IDLE_CONNECTIONS});
+        if (!members->http)
+                return -ENOMEM;
+        members->items[members->length++] = (KeyMember){.all = members, .url = *own};
+        members->first = tls && tls_context_is_of_worker(tls);
+        members->timer.data = members;
+        return uv_timer_init(loop, &members->timer);
+}
+
+void key_members_close(KeyMembers *members) {
+        http_client_close(members->http);
+        uv_close((uv_handle_t *)&members->timer, NULL);
+}

@@ -1,0 +1,36 @@
+#pragma once
+/* Finds out which members of the store work. It does nothing until it is woken for the first time. */
+#include "fleet/keys/probe.h"
+#include "storeclient/http-storeclient.h"
+
+enum { KEY_MEMBERS_MAX = 32 };
+
+typedef struct KeyMembers KeyMembers;
+
+typedef struct KeyMember {
+        KeyMembers *all;
+        Url url;
+        Probe probe;
+} KeyMember;
+
+struct KeyMembers {
+        StoreClient *store; /* fleet's own; borrowed */
+        HttpClient *http;
+        uv_timer_t timer;
+        void (*tick)(KeyMembers *members, Usec now); /* after each probe, and several times a second */
+        KeyMember items[KEY_MEMBERS_MAX];            /* the first is this machine's store */
+        size_t length;
+        size_t first; /* that applications use. It is 1 on a worker, whose store would hide which member it asks */
+        const KeyMember *detour; /* that `store` uses; NULL: none */
+        Usec wanted, next_listing;
+};
+
+/* `store` and `tick` are set, and the rest is zero. `tls` is borrowed and may be NULL. -ENOMEM. */
+int key_members_init(KeyMembers *members, uv_loop_t *loop, const Url *own, TlsContext *tls);
+void key_members_close(KeyMembers *members);
+
+/* Asks for a fresh probe. Returns the time for key_members_choose(). */
+Usec key_members_wake(KeyMembers *members);
+
+/* A member that has passed a probe since then, or NULL. */
+const KeyMember *key_members_choose(const KeyMembers *members, Usec since, Usec now);
