@@ -11,6 +11,7 @@
 #include "containers/engine/health.h"
 #include "containers/network/port-set.h"
 #include "containers/network/resolver.h"
+#include "containers/network/store-port.h"
 #include "containers/runtime/json-fields.h"
 
 bool container_is_of_application(const Container *container) {
@@ -116,6 +117,7 @@ static void on_timer_closed(uv_handle_t *handle) {
 void container_free(Container *container) {
         forget_waiting(container);
         container->link = shim_link_free(container->link);
+        container->store_port = store_port_free(container->store_port);
         container->resolver = resolver_free(container->resolver);
         health_stop(container);
         attachable_over(&container->attach);

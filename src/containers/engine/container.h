@@ -101,6 +101,7 @@ typedef struct Container {
         Endpoint *endpoints; /* the network of NetworkMode is the first */
         size_t n_endpoints;
         struct HealthMonitor *monitor; /* NULL: it has no check, or has not run */
+        struct StorePort *store_port; /* NULL: it does not reach its application's keys */
         struct Resolver *resolver; /* NULL: it uses the machine's name servers */
         NetworkPort *ports;
         size_t n_ports;

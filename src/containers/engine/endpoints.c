@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/app-keys.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "containers/engine/cluster-place.h"
@@ -10,6 +11,7 @@
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/network/resolver.h"
+#include "containers/network/store-port.h"
 #include "os/file.h"
 
 enum { RESOLV_MAX = 65536 };
@@ -63,6 +65,18 @@ static int update_resolver(Container *container, Error *error) {
                 return r;
         resolver_set_servers(container->resolver, &servers);
         return 0;
+}
+
+static int open_store_port(Container *container, Error *error) {
+        const json_t *labels = json_object_get(container->config, "Labels");
+        _cleanup_free_ char *namespace = container_network_namespace(container->engine->network, container->id);
+
+        if (container->store_port || !json_object_get(labels, APP_KEYS_LABEL))
+                return 0;
+        if (!namespace)
+                return -ENOMEM;
+        return store_port_new(container->engine->loop, namespace, json_text(labels, APPLICATION_LABEL),
+                              &container->store_port, error);
 }
 
 /* ---- joining ---- */
@@ -138,6 +152,7 @@ int endpoints_join(Container *container, Error *error) {
         if (r < 0)
                 return r;
         container->has_network = true;
+        r = open_store_port(container, error);
         for (size_t i = 0; r >= 0 && i < container->n_endpoints; i++) {
                 container->endpoints[i].index = (unsigned)i;
                 r = join_one(container, &container->endpoints[i], &container->endpoints[i] == lead, error);
@@ -147,11 +162,12 @@ int endpoints_join(Container *container, Error *error) {
 
 int endpoints_claim(Container *container, Error *error) {
         const Endpoint *lead = endpoints_find_lead(container);
-        int r = 0;
+        int r;
 
         if (!container->engine->network || !container->has_network)
                 return 0;
         container_network_keep_namespace(container->engine->network, container->id, container->pid);
+        r = open_store_port(container, error);
         for (size_t i = 0; r >= 0 && i < container->n_endpoints; i++) {
                 Endpoint *endpoint = &container->endpoints[i];
                 ContainerNetwork *network = endpoint_network(container, endpoint);
@@ -174,6 +190,7 @@ int endpoints_claim(Container *container, Error *error) {
 }
 
 void endpoints_leave(Container *container) {
+        container->store_port = store_port_free(container->store_port);
         container->resolver = resolver_free(container->resolver);
         if (container->has_network && container->engine->network)
                 container_network_leave(container->engine->network, container->id);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/app-keys.h"
 #include "base/guarded.h"
 
 /* A read-only mount does not keep a program from connecting to a socket. */
@@ -25,6 +26,8 @@ static int find_gap(const Container *container, Error *error) {
                 return error_set(error, -EPERM, "it is also in a bridge network");
         if (spec->privileged)
                 return error_set(error, -EPERM, "it is privileged");
+        if (json_object_get(json_object_get(container->config, "Labels"), APP_KEYS_LABEL))
+                return error_set(error, -EPERM, "it can write to the store");
         if (spec->pid_host)
                 return error_set(error, -EPERM, "it sees the host's processes");
         for (size_t i = 0; i < spec->cap_add.length; i++)

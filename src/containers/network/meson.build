@@ -25,6 +25,7 @@ container_network_sources = files(
   'resolver.c',
   'route-sizes.c',
   'rules.c',
+  'store-port.c',
   'subnet.c',
   'subnet6.c',
   'wireguard-plan.c',
