@@ -1,5 +1,6 @@
 /* "faering app remove": takes away the units, versions and images of an application, and names or deletes its data. */
 #include "app/deploy/event.h"
+#include "base/app-keys.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
@@ -34,6 +35,14 @@ static int describe_volumes(App *app, Buffer *to) {
                                                     ? fleet_machine_label(json_text(volume, "machine")).text
                                                     : "");
         }
+        return code;
+}
+
+static int find_keys(const App *app, bool *ret) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int code = app_request(app, "GET", NULL, &answer, APP_KEYS_ROUTE);
+
+        *ret = json_find(json_object_get(answer.json, "records"), "name", app->name);
         return code;
 }
 
@@ -90,32 +99,48 @@ static int ask_and_remove(App *app, const char *facts, bool yes) {
 int app_remove(App *app, bool yes) {
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         const char *none = "It had no volumes.";
+        bool has_keys;
 
         version_foreach (application_latest(&app->state), service)
                 if (has_data_on_each_machine(service))
                         none = "It had no other volumes.";
-        if (describe_volumes(app, &volumes) != 0 || ask_and_remove(app, "", yes) != 0)
+        if (describe_volumes(app, &volumes) != 0 || find_keys(app, &has_keys) != 0 || ask_and_remove(app, "", yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed. %s\n%s", app->name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:" : none,
                buffer_string(&volumes) ?: "");
+        if (has_keys)
+                printf("Its keys in the store are kept; \"faering store rm --recursive " APP_KEYS_DIRECTORY
+                       "/%s\" deletes them.\n",
+                       app->name);
         return app_leave_variables(app, false);
 }
 
 static int remove_with_volumes(App *app, bool yes) {
         _cleanup_(own_volumes_deinit) OwnVolumes own = {.facts = BUFFER_INIT};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        bool has_keys;
 
-        if (own_volumes_find(app, &own) != 0 || ask_and_remove(app, text_of(&own.facts), yes) != 0)
+        if (own_volumes_find(app, &own) != 0 || find_keys(app, &has_keys) != 0)
+                return CLI_FAILED;
+        if (has_keys)
+                (void)buffer_printf(&own.facts,
+                                    "Its keys in the store, below " APP_KEYS_DIRECTORY "/%s, are deleted.\n",
+                                    app->name);
+        if (ask_and_remove(app, text_of(&own.facts), yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed.\n", app->name);
-        return own_volumes_remove(app, &own) != 0 ? CLI_FAILED : app_leave_variables(app, true);
+        if (own_volumes_remove(app, &own) != 0 ||
+            (has_keys && app_request(app, "DELETE", NULL, &answer, APP_KEYS_ROUTE "/%s", app->name) != 0))
+                return CLI_FAILED;
+        return app_leave_variables(app, true);
 }
 
 int app_verb_remove(void *group, VerbCall *call) {
         bool yes = false, with_volumes = false;
         const Option options[] = {
-                {"volumes", 'v', OPTION_SWITCH, NULL, NULL, "also delete its own volumes, with their copies",
-                 &with_volumes, NULL},
+                {"volumes", 'v', OPTION_SWITCH, NULL, NULL,
+                 "also delete its own volumes, with their copies, and its keys in the store", &with_volumes, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
                 {0},
         };

@@ -246,6 +246,7 @@ static const Route routes[] = {
         {"/v1-alpha", "state", .handle = fleet_states_handle, .only = "GET"},
         {"/v1-alpha", "discovery", .handle = fleet_discovery_handle},
         {"/faering/v1", "applications", .handle = fleet_applications_handle},
+        {"/faering/v1", "application-keys", .handle = fleet_application_keys_handle},
         {"/faering/v1", "application-locks", .handle = fleet_application_locks_handle},
         {"/faering/v1", "application-versions", .handle = fleet_application_versions_handle},
         {"/faering/v1", "deploy-keys", .handle = fleet_deploy_keys_handle},

@@ -1,6 +1,7 @@
 /* Passes reads and writes of a few directories on to the store. Each change can compare the record's index first. */
 #include "fleet/api/applications.h"
 
+#include "base/app-keys.h"
 #include "base/app-labels.h"
 #include "base/deploy-keys.h"
 #include "fleet/api/write.h"
@@ -93,6 +94,7 @@ static void pass_on(FleetApi *api, HttpRequest *request, const char *directory, 
                 return;
         ask.key = key;
         ask.value = ask.verb == STORE_SET ? value : NULL;
+        ask.recursive = ask.verb == STORE_DELETE && str_equals(directory, APP_KEYS_DIRECTORY);
         ask.has_ttl = is_lock && ask.verb == STORE_SET;
         ask.ttl = LOCK_SEC;
         if (ask.verb != STORE_GET && url_query_get(http_request_query(request), "value", &held) > 0)
@@ -120,6 +122,13 @@ void fleet_application_versions_handle(FleetApi *api, HttpRequest *request, cons
 
 void fleet_application_locks_handle(FleetApi *api, HttpRequest *request, const char *name) {
         pass_on(api, request, APPLICATION_RECORDS "/locks", name, true);
+}
+
+void fleet_application_keys_handle(FleetApi *api, HttpRequest *request, const char *name) {
+        if (http_request_method(request) != (*name ? HTTP_METHOD_DELETE : HTTP_METHOD_GET))
+                fleet_fail(request, 405, "only GET of the list, and DELETE of one application's keys, are supported");
+        else
+                pass_on(api, request, APP_KEYS_DIRECTORY, name, false);
 }
 
 void fleet_deploy_keys_handle(FleetApi *api, HttpRequest *request, const char *name) {

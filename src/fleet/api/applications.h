@@ -10,6 +10,9 @@ void fleet_application_versions_handle(FleetApi *api, HttpRequest *request, cons
 void fleet_application_locks_handle(FleetApi *api, HttpRequest *request, const char *name);
 void fleet_deploy_keys_handle(FleetApi *api, HttpRequest *request, const char *name);
 
+/* Lists the applications that have keys of their own in the store, or deletes all keys of one. */
+void fleet_application_keys_handle(FleetApi *api, HttpRequest *request, const char *name);
+
 /* Lists the machines whose engines serve their images to the others. */
 void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char *name);
 
