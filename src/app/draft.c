@@ -173,6 +173,9 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_roles(service, error);
         if (r < 0)
                 return r;
+        r = app_draft_store(service, body, error);
+        if (r < 0)
+                return r;
         service->record->replicas = read_replicas(service->model);
         if ((*order && pairs_set(&draft->orders, service->name, order) < 0) ||
             json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/app-keys.h"
 #include "base/guarded.h"
 #include "base/json.h"
 #include "fleet/unit/run-mounts.h"
@@ -44,6 +45,9 @@ static int check_rights(const Guarded *guarded) {
 
         if (json_flag(guarded->host, "Privileged"))
                 return refuse(guarded, "privileged", "it is privileged, so it could lift the fence. Remove that key");
+        if (json_object_get(json_object_get(json_object_get(guarded->container, "create"), "Labels"), APP_KEYS_LABEL))
+                return refuse(guarded, "x-faering",
+                              "neither the fence nor a copy covers its keys in the store. Remove \"store: true\"");
         json_array_foreach (json_object_get(guarded->host, "CapAdd"), i, value) {
                 const char *name = json_as_text(value);
 

@@ -54,6 +54,9 @@ int app_draft_networks(Drafting *service, json_t *body, Error *error);
 int app_draft_roles(Drafting *service, Error *error);
 int app_check_roles(const ComposeProject *project, const AppDraft *draft, Error *error);
 
+/* store.c: lets the container reach its application's keys, if the service asks for that. */
+int app_draft_store(Drafting *service, json_t *body, Error *error);
+
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
 

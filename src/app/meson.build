@@ -18,6 +18,7 @@ app_sources = files(
   'revise.c',
   'roles.c',
   'schedule.c',
+  'store.c',
   'traefik.c',
   'unit-settings.c',
   'unit-text.c',

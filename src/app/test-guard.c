@@ -56,11 +56,23 @@ static void test_all_units_of_a_group_get_the_longest_time(void **state) {
                 expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
 }
 
+static void test_store_is_for_a_service_with_its_own_network_namespace(_unused_ void **state) {
+        expect("x-faering: {store: true}", "", "\nStore=true\n", NULL);
+        expect("x-faering: {store: false}", "", "[X-Fleet]", "Store");
+        expect("x-faering: {store: /keys}", "", "must be true or false", NULL);
+        expect("tty: true", "x-faering: {store: true}", "x-faering of a service", NULL);
+        expect("labels: {faering.store: x}", "", "is reserved", NULL);
+        expect("x-faering: {store: true}, network_mode: host", "", "network_mode: host", NULL);
+        expect("x-faering: {store: true}, network_mode: 'service:db'", "  db: {image: x}", "Give store to that service",
+               NULL);
+}
+
 static void test_each_way_around_the_fence_is_refused(void **state) {
         static const char rest[] = GUARDED "volumes: {aa: {}, nfs: {driver_opts: {type: nfs, device: ':/a'}}}\n"
                                            "networks: {old: {name: bridge, external: true}}";
         static const char *const cases[][2] = {
                 {"privileged: true", "compose.yaml:2:19: web cannot recover by itself: it is privileged"},
+                {"x-faering: {store: true}", "its keys in the store"},
                 {"cap_add: [NET_ADMIN]", "with CAP_NET_ADMIN"},
                 {"cap_add: [CHOWN, cap_Net_admin]", "lift the fence"},
                 {"cap_add: [all]", "lift the fence"},
@@ -94,6 +106,7 @@ static void test_each_way_around_the_fence_is_refused(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_all_units_of_a_group_get_the_longest_time),
+                cmocka_unit_test(test_store_is_for_a_service_with_its_own_network_namespace),
                 cmocka_unit_test(test_each_way_around_the_fence_is_refused),
         };
 

@@ -63,7 +63,7 @@ const char *app_nearest_own_key(const char *key) {
         static const char *const keys[] = {"copy_every", "copy_keep",   "copy_pause",    "copy_to", "machines",
                                            "publish",    "redirect",    "recover_after", /* also at the top */
                                            "apart",      "before_copy", "data",          "once",    "schedule",
-                                           "shared",     "dns",         "roles"};
+                                           "shared",     "dns",         "roles",         "store"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -83,9 +83,8 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                                 project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                 near ? "did you mean "
                                      : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                       "data, dns, machines, once, publish, recover_after, redirect, roles, schedule "
-                                       "and "
-                                       "shared",
+                                       "data, dns, machines, once, publish, recover_after, redirect, roles, schedule, "
+                                       "shared and store",
                                 near ?: "");
                 if (str_equals(key, "dns") && node == project->model)
                         continue;

@@ -108,6 +108,10 @@ static const struct {
         {"deploy: {mode: global}", "a place on each machine", HARMLESS},
 };
 
+static void test_the_own_keys_in_the_store_need_no_grant(_unused_ void **state) {
+        expect((Case){WEB, WEB "    x-faering: {store: true}\n", .refusal = NULL});
+}
+
 static void test_each_use_needs_a_grant(void **state) {
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(grants); i++) {
@@ -414,6 +418,7 @@ static void test_keys_off_the_list_are_refused(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_the_own_keys_in_the_store_need_no_grant),
                 cmocka_unit_test(test_each_use_needs_a_grant),
                 cmocka_unit_test(test_ordinary_changes_are_free),
                 cmocka_unit_test(test_a_grant_is_for_one_service_and_one_value),

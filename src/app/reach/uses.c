@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "app/reach/listing.h"
+#include "base/app-keys.h"
 #include "base/app-labels.h"
 #include "base/array.h"
 #include "base/json.h"
@@ -134,7 +135,7 @@ static bool is_set_by_deploy(const UseListing *listing, const char *label, const
         if (str_equals(label, APPLICATION_LABEL))
                 return str_equals(value, listing->version->name);
         return is_listed("com.docker.compose.project com.docker.compose.service com.docker.compose.oneoff "
-                         "com.docker.compose.volume",
+                         "com.docker.compose.volume " APP_KEYS_LABEL,
                          slice_from(label));
 }
 

@@ -38,7 +38,8 @@ static void one_off_deinit(OneOff *run) {
 
 /* The length of what a one-off unit keeps of a line of the service's. It joins the networks without names, so it gets no traffic. */
 static size_t kept_of(const Service *service, Slice line) {
-        static const char *const whole[] = {"Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata="};
+        static const char *const whole[] = {
+                "Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata=", "Store="};
 
         if (str_starts_with(line.data, "Network=") || str_starts_with(line.data, "InternalNetwork="))
                 return strcspn(line.data, " \n");

@@ -31,6 +31,10 @@ Endpoint *endpoints_find_lead(Container *container) {
 static bool find_name(void *owner, const char *name, StringList *addresses) {
         const ClusterAnswer answer = cluster_place_resolve(owner, name, addresses);
 
+        if (((Container *)owner)->store_port && strcasecmp(name, APP_KEYS_HOST) == 0) { /* nginx ignores /etc/hosts */
+                string_list_deinit(addresses);
+                return string_list_add(addresses, APP_KEYS_ADDRESS) >= 0;
+        }
         if (answer == CLUSTER_OWN || (answer == CLUSTER_FOREIGN && !endpoint_names_is_own(owner, name)))
                 return true;
         string_list_deinit(addresses);

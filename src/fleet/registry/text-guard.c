@@ -13,21 +13,23 @@
 static const struct {
         const char *whole, *assertion;
 } guards[] = {
-        {LATER_GUARD("paths"), ASSERTION "paths\n"}, /* these two first, since they end like the last */
-        {LATER_GUARD("recovery"), ASSERTION "recovery\n"},
-        {GUARD("volumes"), ASSERTION "volumes\n"},
-        {GUARD("applications"), ASSERTION "applications\n"},
+        {LATER_GUARD("paths"), ASSERTION "paths\n"}, /* these three first, since they end like the last */
+        {LATER_GUARD("recovery"), ASSERTION "recovery\n"}, {LATER_GUARD("store"), ASSERTION "store\n"},
+        {GUARD("volumes"), ASSERTION "volumes\n"},         {GUARD("applications"), ASSERTION "applications\n"},
 };
 
 char *text_guard_add(const char *text) {
         _cleanup_string_list_ StringList volumes = {0};
         int keys = unit_text_has_application_keys(slice_from(text)), paths = unit_text_has_paths(slice_from(text));
-        const int recovers = unit_text_has_recovery(slice_from(text));
+        const int recovers = unit_text_has_recovery(slice_from(text)), stores = unit_text_has_store(slice_from(text));
 
-        if (keys < 0 || paths < 0 || recovers < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
+        if (keys < 0 || paths < 0 || recovers < 0 || stores < 0 ||
+            unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
                 return NULL;
         if (recovers)
                 return str_printf("%s%s", text, LATER_GUARD("recovery"));
+        if (stores)
+                return str_printf("%s%s", text, LATER_GUARD("store"));
         if (paths || keys)
                 return str_printf("%s%s", text, paths ? LATER_GUARD("paths") : GUARD("applications"));
         return str_printf("%s%s", text, volumes.length > 0 ? GUARD("volumes") : "");

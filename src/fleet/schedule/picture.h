@@ -190,7 +190,7 @@ typedef struct Picture {
         size_t with_keys;        /* units that use a key of application-keys.h */
         size_t with_paths;        /* units with NeedsPath= */
         size_t with_guards;       /* units with RecoverAfter= */
-        size_t with_routes;       /* units that need APPLICATIONS_ROUTES */
+        size_t with_routes;       /* units that need APPLICATIONS_ROUTES or APPLICATIONS_ROLES */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;

@@ -101,15 +101,23 @@ static int read_path(const char *line, UnitRequirements *to, Error *error) {
         return add_word(&to->paths, path, error);
 }
 
-static int read_once(const char *line, UnitRequirements *to, Error *error) {
+static int read_switch(const char *line, bool *ret, Error *error) {
         static const char *const words[] = {"true", "false", "yes", "no", "1", "0", "on", "off", "t", "f"};
 
         for (size_t i = 0; i < ARRAY_SIZE(words); i++)
                 if (strcasecmp(line, words[i]) == 0) {
-                        to->once = i % 2 == 0;
+                        *ret = i % 2 == 0;
                         return 0;
                 }
         return error_set(error, -EINVAL, "expected true or false");
+}
+
+static int read_once(const char *line, UnitRequirements *to, Error *error) {
+        return read_switch(line, &to->once, error);
+}
+
+static int read_store(const char *line, UnitRequirements *to, Error *error) {
+        return read_switch(line, &to->uses_store, error);
 }
 
 int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error) {
@@ -197,6 +205,7 @@ static const ApplicationKey keys[] = {
         {"Needs", read_need, false},
         {"NeedsPath", read_path, false},
         {"Once", read_once, false},
+        {"Store", read_store, false},
         {"CopyEvery", read_copy_every, false},
         {"CopyKeep", read_copy_keep, false},
         {"CopyPause", read_copy_pause, false},
@@ -269,6 +278,8 @@ const char *unit_network_key(const UnitRequirements *requirements) {
 const char *unit_application_key(const UnitRequirements *requirements) {
         if (requirements->copying.recover_after > 0)
                 return "RecoverAfter=";
+        if (requirements->uses_store)
+                return "Store=";
         if (unit_network_key(requirements))
                 return unit_network_key(requirements);
         if (requirements->together.length > 0)
@@ -324,6 +335,13 @@ int unit_text_has_recovery(Slice text) {
         const int r = read_text(text, &requirements);
 
         return r < 0 ? r : requirements.copying.recover_after > 0;
+}
+
+int unit_text_has_store(Slice text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        const int r = read_text(text, &requirements);
+
+        return r < 0 ? r : requirements.uses_store;
 }
 
 bool machine_names_admit(const StringList *names, const char *hostname) {

@@ -19,6 +19,7 @@ int unit_text_has_application_keys(Slice text);
 /* Likewise for NeedsPath= and RecoverAfter=, which 0.3.0 does not know. */
 int unit_text_has_paths(Slice text);
 int unit_text_has_recovery(Slice text);
+int unit_text_has_store(Slice text);
 
 /* The first of the keys of network-keys.h that the unit uses; NULL: none. */
 const char *unit_network_key(const UnitRequirements *requirements);

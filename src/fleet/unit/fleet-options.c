@@ -63,6 +63,7 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
 
 static int copy_application_keys(const UnitRequirements *from, UnitRequirements *to) {
         to->once = from->once;
+        to->uses_store = from->uses_store;
         to->copying.every = from->copying.every;
         to->copying.keep = from->copying.keep;
         to->copying.pause = from->copying.pause;
@@ -304,6 +305,7 @@ static const KeySpellings spellings_internal = {{"InternalNetwork"}};
 static const KeySpellings spellings_publish = {{"Publish"}};
 static const KeySpellings spellings_redirect = {{"Redirect"}};
 static const KeySpellings spellings_role = {{"Role"}};
+static const KeySpellings spellings_store = {{"Store"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,    &spellings_conflicts,     &spellings_replaces,
@@ -315,6 +317,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep,     &spellings_copy_pause,
         &spellings_copy_before,    &spellings_network,  &spellings_internal,      &spellings_publish,
         &spellings_path,           &spellings_redirect, &spellings_recover_after, &spellings_role,
+        &spellings_store,
 };
 
 bool unit_requirement_is_known(const char *key) {

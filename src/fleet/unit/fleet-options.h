@@ -78,6 +78,7 @@ typedef struct UnitRequirements {
         UnitNeed *needs;
         size_t n_needs;
         bool once;
+        bool uses_store;
         UnitCopying copying;
         UnitNetworking networking;
         char *fault; /* the first invalid value of these keys, and why: such a unit must not run. NULL: none */
