@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/encode.h"
+#include "net/member-list.h"
 #include "storeclient/http-internal.h"
 #include "storeclient/reply.h"
 
@@ -453,14 +454,15 @@ StoreClient *http_storeclient_free(StoreClient *client) {
 
 int http_storeclient_get(StoreClient *client, const char *target, Usec timeout, const HttpCallOps *ops, void *userdata) {
         const HttpStore *store = container_of(client, HttpStore, client);
+        _cleanup_free_ char *headers = str_printf(MEMBER_LIST_AS_ADVERTISED "%s", store->headers ?: "");
         const HttpCallSpec spec = {.url = store->detour ?: &store->endpoints[store->current],
                                    .method = "GET",
                                    .target = target,
-                                   .headers = store->headers,
+                                   .headers = headers,
                                    .connect_timeout = timeout,
                                    .head_timeout = timeout,
                                    .idle_timeout = timeout};
         HttpCall *call;
 
-        return http_client_call(store->http, &spec, ops, userdata, &call);
+        return headers ? http_client_call(store->http, &spec, ops, userdata, &call) : -ENOMEM;
 }
