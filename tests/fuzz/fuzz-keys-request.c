@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "store/api/keys-request.h"
+#include "store/tree/path.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -27,5 +28,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         assert(r == 0 ? buffer_length(&cause) == 0 : r > 0 && buffer_length(&cause) > 0);
         if (r == 0 && input.method >= KEYS_PUT)
                 assert(command_check(&request.command) == 0);
+
+        keys_request_deinit(&request);
+        buffer_clear(&cause);
+        input.application = slice_from("/shop");
+        input.path = path;
+        if (keys_request_parse(&input, &request, &cause) == 0)
+                assert(path_check(request.path) == PATH_OK &&
+                       path_is_within(request.path, slice_from("/1/_faering/application-keys/shop")));
         return 0;
 }
