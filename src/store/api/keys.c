@@ -202,6 +202,7 @@ static void keys_read(Api *api, HttpRequest *http, const KeysRequest *request, W
         if (r == TREE_KEY_NOT_FOUND && keys_is_application_root(request)) {
                 (void)buffer_append_string(&body, "{\"action\":\"get\",\"node\":{\"dir\":true}}\n");
                 keys_succeed(api, http, 200, tree->index, &body);
+                keys_counts_succeed(&api->metrics, request->method, begun, api->backend->now(api->userdata));
                 return;
         }
         if (r > 0) {
