@@ -65,6 +65,21 @@ def test_an_application_has_locks_and_watches_and_sees_nothing_else(one: HostMac
 
 
 @pytest.mark.variant
+def test_a_stream_works_with_access_control_and_a_reader_sees_nothing(one: HostMachines) -> None:
+    with deployed(one, "private") as (_, keys), contextlib.ExitStack() as stack:
+        one.sh("m1", """faering store user add root:secret; faering store role add guest; cd /root; faering cert create --read-only reader
+            for path in _faering _coreos.com; do faering store role grant guest --path "/$path/*" --readwrite; done; faering store auth enable""")
+        stack.callback(one.sh, "m1", "faering store -u root:secret auth disable")
+        stream = keys.send("GET", "/v2/keys/lock?wait=true&stream=true")
+        keys.ask("PUT", "/lock", "value=a&ttl=1")
+        assert [json.loads(stream.readline())["action"] for _ in range(2)] == ["set", "expire"]
+        one.sh("m1", f"faering store set {DIRECTORY}/private/lock b; faering store rm --recursive {DIRECTORY}")
+        assert [json.loads(stream.readline())["node"].get("key") for _ in range(2)] == ["/lock", None]
+        for target in (f"/v2/keys{DIRECTORY}/private", "/faering/v1/application-keys/private"):
+            assert "read-only" in one.sh("m1", f"cd /root/reader; curl -s --cacert ca.pem --cert cert.pem --key key.pem https://{one.address('m1')}:2379{target}")
+
+
+@pytest.mark.variant
 def test_a_full_directory_or_a_flood_harms_nobody_else(one: HostMachines) -> None:
     with deployed(one, "greedy") as (_, greedy), deployed(one, "modest") as (_, modest), contextlib.ExitStack() as stack:
         assert greedy.send("PUT", "/v2/keys/large", "value=" + "x" * 70000).status == 413
