@@ -74,7 +74,7 @@ struct PictureMachine {
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
-        bool lacks_fence;   /* its release does not know RecoverAfter= */
+        bool lacks_fence;   /* its release knows neither RecoverAfter= nor Store= */
         bool knows_keys;    /* and those of application-keys.h */
         bool knows_paths;   /* and NeedsPath= */
         PathFindings paths; /* what it has reported of those */
