@@ -1,0 +1,68 @@
+"""Asks the other members directly, so that the answers do not depend on keys in the store."""
+import queue
+import socket
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+import rules
+import web
+from settings import MEMBER_PORT, NAME, SERVICE
+
+
+def ask(host: str, path: str) -> Any:
+    return web.request((host, MEMBER_PORT), "GET", path, 2)[1]
+
+
+def ask_others(path: str) -> Iterator[Any]:
+    """Yields one answer for each member that gives any, as soon as it arrives."""
+    answers: queue.SimpleQueue[Any] = queue.SimpleQueue()
+
+    def fetch(address: str) -> None:
+        try:
+            answers.put(ask(address, path))
+        except OSError:
+            answers.put(None)
+
+    try:
+        addresses = set(socket.gethostbyname_ex(f"tasks.{SERVICE}")[2]) - {socket.gethostbyname(NAME)}
+    except OSError:
+        return
+    for address in addresses:
+        threading.Thread(target=fetch, args=(address,), daemon=True).start()
+    seen = {NAME}
+    for _ in addresses:
+        answer = answers.get()
+        if answer and answer["name"] not in seen:
+            seen.add(answer["name"])
+            yield answer
+
+
+def as_position(answer: Any) -> rules.Position:
+    return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], answer["timeline"], answer["offset"])
+
+
+def position_of(host: str) -> rules.Position:
+    return as_position(ask(host, "/position"))
+
+
+def positions() -> Iterator[rules.Position]:
+    return map(as_position, ask_others("/position"))
+
+
+def reports() -> list[rules.Report]:
+    return [rules.Report(answer["name"], answer["is_ready"], answer["peers"]) for answer in ask_others("/report")]
+
+
+def objection_to_promotion() -> str:
+    """Returns as soon as the answers suffice, because waiting for a dead primary would lengthen each failover."""
+    try:
+        own = position_of("127.0.0.1")
+    except OSError:
+        own = rules.Position(NAME, rules.State.UNKNOWN)
+    others = []
+    for other in positions():
+        others.append(other)
+        if not rules.why_not_promote(own, others):
+            break
+    return rules.why_not_promote(own, others)

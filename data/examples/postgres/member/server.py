@@ -1,0 +1,127 @@
+"""Looks at the PostgreSQL in this container. Any function here may block for as long as that hangs."""
+import contextlib
+import socket
+import struct
+from typing import Any, NamedTuple
+
+import psutil
+import psycopg2
+
+import volume
+from rules import Position, State
+from settings import DATA, NAME, RUN
+
+ERRORS = (OSError, psycopg2.Error, psutil.Error)
+SSL_REQUEST = struct.pack("!II", 8, 80877103)
+# The user's own defaults must not cut the probe's commit short.
+OPTIONS = "-c synchronous_commit=on -c statement_timeout=0 -c transaction_timeout=0 -c default_transaction_isolation=read\\ committed"
+
+LOOK = """
+SELECT pg_is_in_recovery(),
+       CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
+       pg_last_wal_receive_lsn() - '0/0',
+       (pg_stat_get_wal_receiver()).status = 'streaming',
+       bool_or(backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
+       bool_or(application_name = 'member commit' AND wait_event IN ('WALWrite', 'WalWrite', 'WalSync')),
+       max(pid) FILTER (WHERE backend_type = 'walreceiver' AND wait_event ILIKE '%connect' AND backend_start < now() - interval '5 s')
+FROM pg_stat_get_activity(NULL)
+"""
+
+
+class Look(NamedTuple):
+    position: Position
+    applied: int = 0  # how far a standby has replayed the log, or a primary has flushed it
+    waits_for_log: bool = False
+    waits_for_disk: bool = False
+    stuck_receiver: int | None = None  # the process that has been connecting to a primary for too long
+
+
+class Session:
+    """A connection that is kept, so that it still works when clients have taken all others."""
+
+    def __init__(self, purpose: str) -> None:
+        self.name = f"member {purpose}"
+        self.connection: Any = None
+
+    def row(self, query: str) -> Any:
+        if not self.connection or self.connection.closed:
+            self.connection = psycopg2.connect(host=str(RUN), dbname="postgres", application_name=self.name, options=OPTIONS)
+            self.connection.autocommit = True
+        with self.connection.cursor() as cursor:
+            cursor.execute(query)
+            return cursor.fetchone()
+
+
+def look(session: Session) -> Look:
+    if volume.is_empty():
+        return Look(Position(NAME, State.EMPTY if volume.ASIDE.exists() else State.NEW))
+    try:
+        is_standby, applied, received, streams, waits_for_log, waits_for_disk, stuck_receiver = session.row(LOOK)
+        timeline = volume.timeline()
+    except ERRORS:
+        return Look(Position(NAME, State.UNKNOWN))
+    if not is_standby:
+        state, received = State.PRIMARY, None
+    elif streams:
+        state = State.STREAMING
+    elif received or waits_for_log:
+        state = State.WAITING
+    else:
+        state = State.UNKNOWN  # After a start, it accepts queries before it has read all the log on its own disk.
+    position = Position(NAME, state, volume.is_intact(), timeline, int(max(applied, received or 0)))
+    return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver)
+
+
+def commit(session: Session) -> None:
+    """Returns when a standby has confirmed a commit that changes no table."""
+    session.row("SELECT pg_logical_emit_message(true, 'faering-probe', '')")
+
+
+class Postmaster:
+    def __init__(self) -> None:
+        self.children: set[int] = set()
+
+    def is_silent(self) -> bool:
+        """The request for TLS needs a new process, but neither a free connection nor a lock. In a flood, it counts that others get processes."""
+        try:
+            with socket.socket(socket.AF_UNIX) as connection:
+                connection.settimeout(1)
+                connection.connect(str(RUN / ".s.PGSQL.5432"))
+                connection.sendall(SSL_REQUEST)
+                connection.recv(1)
+            return False
+        except (TimeoutError, BlockingIOError):
+            lines = (DATA / "postmaster.pid").read_text(encoding="utf-8").splitlines()
+            before, self.children = self.children, {child.pid for child in psutil.Process(int(lines[0])).children()}
+            return lines[-1].strip() in ("ready", "standby") and self.children <= before
+        except OSError:
+            return False  # It does not run, which Patroni sees by itself.
+
+
+def is_reachable(host: str) -> bool:
+    try:
+        socket.create_connection((host, 5432), timeout=1.5).close()
+    except OSError:
+        return False
+    return True
+
+
+def refuses_password(host: str) -> bool:
+    try:
+        psycopg2.connect(host=host, dbname="postgres", connect_timeout=2).close()
+    except psycopg2.OperationalError as error:
+        return "password authentication failed" in str(error)
+    return False
+
+
+def kill_all() -> None:
+    """Kills Patroni, PostgreSQL and their helpers. Patroni detaches the postmaster, and backends outlive that, so these are found by name."""
+    killed: set[psutil.Process] = set()
+    while True:
+        found = psutil.Process().children(recursive=True) + [one for one in psutil.process_iter(["name"]) if one.info["name"] == "postgres"]
+        if killed.issuperset(found):
+            return
+        for process in found:
+            with contextlib.suppress(psutil.NoSuchProcess):
+                process.kill()
+        killed.update(found)

@@ -1,0 +1,81 @@
+"""The container's variables and paths, and Patroni's configuration that follows from them."""
+import hashlib
+import os
+import socket
+from pathlib import Path
+
+PROGRAMS = Path(__file__).resolve().parent
+VOLUME = Path("/var/lib/postgresql")
+DATA = VOLUME / "data"
+RUN = Path("/run/postgresql")
+STORE = ("faering-store", 2379)
+MEMBER_PORT = 8009
+
+NAME = socket.gethostname()  # An instance keeps it for life, and the others can resolve it.
+SERVICE = os.environ.get("POSTGRES_SERVICE") or "postgres"
+USER = os.environ.get("POSTGRES_USER") or "postgres"
+DATABASE = os.environ.get("POSTGRES_DB") or USER
+
+
+def log(text: str) -> None:
+    print(f"member: {text}", flush=True)
+
+
+def password() -> str:
+    text, file = os.environ.get("POSTGRES_PASSWORD"), os.environ.get("POSTGRES_PASSWORD_FILE")
+    if text and file:
+        raise SystemExit("Both POSTGRES_PASSWORD and POSTGRES_PASSWORD_FILE are set. Remove one.")
+    if file:
+        text = Path(file).read_text(encoding="utf-8-sig").rstrip("\n")
+    if not text:
+        raise SystemExit('There is no password. Set one with "faering app env set APP POSTGRES_PASSWORD".')
+    return text
+
+
+def login() -> dict[str, str]:
+    """Variables for libpq. The password stays out of Patroni's configuration, where "$$" or a line break would break it."""
+    return {"PGUSER": USER, "PGPASSWORD": password()}
+
+
+def patroni() -> dict[str, object]:
+    api_password = hashlib.pbkdf2_hmac("sha256", password().encode(), b"patroni", 4096).hex()
+    return {
+        "scope": SERVICE,
+        "name": NAME,
+        "log": {"level": "WARNING", "traceback_level": "DEBUG", "loggers": {"patroni.postgresql.rewind": "INFO"}},
+        "etcd": {"hosts": [f"{STORE[0]}:{STORE[1]}"], "use_proxies": True},
+        "watchdog": {"mode": "off"},
+        "restapi": {
+            "listen": "0.0.0.0:8008",
+            "connect_address": f"{NAME}:8008",
+            "authentication": {"username": "patroni", "password": api_password},
+        },
+        "bootstrap": {
+            "dcs": {
+                "ttl": 20,  # Patroni's minimum
+                "loop_wait": 2,
+                "retry_timeout": 9,
+                "primary_start_timeout": 0,
+                "synchronous_mode": "quorum",
+                "synchronous_mode_strict": True,
+                "check_timeline": True,
+                "maximum_lag_on_failover": 1 << 60,  # What both standbys lack was never confirmed, however much it is.
+                "max_timelines_history": 20,
+                "postgresql": {"use_pg_rewind": True},
+            },
+        },
+        "postgresql": {
+            "listen": "0.0.0.0:5432",
+            "connect_address": f"{NAME}:5432",
+            "data_dir": str(DATA),
+            "custom_conf": str(PROGRAMS / "postgresql.conf"),
+            "pgpass": str(RUN / "pgpass"),
+            "use_unix_socket": True,
+            "use_unix_socket_repl": True,
+            "authentication": {"superuser": {"username": USER}, "replication": {"username": USER}},
+            "pg_hba": ["local all all trust", "local replication all trust", "host all all all scram-sha-256", "host replication all all scram-sha-256"],
+            # Patroni would create an empty database whenever its keys are missing, so it gets no initdb.
+            "bin_name": {"initdb": "false", "pg_basebackup": "clone", "pg_rewind": "rewind"},
+            "pre_promote": "check promotion",
+        },
+    }

@@ -1,0 +1,63 @@
+"""Patroni's keys in the application's store, and the complaints of standbys beside them. A failure is an OSError."""
+import json
+from typing import Any, NamedTuple
+
+import web
+from settings import NAME, SERVICE, STORE
+
+FOLDER = f"/service/{SERVICE}"
+NOTE_SECONDS = 5
+
+
+class Keys(NamedTuple):
+    leader: str  # who has the lock; empty if nobody has
+    lock_index: int  # changes with each renewal of the lock
+    member_index: int  # changes with each round of this member's Patroni
+    voters: frozenset[str]  # the standbys that Patroni counts for a failover
+    is_strict: bool  # Patroni is in strict quorum mode
+    is_paused: bool
+    complaints: int  # how many standbys cannot reach this member
+
+
+def call(method: str, key: str, **query: object) -> Any:
+    """A missing key and a condition that does not hold are no failures."""
+    status, answer = web.request(STORE, method, f"/v2/keys{FOLDER}{key}", 3, **query)
+    if status not in (200, 201, 404, 412):
+        raise OSError(f"the store answers {status}: {answer}")
+    return answer.get("node", {})
+
+
+def read() -> Keys:
+    top = call("GET", "", recursive="true").get("nodes", [])
+    nodes = {node["key"].removeprefix(f"{FOLDER}/"): node for entry in top for node in entry.get("nodes", [entry])}
+    values = {key: node.get("value", "") for key, node in nodes.items()}
+    sync, config = (json.loads(values.get(key) or "{}") for key in ("sync", "config"))
+    leader = values.get("leader", "")
+    voters = sync.get("sync_standby") if sync.get("leader") == leader else None
+    return Keys(
+        leader=leader,
+        lock_index=nodes.get("leader", {}).get("modifiedIndex", 0),
+        member_index=nodes.get(f"members/{NAME}", {}).get("modifiedIndex", 0),
+        voters=frozenset(voters.split(",") if voters else ()),
+        is_strict=config.get("synchronous_mode") == "quorum" and bool(config.get("synchronous_mode_strict")),
+        is_paused=bool(config.get("pause")),
+        complaints=sum(key.startswith("cannot-reach/") and value == NAME for key, value in values.items()),
+    )
+
+
+def complain_of(leader: str) -> None:
+    call("PUT", f"/cannot-reach/{NAME}", value=leader, ttl=NOTE_SECONDS)
+
+
+def release_lock() -> None:
+    """Call this only while neither Patroni nor PostgreSQL runs here."""
+    call("DELETE", "/leader", prevValue=NAME)
+
+
+def ask_for_promotion() -> None:
+    """Does what "patronictl failover" does."""
+    call("PUT", "/failover", value=json.dumps({"member": NAME}), prevExist="false", ttl=NOTE_SECONDS)
+
+
+def forget_database() -> None:
+    call("DELETE", "", recursive="true")

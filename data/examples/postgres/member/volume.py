@@ -1,0 +1,163 @@
+"""The member's files. Each change here leaves a state from which the member starts again after a power cut."""
+import os
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+from settings import DATA, DATABASE, PROGRAMS, USER, VOLUME, log
+
+ASIDE = VOLUME / "data.old"  # earlier data, kept until a clone has caught up
+NEW = VOLUME / "data.new"  # a database that is being created or cloned
+REWINDING = VOLUME / "rewinding"
+CLONED = VOLUME / "cloned"
+ANCHOR = VOLUME / "anchor"
+SEAL = VOLUME / "seal"  # has the anchor's inode and time of change, which no copy of the volume can keep
+SCRIPTS = Path("/docker-entrypoint-initdb.d")
+LEAVE_DEAD_SOURCE = " connect_timeout=5 keepalives_idle=3 keepalives_interval=1 keepalives_count=5 tcp_user_timeout=8000"
+
+SET_UP = r"""
+\getenv password PGPASSWORD
+ALTER ROLE CURRENT_USER PASSWORD :'password';
+SELECT format('CREATE DATABASE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'name') \gexec
+"""
+
+
+def sync(path: Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def write(path: Path, text: str = "") -> None:
+    temporary = path.with_suffix(".tmp")
+    temporary.write_text(text, encoding="utf-8")
+    sync(temporary)
+    rename(temporary, path)
+
+
+def rename(source: Path, target: Path) -> None:
+    source.rename(target)
+    sync(target.parent)
+
+
+def remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    path.unlink(missing_ok=True)
+    sync(path.parent)
+
+
+def is_empty() -> bool:
+    return not (DATA / "PG_VERSION").exists()
+
+
+def fingerprint() -> str:
+    anchor = ANCHOR.stat()
+    return f"{anchor.st_ino} {anchor.st_ctime_ns}\n"
+
+
+def is_intact() -> bool:
+    try:
+        return not is_empty() and SEAL.read_text(encoding="utf-8") == fingerprint()
+    except FileNotFoundError:
+        return False
+
+
+def is_copy() -> bool:
+    return SEAL.exists() and not is_empty() and not is_intact()
+
+
+def seal() -> None:
+    """Notes that the data has every confirmed commit."""
+    remove(ASIDE)
+    write(ANCHOR)
+    write(SEAL, fingerprint())
+
+
+def set_aside(why: str) -> None:
+    """Makes room for a clone. If data is set aside already, that stays, since its successor has never caught up."""
+    log(f"This member will be cloned again, because {why}.")
+    remove(NEW)
+    if DATA.exists():
+        rename(DATA, NEW if ASIDE.exists() else ASIDE)
+    remove(REWINDING)
+
+
+def timeline() -> int:
+    """The newest timeline of which the member has log. History files do not count, since a standby fetches those in advance."""
+    return int(max((name for name in os.listdir(DATA / "pg_wal") if len(name) == 24), default="0")[:8], 16)
+
+
+def repair() -> None:
+    """Runs before each start of Patroni."""
+    if REWINDING.exists():
+        set_aside("a rewind was interrupted")
+    elif CLONED.exists() and (DATA / "backup_label").exists():
+        # Patroni would take it for a crashed primary, and its recovery would write log that the real primary does not have.
+        set_aside("its clone was never started")
+    if is_empty():
+        return
+    have = (DATA / "PG_VERSION").read_text(encoding="utf-8").strip()
+    if not Path(f"/usr/lib/postgresql/{have}/bin/postgres").exists():
+        raise SystemExit(f"The data is of PostgreSQL {have}, which this image does not have. A major upgrade needs a dump; see docs/postgres.md.")
+    # Neither file is synced when it is written, so a power cut can leave rubbish in them.
+    remove(DATA / "postmaster.pid")
+    write(DATA / "postgresql.conf", f"include '{PROGRAMS}/postgresql.conf'\n")
+
+
+def install_new() -> None:
+    remove(SEAL)
+    rename(NEW, DATA)
+
+
+def run_script(script: Path, environment: dict[str, str]) -> None:
+    psql = "psql --no-psqlrc --set=ON_ERROR_STOP=1"
+    commands = {".sh": 'bash -e "$0"', ".sql": f'{psql} --file="$0"', ".sql.gz": f'zcat "$0" | {psql}'}
+    command = next((command for ending, command in commands.items() if script.name.endswith(ending)), None)
+    if not command:
+        raise SystemExit(f"Cannot run {script}: its name must end with one of {', '.join(commands)}.")
+    log(f"Running {script}.")
+    if subprocess.run(["bash", "-o", "pipefail", "-c", command, script], env=environment, check=False).returncode != 0:
+        raise SystemExit(f"{script} has failed, so no database was created.")
+
+
+def create() -> None:
+    """Creates the database. Nobody else can connect to it before it is complete."""
+    remove(NEW)
+    # After a takeover, commits wait until the standby has fetched the current segment of the log from its start. So segments are small.
+    options = ["--wal-segsize=1", *shlex.split(os.environ.get("POSTGRES_INITDB_ARGS", ""))]
+    subprocess.run(["initdb", "--data-checksums", "--auth=trust", "--no-instructions", f"--username={USER}", *options, NEW], check=True)
+    subprocess.run(["pg_ctl", "start", "--silent", "--pgdata", NEW, "--options=-c listen_addresses="], check=True)
+    subprocess.run(["psql", "--quiet", "--set=ON_ERROR_STOP=1", f"--set=name={DATABASE}", "postgres"], input=SET_UP, text=True, check=True)
+    for script in sorted(SCRIPTS.glob("[!.]*")):
+        run_script(script, {**os.environ, "PGDATABASE": DATABASE, "POSTGRES_USER": USER, "POSTGRES_DB": DATABASE})
+    subprocess.run(["pg_ctl", "stop", "--silent", "--timeout=3600", "--pgdata", NEW], check=True)
+    install_new()
+
+
+def clone(arguments: list[str]) -> int:
+    """Takes Patroni's arguments for pg_basebackup, and returns its exit code."""
+    source = next(argument for argument in arguments if argument.startswith("--dbname="))
+    log("Cloning the primary.")
+    remove(NEW)
+    # With a slot, the unfinished clone would confirm commits while there is no standby. The member's own slot keeps the log.
+    options = ["--no-slot", "--checkpoint=fast", "--compress=server-lz4", "--sync-method=syncfs"]
+    code = subprocess.call(["pg_basebackup", *options, *arguments, source + LEAVE_DEAD_SOURCE, f"--pgdata={NEW}"])
+    if code == 0:
+        write(CLONED)
+        install_new()
+    return code
+
+
+def rewind(arguments: list[str]) -> int:
+    """Takes Patroni's arguments for pg_rewind, of which the source is the last. Half a rewind leaves data that must never start."""
+    remove(CLONED)
+    write(REWINDING)
+    code = subprocess.call(["pg_rewind", "--sync-method=syncfs", *arguments[:-1], arguments[-1] + LEAVE_DEAD_SOURCE])
+    if code != 0:
+        set_aside("its rewind has failed")
+    remove(REWINDING)
+    return code
