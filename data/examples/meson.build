@@ -2,3 +2,4 @@
 foreach example : ['boot-at-once.yml', 'claim-address.sh', 'cluster.yml', 'discovery.yml', 'join.yml']
   fs.copyfile(example, install: true, install_dir: get_option('datadir') / 'faering/examples')
 endforeach
+install_subdir('postgres', install_dir: get_option('datadir') / 'faering/examples', exclude_directories: ['member/__pycache__'])

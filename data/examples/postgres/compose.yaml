@@ -1,0 +1,12 @@
+# PostgreSQL on three machines. Other services connect to "db". See docs/postgres.md.
+services:
+  postgres:
+    build: .
+    environment: [POSTGRES_USER, POSTGRES_DB, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD:?}"]
+    scale: 3
+    restart: always
+    stop_grace_period: 1m
+    x-faering:
+      apart: true
+      store: true
+      roles: {db: "http://localhost:8008/primary", db-complete: "http://localhost:8009/complete"}

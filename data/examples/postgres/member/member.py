@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""The container's main program. It runs Patroni, ends a primary that cannot commit, and answers the checks.
+
+rules.py has the decisions, watch.py gathers their facts, and volume.py keeps the files safe.
+"""
+import contextlib
+import json
+import os
+import signal
+import socketserver
+import subprocess
+import sys
+import threading
+import time
+
+import peers
+import rules
+import server
+import settings
+import store
+import volume
+from settings import NAME, log
+from watch import Sensor, Watch
+
+TICK_SECONDS = 0.5
+SUCCESSOR_SECONDS = 15  # An ended primary stays out for this long, or it would win the lock again.
+CONSENT_SECONDS = 6  # A standby needs wal_receiver_timeout to notice that the old primary has gone.
+
+
+def wait_for_consent() -> str:
+    """Patroni asks when it has won the lock, and gives that up again if this returns an objection."""
+    deadline = time.monotonic() + CONSENT_SECONDS
+    while objection := peers.objection_to_promotion():
+        if time.monotonic() > deadline:
+            log(f"This member does not become the primary, because {objection}.")
+            break
+        time.sleep(0.2)
+    return objection
+
+
+class Member:
+    def __init__(self) -> None:
+        self.watch = Watch()
+        self.not_ready = self.not_complete = "it is starting"
+        self.judged = time.monotonic()
+        self.said = ""
+        self.leaderless = 0.0
+
+    def say(self, text: str) -> None:
+        if text != self.said:
+            log(text)
+        self.said = text
+
+    def answer(self, path: str) -> tuple[bool, object]:
+        stale = "it is not being watched" if time.monotonic() - self.judged > rules.LATE else ""
+        not_ready = self.not_ready or stale
+        if path == "/position":
+            return True, self.watch.look_now().position._asdict()
+        if path == "/promotion":
+            objection = wait_for_consent()
+            return not objection, objection or "yes"
+        if path == "/report":
+            return True, rules.Report(NAME, not not_ready, len(self.watch.others.get() or []))._asdict()
+        reason = {"/ready": not_ready, "/complete": self.not_complete or stale}.get(path, "there is no such check")
+        return not reason, reason or "yes"
+
+    def break_deadlock(self) -> None:
+        """With keys that no longer fit the data, Patroni promotes nobody. A member that has all commits then asks for it."""
+        if self.leaderless >= rules.LATE and not peers.objection_to_promotion() and not store.read().leader:
+            store.ask_for_promotion()
+
+    def prepare(self) -> bool:
+        """Returns whether Patroni may start. An empty member needs a primary to clone, or the right to create the database."""
+        store.release_lock()
+        leader = store.read().leader
+        if leader and server.refuses_password(leader):
+            sys.exit("The primary refuses POSTGRES_USER with POSTGRES_PASSWORD. Change a password in the database first, and then the variable.")
+        if not volume.is_empty():
+            return True
+        others = list(peers.positions())
+        if len(others) >= rules.MEMBERS:
+            sys.exit(f"The database has its {rules.MEMBERS} members already. With more, a failover could lose commits.")
+        if any(other.state == rules.State.PRIMARY for other in others):
+            return True
+        if not rules.may_create(self.watch.look_now().position, others):
+            self.say(f'Waiting for a primary, or for {rules.MEMBERS} empty instances of the service "{settings.SERVICE}". Others that answer: {len(others)}.')
+            return False
+        log("No member has data, so this one creates a new database.")
+        store.forget_database()
+        volume.create()
+        return True
+
+    def wait_until_prepared(self) -> None:
+        while True:
+            try:
+                if self.prepare():
+                    return
+            except OSError as error:
+                self.say(f'Cannot start yet: {error}. The service needs "store: true", and a majority of the machines.')
+            time.sleep(TICK_SECONDS)
+
+    def judge(self) -> rules.Facts:
+        facts, keys = self.watch.facts(), self.watch.keys.get()
+        self.not_ready = rules.why_not_ready(facts)
+        self.not_complete = rules.why_not_complete(facts, self.watch.others.get() or [])
+        self.judged = time.monotonic()
+        self.leaderless = self.watch.timers.held("leaderless", keys and not keys.leader and not keys.is_paused and facts.state == rules.State.WAITING)
+        if self.not_ready:
+            self.say(f"This member is not ready: {self.not_ready}.")
+        elif facts.state != rules.State.PRIMARY:
+            self.say("This member is a standby.")
+        else:
+            self.say(f"This member is the primary{', but ' + self.not_complete if self.not_complete else ' of a complete database'}.")
+        return facts
+
+    def why_clone(self, facts: rules.Facts) -> str:
+        if facts.replay_stuck >= rules.REPLAY_STUCK:
+            return "the primary's log does not continue its own"
+        # The copy of a primary goes through crash recovery, and then differs from the others in a way that no rewind finds.
+        if not facts.is_intact and not facts.was_primary and (leader := self.watch.other_leader()) and volume.is_copy():
+            with contextlib.suppress(OSError):
+                if peers.position_of(leader).state == rules.State.PRIMARY:
+                    return "its volume is a copy, and the primary has the current data"
+        return ""
+
+    def end(self, why: str) -> None:
+        server.kill_all()
+        self.not_ready = self.not_complete = why
+        self.say(f"PostgreSQL and Patroni were ended, because {why}.")
+
+    def hand_over(self) -> None:
+        deadline = time.monotonic() + SUCCESSOR_SECONDS
+        while time.monotonic() < deadline and not self.watch.other_leader():
+            with contextlib.suppress(OSError):  # The lock also runs out by itself.
+                store.release_lock()
+            time.sleep(TICK_SECONDS)
+
+    def supervise(self, patroni: subprocess.Popen[bytes]) -> None:
+        """Returns when Patroni and PostgreSQL have ended, and should start again."""
+        self.watch.reset()
+        while patroni.poll() is None:
+            time.sleep(TICK_SECONDS)
+            facts = self.judge()
+            if why := rules.why_end(facts):
+                self.end(why)
+                self.hand_over()
+                return
+            if why := self.why_clone(facts):
+                self.end(why)
+                volume.set_aside(why)
+                return
+        self.end(f"Patroni has exited with {patroni.returncode}")
+        with contextlib.suppress(OSError):
+            store.release_lock()
+        sys.exit(1)
+
+    def stop(self, patroni: subprocess.Popen[bytes]) -> None:
+        """Patroni shuts PostgreSQL down, and passes the lock on."""
+        self.not_ready = self.not_complete = "it is stopping"
+        self.leaderless = 0
+        patroni.terminate()
+        while patroni.poll() is None:
+            time.sleep(0.1)
+            if why := rules.why_end(self.watch.facts()):
+                self.end(why)
+
+    def run(self) -> None:
+        configuration = settings.RUN / "patroni.yml"
+        configuration.write_text(json.dumps(settings.patroni(), ensure_ascii=False), encoding="utf-8")
+        threading.Thread(target=Sensor(self.break_deadlock).run, daemon=True).start()
+        while True:
+            (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
+            volume.repair()
+            self.wait_until_prepared()
+            patroni = subprocess.Popen(["patroni", configuration])
+            try:
+                self.supervise(patroni)
+            finally:
+                self.stop(patroni)
+
+
+def serve(member: Member) -> None:
+    class Handler(socketserver.StreamRequestHandler):
+        timeout = 5
+
+        def handle(self) -> None:
+            with contextlib.suppress(OSError, IndexError):
+                path = self.rfile.readline(1000).decode(errors="replace").split()[1]
+                while self.rfile.readline(1000).strip():
+                    pass
+                passes, body = member.answer(path)
+                self.wfile.write(f"HTTP/1.0 {'200 OK' if passes else '503 Service Unavailable'}\r\n\r\n{json.dumps(body)}\n".encode())
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = daemon_threads = True
+        request_queue_size = 64
+
+    threading.Thread(target=Server(("", settings.MEMBER_PORT), Handler).serve_forever, args=(None,), daemon=True).start()
+
+
+def crash(failure: threading.ExceptHookArgs) -> None:
+    """A member must not go on without one of its threads. The container's end takes PostgreSQL along."""
+    sys.excepthook(failure.exc_type, failure.exc_value or failure.exc_type(), failure.exc_traceback)
+    os._exit(1)
+
+
+def main() -> None:
+    os.umask(0o077)
+    os.environ.update(settings.login())
+    threading.excepthook = crash
+    signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(0))
+    member = Member()
+    serve(member)
+    member.run()
+
+
+if __name__ == "__main__":
+    main()
