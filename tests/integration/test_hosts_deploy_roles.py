@@ -65,8 +65,10 @@ class Shop(Application):
 
     @contextlib.contextmanager
     def connection(self, name="db"):
-        """Of a client that only waits, and so sends nothing."""
-        command = self.homes["client.1"].command("docker", "exec", "-i", f"{self.name}.client.1", "nc", name, "7000")
+        """Of a client that only waits, and so sends nothing. Unlike `docker exec`, it outlasts a restart of the engine."""
+        home = self.homes["client.1"]
+        pid = home.ok("docker", "inspect", "-f", "{{.State.Pid}}", f"{self.name}.client.1").strip()
+        command = home.command("nsenter", "-t", pid, "-m", "-n", "-r", "nc", name, "7000")
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout.readline().strip() in self.members
             yield process
@@ -153,7 +155,7 @@ def test_a_role_needs_neither_a_majority_nor_the_holders_machine(three):
                 await_reset(connection)
             finally:
                 shop.homes[new].heal()
-        wait_until("all is well", lambda: three.run("m1", "faering", "status").returncode == 0)
+        wait_until("all is well", lambda: three.run("m1", "faering", "status", "--check").returncode == 0)
 
 
 @pytest.mark.variant
