@@ -17,5 +17,6 @@ USER postgres
 VOLUME /var/lib/postgresql
 
 # A deploy waits for a clone as long as the start period lasts. Meanwhile the role db-complete keeps the status red.
-HEALTHCHECK --interval=5s --timeout=5s --retries=2 --start-period=3600s --start-interval=1s CMD ["check", "ready"]
+# The retries outlast a takeover, in which the standbys have not failed.
+HEALTHCHECK --interval=5s --timeout=5s --retries=6 --start-period=3600s --start-interval=1s CMD ["check", "ready"]
 CMD ["tini", "--", "member.py"]

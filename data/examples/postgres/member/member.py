@@ -44,7 +44,8 @@ class Member:
         self.not_ready = self.not_complete = "it is starting"
         self.judged = time.monotonic()
         self.said = ""
-        self.leaderless = 0.0
+        self.lock_index = 0
+        self.leaderless = self.leader_silent = 0.0
 
     def say(self, text: str) -> None:
         if text != self.said:
@@ -64,8 +65,11 @@ class Member:
         reason = {"/ready": not_ready, "/complete": self.not_complete or stale}.get(path, "there is no such check")
         return not reason, reason or "yes"
 
-    def break_deadlock(self) -> None:
-        """With keys that no longer fit the data, Patroni promotes nobody. A member that has all commits then asks for it."""
+    def help_takeover(self) -> None:
+        # Without the old primary's address, the standbys confirm nothing more for it, and the election does not wait 2 s for its answer.
+        if self.leader_silent >= rules.LEADER_SILENT and (keys := store.read()).leader not in ("", NAME) and keys.lock_index == self.lock_index:
+            store.forget_member(keys.leader)
+        # With keys that no longer fit the data, Patroni promotes nobody. A member that has all commits then asks for it.
         if self.leaderless >= rules.LATE and not peers.objection_to_promotion() and not store.read().leader:
             store.ask_for_promotion()
 
@@ -105,6 +109,9 @@ class Member:
         self.not_complete = rules.why_not_complete(facts, self.watch.others.get() or [])
         self.judged = time.monotonic()
         self.leaderless = self.watch.timers.held("leaderless", keys and not keys.leader and not keys.is_paused and facts.state == rules.State.WAITING)
+        lock_index = keys.lock_index if keys else self.lock_index
+        self.leader_silent = self.watch.timers.held("leader", lock_index, lock_index)
+        self.lock_index = lock_index
         if self.not_ready:
             self.say(f"This member is not ready: {self.not_ready}.")
         elif facts.state != rules.State.PRIMARY:
@@ -125,6 +132,7 @@ class Member:
 
     def end(self, why: str) -> None:
         server.kill_all()
+        self.leaderless = self.leader_silent = 0
         self.not_ready = self.not_complete = why
         self.say(f"PostgreSQL and Patroni were ended, because {why}.")
 
@@ -157,7 +165,7 @@ class Member:
     def stop(self, patroni: subprocess.Popen[bytes]) -> None:
         """Patroni shuts PostgreSQL down, and passes the lock on."""
         self.not_ready = self.not_complete = "it is stopping"
-        self.leaderless = 0
+        self.leaderless = self.leader_silent = 0
         patroni.terminate()
         while patroni.poll() is None:
             time.sleep(0.1)
@@ -167,7 +175,7 @@ class Member:
     def run(self) -> None:
         configuration = settings.RUN / "patroni.yml"
         configuration.write_text(json.dumps(settings.patroni(), ensure_ascii=False), encoding="utf-8")
-        threading.Thread(target=Sensor(self.break_deadlock).run, daemon=True).start()
+        threading.Thread(target=Sensor(self.help_takeover).run, daemon=True).start()
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
             volume.repair()

@@ -7,6 +7,7 @@ MEMBERS = 3
 # The limits are in seconds.
 LATE = 5  # What should happen every second or two counts as missing.
 POSTMASTER_HANGS = 8
+LEADER_SILENT = 13  # Its Patroni has given up on the store by then.
 LOCK_AT_RISK = 15  # The lock lasts for 20.
 DISK_HANGS = 20
 PATRONI_HANGS = 60

@@ -54,6 +54,11 @@ def release_lock() -> None:
     call("DELETE", "/leader", prevValue=NAME)
 
 
+def forget_member(name: str) -> None:
+    """A member that is alive writes its key again in its next round."""
+    call("DELETE", f"/members/{name}")
+
+
 def ask_for_promotion() -> None:
     """Does what "patronictl failover" does."""
     call("PUT", "/failover", value=json.dumps({"member": NAME}), prevExist="false", ttl=NOTE_SECONDS)
