@@ -83,6 +83,14 @@ def test_a_promotion_needs_the_word_of_a_member_that_has_left_the_old_primary():
         assert rules.why_not_promote(waiting(5), [waiting(4)._replace(state=state)])
 
 
+def test_streaming_from_a_member_that_is_no_primary_holds_no_promotion_back():
+    own, other = (Position(name, State.STREAMING, True, 1, 5, "x") for name in "ab")
+    assert not rules.why_not_promote(waiting(5), [other])
+    assert not rules.why_not_promote(own, [other, waiting(6)])
+    assert rules.why_not_promote(own, [other])
+    assert rules.why_not_promote(own, [other._replace(source="a")])
+
+
 def test_a_longer_log_on_an_older_timeline_does_not_win():
     assert rules.why_not_promote(waiting(9), [waiting(5, timeline=2)])
     assert not rules.why_not_promote(waiting(5, timeline=2), [waiting(9)])

@@ -108,7 +108,7 @@ class Member:
         self.not_ready = rules.why_not_ready(facts)
         self.not_complete = rules.why_not_complete(facts, self.watch.others.get() or [])
         self.judged = time.monotonic()
-        self.leaderless = self.watch.timers.held("leaderless", keys and not keys.leader and not keys.is_paused and facts.state == rules.State.WAITING)
+        self.leaderless = self.watch.timers.held("leaderless", keys and not keys.leader and not keys.is_paused)
         lock_index = keys.lock_index if keys else self.lock_index
         self.leader_silent = self.watch.timers.held("leader", lock_index, lock_index)
         self.lock_index = lock_index

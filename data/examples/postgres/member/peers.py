@@ -39,7 +39,7 @@ def ask_others(path: str) -> Iterator[Any]:
 
 
 def as_position(answer: Any) -> rules.Position:
-    return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], answer["timeline"], answer["offset"])
+    return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], answer["timeline"], answer["offset"], answer["source"])
 
 
 def position_of(host: str) -> rules.Position:

@@ -29,6 +29,7 @@ class Position(NamedTuple):
     is_intact: bool = False  # It still has all that it ever confirmed: its volume is neither new nor from a copy.
     timeline: int = 0
     offset: int = 0
+    source: str = ""  # the member from which it streams
 
     @property
     def end(self) -> tuple[int, int]:
@@ -112,11 +113,13 @@ def why_not_promote(own: Position, others: list[Position]) -> str:
 
     Patroni reasons from its keys instead, which goes wrong when they or a volume have been lost or restored.
     """
-    if own.state != State.WAITING:
+    # Standbys also stream from a demoted primary, and from the winner of the lock before its promotion. Those confirm nothing.
+    standbys = {one.name for one in (own, *others) if one.state in (State.WAITING, State.STREAMING)}
+    if own.state != State.WAITING and own.source not in standbys:
         return "it does not know yet where its log ends"
     if any(other.state == State.PRIMARY for other in others):
         return "another member is the primary"
-    settled = [other for other in others if other.state in (State.WAITING, State.NEW, State.EMPTY)]
+    settled = [other for other in others if other.state in (State.WAITING, State.NEW, State.EMPTY) or other.source in standbys]
     if own.is_intact and any(other.is_intact and other.end <= own.end for other in settled):
         return ""
     if len(settled) < MEMBERS - 1:

@@ -20,7 +20,7 @@ LOOK = """
 SELECT pg_is_in_recovery(),
        CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',
        pg_last_wal_receive_lsn() - '0/0',
-       (pg_stat_get_wal_receiver()).status = 'streaming',
+       (SELECT sender_host FROM pg_stat_get_wal_receiver() WHERE status = 'streaming'),
        bool_or(backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
        bool_or(application_name = 'member commit' AND wait_event IN ('WALWrite', 'WalWrite', 'WalSync')),
        max(pid) FILTER (WHERE backend_type = 'walreceiver' AND wait_event ILIKE '%connect' AND backend_start < now() - interval '5 s')
@@ -56,19 +56,19 @@ def look(session: Session) -> Look:
     if volume.is_empty():
         return Look(Position(NAME, State.EMPTY if volume.ASIDE.exists() else State.NEW))
     try:
-        is_standby, applied, received, streams, waits_for_log, waits_for_disk, stuck_receiver = session.row(LOOK)
+        is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver = session.row(LOOK)
         timeline = volume.timeline()
     except ERRORS:
         return Look(Position(NAME, State.UNKNOWN))
     if not is_standby:
         state, received = State.PRIMARY, None
-    elif streams:
+    elif source:
         state = State.STREAMING
     elif received or waits_for_log:
         state = State.WAITING
     else:
         state = State.UNKNOWN  # After a start, it accepts queries before it has read all the log on its own disk.
-    position = Position(NAME, state, volume.is_intact(), timeline, int(max(applied, received or 0)))
+    position = Position(NAME, state, volume.is_intact(), timeline, int(max(applied, received or 0)), source or "")
     return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver)
 
 
