@@ -8,7 +8,7 @@
 #define FORM_TYPE "application/x-www-form-urlencoded"
 
 static KeysInput input(KeysMethod method, const char *path, const char *query, const char *body) {
-        return (KeysInput){method, slice_from(path), slice_from(query), slice_from(FORM_TYPE), slice_from(body), NOW};
+        return (KeysInput){method, slice_from(path), {0}, slice_from(query), slice_from(FORM_TYPE), slice_from(body), NOW};
 }
 
 static void parse(KeysMethod method, const char *path, const char *query, const char *body, KeysRequest *request) {
