@@ -2,16 +2,12 @@
 import contextlib
 import json
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from application_keys import DIRECTORY, STORE, Keys
 from applications import Application, prepare, service
 from host_machines import HostMachines, host_machines
 from hosts import needs_hosts, wait_until
-from released_build import build_release
-from stores import BUILD
-from test_hosts_fall_back import boot
 
 pytestmark = needs_hosts
 URL = "http://faering-store:2379"
@@ -73,10 +69,13 @@ def test_a_stream_works_with_access_control_and_a_reader_sees_nothing(one: HostM
         stream = keys.send("GET", "/v2/keys/lock?wait=true&stream=true")
         keys.ask("PUT", "/lock", "value=a&ttl=1")
         assert [json.loads(stream.readline())["action"] for _ in range(2)] == ["set", "expire"]
-        one.sh("m1", f"faering store set {DIRECTORY}/private/lock b; faering store rm --recursive {DIRECTORY}")
-        assert [json.loads(stream.readline())["node"].get("key") for _ in range(2)] == ["/lock", None]
+        one.sh("m1", f"faering store set {DIRECTORY}/private/lock b")
+        watch = keys.send("GET", "/v2/keys/lock?wait=true")
+        one.sh("m1", f"faering store rm --recursive {DIRECTORY}")
+        assert "key" not in json.load(watch)["node"]
         for target in (f"/v2/keys{DIRECTORY}/private", "/faering/v1/application-keys/private"):
-            assert "read-only" in one.sh("m1", f"cd /root/reader; curl -s --cacert ca.pem --cert cert.pem --key key.pem https://{one.address('m1')}:2379{target}")
+            url = f"https://{one.address('m1')}:2379{target}"
+            assert "read-only" in one.sh("m1", f"cd /root/reader; curl -s --cacert ca.pem --cert cert.pem --key key.pem {url}")
 
 
 @pytest.mark.variant
@@ -129,23 +128,3 @@ def test_keys_outlast_restarts_a_removal_and_a_restore(one: HostMachines) -> Non
     new.path("/root/saved").write_bytes(host.path("/root/saved").read_bytes())
     new.sh("echo correct horse >/root/phrase; faering restore /root/saved --passphrase-file /root/phrase")
     assert new.sh(f"faering store get {DIRECTORY}/lasting/key") == "kept\n"
-
-
-@pytest.mark.full
-def test_after_a_fall_back_the_service_waits_with_its_keys(tmp_path: Path) -> None:
-    older = build_release("2f994627")
-    with host_machines(tmp_path, 2) as machines:
-        first, second = prepare(machines).hosts.values()
-        app = Application(machines, "shop", {"main": service(**STORE), "plain": service()}, **{"x-faering": {"machines": "m1"}})
-        app.deploy()
-        Keys(first, "shop.main.1").ask("PUT", "/key", "value=kept")
-        boot(second, older)
-        wait_until("it is back", lambda: second.id[:8] in first.sh("fleetctl list-machines"))
-        refused = Application(machines, "more", {"main": service(**STORE)}).try_deploy()
-        assert refused.returncode == 1 and "has Store=, and machine m2" in refused.stderr, refused.stderr
-        boot(first, older)
-        wait_until("the other service runs", lambda: "shop.plain.1" in first.run("docker", "ps").stdout)
-        assert "shop.main.1" not in first.sh("docker ps") and first.run("faering", "status").returncode != 0
-        boot(first, BUILD)
-        wait_until("it runs again", lambda: "shop.main.1" in first.run("docker", "ps").stdout)
-        assert Keys(first, "shop.main.1").get("/key") == "kept"

@@ -43,7 +43,7 @@ def hanging(host: Host, daemon: str) -> Iterator[None]:
     try:
         yield
     finally:
-        host.sh(f"systemctl kill --kill-who=main -s CONT {daemon}")
+        host.run("systemctl", "kill", "--kill-who=main", "-s", "CONT", daemon)  # its watchdog may have ended it
 
 
 @pytest.mark.parametrize("at", range(4))
