@@ -69,6 +69,6 @@ void index_save(const char *shelf, const char *id, const Index *index) {
 void index_remove(const char *shelf, const char *id) {
         _cleanup_free_ char *path = path_of(shelf, id);
 
-        if (path)
-                (void)unlink(path);
+        if (path && unlink(path) == 0)
+                (void)file_sync_names(path, NULL);
 }

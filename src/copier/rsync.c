@@ -59,6 +59,7 @@ static int judge_status(int status, Error *error) {
 typedef struct Progress {
         uint64_t total;
         Usec told;
+        Clones *clones;
 } Progress;
 
 /* Each line of --info=progress2 begins with a carriage return and the bytes so far. */
@@ -86,6 +87,12 @@ static void on_progress(void *userdata, Slice text) {
                            (json_int_t)progress->total));
 }
 
+static int watch_clones(void *userdata, Error *error) {
+        const Progress *progress = userdata;
+
+        return clones_watch_room(progress->clones, error);
+}
+
 static int hold_job_of_shell(const Job *job, json_t *holder, json_t *request, const RsyncPass *pass) {
         json_auto_t *asked = json_pack("{sb,sb}", "deletes", !pass->files.data, "fromBasis", pass->from_basis);
         json_auto_t *json = json_pack("{sO,sO}", "holder", holder, "request", asked);
@@ -102,7 +109,7 @@ int rsync_send(const Job *job, json_t *holder, json_t *request, const RsyncPass 
         _cleanup_free_ char *source = str_printf("%s/%s", pass->folder, pass->only ?: "");
         _cleanup_close_ int files = hold(pass->files.data ? pass->files : slice_from(""));
         _cleanup_close_ int shell_job = hold_job_of_shell(job, holder, request, pass);
-        Progress progress = {.total = pass->total};
+        Progress progress = {.total = pass->total, .clones = pass->clones};
         Arguments arguments = {0};
 
         if (!shell || !source || files < 0 || shell_job < 0)
@@ -113,6 +120,8 @@ int rsync_send(const Job *job, json_t *holder, json_t *request, const RsyncPass 
                 ADD(&arguments, "--ignore-times", "--force", "--from0", "--files-from=-", "--ignore-missing-args");
         else
                 ADD(&arguments, "--delete");
+        if (pass->clones)
+                ADD(&arguments, "--copy-links");
         /* Links to the basis must never be changed in place, and rsync would do that to a symbolic link's owner or time. */
         if (pass->from_basis)
                 ADD(&arguments, "--no-links", "--no-D", "--link-dest=basis");
@@ -124,6 +133,7 @@ int rsync_send(const Job *job, json_t *holder, json_t *request, const RsyncPass 
                                                           .deadline = pass->deadline,
                                                           .own_group = true,
                                                           .output = on_progress,
+                                                          .watch = pass->clones ? watch_clones : NULL,
                                                           .userdata = &progress},
                                              error),
                             error);

@@ -1,5 +1,6 @@
 #pragma once
 /* The three ways in which rsync is run: as the sender, as the receiver, and within one machine. */
+#include "copier/clones.h"
 #include "copier/job.h"
 
 /* The argument with which this program is rsync's remote shell. */
@@ -13,6 +14,7 @@ typedef struct RsyncPass {
         bool whole_files; /* no differences are computed */
         Usec deadline;    /* 0: none */
         uint64_t total;   /* bytes that are expected, for the progress */
+        Clones *clones;   /* that the symbolic links in `folder` stand for, and whose disks are watched; may be NULL */
 } RsyncPass;
 
 enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL };

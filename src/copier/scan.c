@@ -68,6 +68,22 @@ static int take_entry(const ScanSpec *spec, const Root *root, const FTSENT *entr
         return check_mappings(spec, root, below, file, error);
 }
 
+static int visit_entry(const ScanSpec *spec, const Root *root, const FTSENT *entry, Scan *scan, Error *error) {
+        const size_t listed = buffer_length(&scan->changed);
+        ScanEntry seen = {.root = root,
+                          .path = entry->fts_path,
+                          .name = entry->fts_path + strlen(spec->folder) + 1,
+                          .status = entry->fts_statp,
+                          .is_left = entry->fts_info == FTS_DP};
+        const int r = seen.is_left ? 0 : take_entry(spec, root, entry, scan, error);
+
+        if (r < 0 || !spec->visit)
+                return r;
+        seen.is_top = entry->fts_level == FTS_ROOTLEVEL || entry->fts_parent->fts_statp->st_dev != seen.status->st_dev;
+        seen.has_changed = buffer_length(&scan->changed) > listed;
+        return spec->visit(spec->userdata, &seen, error);
+}
+
 /* What vanishes or is replaced meanwhile is for the next pass. */
 static int scan_root(const ScanSpec *spec, const Root *root, Scan *scan, Error *error) {
         _cleanup_free_ char *top = str_printf("%s/%s", spec->folder, root->key);
@@ -81,10 +97,9 @@ static int scan_root(const ScanSpec *spec, const Root *root, Scan *scan, Error *
                 const bool failed =
                         entry->fts_info == FTS_NS || entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR;
 
-                if (!failed && entry->fts_info != FTS_DP)
-                        r = take_entry(spec, root, entry, scan, error);
-                else if (failed && entry->fts_errno != ENOENT && entry->fts_errno != ENOTDIR &&
-                         entry->fts_errno != ELOOP)
+                if (!failed)
+                        r = visit_entry(spec, root, entry, scan, error);
+                else if (entry->fts_errno != ENOENT && entry->fts_errno != ENOTDIR && entry->fts_errno != ELOOP)
                         r = error_set_errno(error, -entry->fts_errno, "cannot read %s%.300s", root->name,
                                             entry->fts_path + strlen(top));
         }

@@ -20,6 +20,18 @@ typedef struct Scan {
         WallUsec latest_at;
 } Scan;
 
+typedef struct ScanEntry {
+        const Root *root;
+        const char *path, *name; /* the name is the end of the path, from the root's key on */
+        const struct stat *status;
+        bool is_top;      /* of a root, or of a file system in it */
+        bool is_left;     /* this is the second visit of a directory, after its entries */
+        bool has_changed; /* it is in the list of changed files */
+} ScanEntry;
+
+/* A result below zero ends the scan. */
+typedef int ScanVisitor(void *userdata, const ScanEntry *entry, Error *error);
+
 typedef struct ScanSpec {
         const char *folder; /* has each root under its key */
         const Roots *roots;
@@ -28,6 +40,8 @@ typedef struct ScanSpec {
         bool shared;        /* files have links in other copies, which say nothing of their size */
         bool still; /* nobody may write now, so a file that is mapped by a process outside of `pause` is an error */
         const Pause *pause; /* may be NULL */
+        ScanVisitor *visit; /* may be NULL */
+        void *userdata;
 } ScanSpec;
 
 /* Fills a zeroed scan. */

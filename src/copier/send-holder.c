@@ -55,7 +55,7 @@ static int measure_room(Sender *sender, const Scan *all, uint64_t *ret_left, Err
         const uint64_t room = json_amount(sender->opened, "room");
         _cleanup_scan_ Scan own = {0};
         const Scan *scan = sender->known.length > 0 ? &own : all;
-        const int r = scan == &own ? sender_scan(sender, false, NULL, &own, error) : 0;
+        const int r = scan == &own ? sender_scan(sender, (ScanSpec){0}, &own, error) : 0;
 
         if (r < 0)
                 return r;
@@ -102,7 +102,7 @@ int sender_choose_holder(Sender *sender, Error *error) {
         json_t *holders = json_object_get(sender->job->json, "holders"), *holder;
         _cleanup_(choice_deinit) Choice choice = {0};
         _cleanup_scan_ Scan all = {0};
-        const int r = sender_scan(sender, false, NULL, &all, error) ?: sender_check_counts(sender, &all, error);
+        const int r = sender_scan(sender, (ScanSpec){0}, &all, error) ?: sender_check_counts(sender, &all, error);
         size_t i;
 
         if (r < 0)

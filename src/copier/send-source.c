@@ -137,17 +137,15 @@ int sender_open_source(Sender *sender, Error *error) {
         return r ?: sender_check_marks(sender, error);
 }
 
-int sender_scan(const Sender *sender, bool still, const Pause *pause, Scan *scan, Error *error) {
+int sender_scan(const Sender *sender, ScanSpec spec, Scan *scan, Error *error) {
         _cleanup_busy_ Busy busy = {0};
 
         if (busy_read(&busy) < 0)
                 return job_out_of_memory(error);
-        return scan_run(&(ScanSpec){.folder = sender->view,
-                                    .roots = &sender->roots,
-                                    .known = &sender->known,
-                                    .busy = &busy,
-                                    .shared = *stored_copy(sender),
-                                    .still = still,
-                                    .pause = pause},
-                        scan, error);
+        spec.folder = sender->view;
+        spec.roots = &sender->roots;
+        spec.known = &sender->known;
+        spec.busy = &busy;
+        spec.shared = *stored_copy(sender);
+        return scan_run(&spec, scan, error);
 }

@@ -1,6 +1,7 @@
 /*
  * Sends volumes in passes. The first has the whole tree. The next ones have only the files that have changed meanwhile,
  * as long as that makes the rest smaller. The last one is made while nobody writes, and a scan after it proves that.
+ * Where files can be cloned, a copy only takes a snapshot in that time, and makes the last pass from the snapshot.
  *
  * Every pass first forces the changed files (scan.h) over, which gives each a new inode on the holder. So rsync's pass
  * over the whole tree never has to change a file that is shared with an older copy.
@@ -18,7 +19,8 @@
 #include "os/file.h"
 
 enum { BY_DIFFERENCES, WHOLE_FILES };
-enum { CATCH_UPS_MAX = 5, FEW_BYTES = 4 << 20, MANY_FILES = 10000 };
+enum { CATCH_UPS_MAX = 5, FEW_BYTES = 4 << 20, MANY_FILES = 10000, TICK_MSEC = 20 };
+enum { SNAPSHOT_NOT_ENOUGH = 1 };
 
 static void sender_deinit(Sender *sender) {
         json_decref(sender->volumes);
@@ -27,6 +29,7 @@ static void sender_deinit(Sender *sender) {
         json_decref(sender->opened);
         roots_deinit(&sender->roots);
         index_deinit(&sender->known);
+        snapshot_deinit(&sender->snapshot);
         free(sender->view);
         cleanup_close(&sender->lock);
 }
@@ -46,8 +49,10 @@ static int run_rsync(Sender *sender, RsyncPass *pass, Error *error) {
         Error there = ERROR_NONE;
         int r;
 
-        pass->folder = sender->view;
+        pass->folder = pass->folder ?: sender->view;
         r = request ? rsync_send(sender->job, sender->holder, request, pass, error) : job_out_of_memory(error);
+        if (pass->clones) /* nothing watches their disks from here on */
+                clones_deinit(pass->clones);
         if (r == RSYNC_PARTIAL)
                 return sender_blame_holder(sender, r, error);
         if (r != JOB_TEMPORARY || pass->deadline)
@@ -142,7 +147,7 @@ static int send_first_pass(Sender *sender, Error *error) {
                                 .whole_files = quicker_way(sender)};
         RsyncPass tree = pass;
         _cleanup_scan_ Scan scan = {0};
-        int r = sender_scan(sender, false, NULL, &scan, error);
+        int r = sender_scan(sender, (ScanSpec){0}, &scan, error);
 
         if (r < 0)
                 return r;
@@ -166,7 +171,7 @@ static int catch_up(Sender *sender, uint64_t *ret_left, Error *error) {
                 const bool tries_whole = sender->cost[BY_DIFFERENCES] > 0 && sender->cost[WHOLE_FILES] == 0;
                 RsyncPass pass = {.whole_files = tries_whole || quicker_way(sender)};
                 _cleanup_scan_ Scan scan = {0};
-                int r = sender_scan(sender, false, NULL, &scan, error);
+                int r = sender_scan(sender, (ScanSpec){0}, &scan, error);
 
                 if (r < 0)
                         return r;
@@ -196,43 +201,136 @@ static int fail_for_writer(const char *file, const Pause *pause, Error *error) {
                          pause ? "paused" : "stopped");
 }
 
-/* Nothing may be missing now, and nothing may change. */
-static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Scan *scan, Error *error) {
-        RsyncPass pass = {.whole_files = quicker_way(sender), .deadline = deadline};
+static int check_unchanged(const Sender *sender, const Pause *pause, const Scan *scan, Error *error) {
         _cleanup_scan_ Scan after = {0};
-        Error why = ERROR_NONE;
-        int sent, r = sender_scan(sender, true, pause, scan, error);
+        const int r = scan_run(&(ScanSpec){.folder = sender->view, .roots = &sender->roots}, &after, error);
 
-        if (r < 0)
-                return r;
-        pass.total = scan->changed_bytes;
-        sent = send_changed(sender, scan, pass, &why) ?: run_pass(sender, scan, &pass, &why);
-        if (sent < 0)
-                return error_set(error, sent, "%s", why.text);
-        r = scan_run(&(ScanSpec){.folder = sender->view, .roots = &sender->roots}, &after, error);
         if (r < 0)
                 return r;
         if (sender->lock < 0 && after.fingerprint != scan->fingerprint) /* a stored copy only gains and loses links */
                 return fail_for_writer(after.latest ?: "a file", pause, error);
+        return 0;
+}
+
+static bool has_snapshot(const Sender *sender) {
+        return sender->snapshot.can_clone && !sender->snapshot.is_broken;
+}
+
+/* Nothing may be missing now, and nothing may change. What a snapshot keeps is left to send_snapshot(). */
+static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Scan *scan, Error *error) {
+        const ScanSpec spec = {.still = true,
+                               .pause = pause,
+                               .visit = has_snapshot(sender) ? snapshot_take : NULL,
+                               .userdata = &sender->snapshot};
+        RsyncPass pass = {.whole_files = quicker_way(sender), .deadline = deadline};
+        Error why = ERROR_NONE;
+        int sent = 0, r = sender_scan(sender, spec, scan, error);
+
+        if (r < 0)
+                return r;
+        pass.total = scan->changed_bytes;
+        if (!has_snapshot(sender)) {
+                clones_deinit(&sender->snapshot.clones);
+                sent = send_changed(sender, scan, pass, &why) ?: run_pass(sender, scan, &pass, &why);
+        } else if (buffer_length(&sender->snapshot.missed) > 0) {
+                pass.files = buffer_text(&sender->snapshot.missed);
+                sent = run_rsync(sender, &pass, &why);
+        } else { /* a writer that is not paused shows in the ctimes only after a tick of the clock */
+                (void)usleep(TICK_MSEC * USEC_PER_MSEC);
+        }
+        if (sent < 0)
+                return error_set(error, sent, "%s", why.text);
+        r = check_unchanged(sender, pause, scan, error);
+        if (r < 0)
+                return r;
         return sent > 0 ? error_set(error, -EIO, "%s", why.text) : 0;
 }
 
 /* ---- a copy ---- */
 
+/*
+ * After the contents, the holder has the bytes of every file, and the outline only brings names and attributes in order.
+ * SNAPSHOT_NOT_ENOUGH: it has asked for more, for example because its file system rounds times.
+ */
+static int send_snapshot(Sender *sender, Scan *scan, Error *error) {
+        Snapshot *snapshot = &sender->snapshot;
+        RsyncPass contents = {.folder = snapshot->contents,
+                              .files = buffer_text(&snapshot->kept),
+                              .whole_files = quicker_way(sender),
+                              .total = scan->changed_bytes,
+                              .clones = &snapshot->clones};
+        int r;
+
+        tell_doing(sender, "sends the cloned files", contents.total);
+        r = contents.files.length > 0 ? run_rsync(sender, &contents, error) : 0;
+        clones_deinit(&snapshot->clones);
+        if (r != 0)
+                return r < 0 ? r : -EIO;
+        /* An attempt that resumes this one must trust no file, since the holder may get zeros from the outline. */
+        index_remove(sender->job->shelf, json_text(sender->opened, "token"));
+        index_deinit(&sender->known);
+        r = run_rsync(sender, &(RsyncPass){.folder = snapshot->outline}, error);
+        if (r != 0)
+                return r < 0 ? r : -EIO;
+        if (snapshot_outline_was_read(snapshot)) {
+                snapshot->is_broken = true;
+                return error_set(&snapshot->obstacle, SNAPSHOT_NOT_ENOUGH, "%s has lost a file or its exact time",
+                                 json_text(sender->holder, "name"));
+        }
+        sender->known = scan->settled;
+        scan->settled = (Index){0};
+        return 0;
+}
+
 static int fail_for_bound(const Sender *sender, uint64_t entries, uint64_t bytes, Error *error) {
         const double seconds = (double)json_amount(sender->job->json, "pauseMsec") / 1000;
+        const Snapshot *snapshot = &sender->snapshot;
+        const bool clones_all = has_snapshot(sender) && snapshot->missed_bytes == 0;
+        const char *advice = clones_all ? ""
+                                        : ", or put the volumes on a file system that can clone files, such as XFS or "
+                                          "Btrfs (docs/xfs.md shows how)";
+        _cleanup_buffer_ Buffer work = BUFFER_INIT;
 
+        if (*snapshot->obstacle.text)
+                advice = ". Clones would shorten the pause, but ";
         if (entries >= MANY_FILES)
-                return error_set(
-                        error, -ETIMEDOUT,
-                        "a pause of %g s is too short to check %" PRIu64
-                        " files, and to send those that keep changing (%.0f MB). Raise CopyPause= (--copy-pause)",
-                        seconds, entries, (double)bytes / 1e6);
+                (void)buffer_printf(&work, "check %" PRIu64 " files, and to ", entries);
+        (void)buffer_printf(&work, "%s %s", clones_all ? "clone" : "send",
+                            entries >= MANY_FILES ? "those" : "the files");
         return error_set(
                 error, -ETIMEDOUT,
-                "a pause of %g s is too short to send the files that keep changing (%.0f MB). Raise CopyPause= "
-                "(--copy-pause)",
-                seconds, (double)bytes / 1e6);
+                "a pause of %g s is too short to %s that keep changing (%.0f MB). Raise CopyPause= (--copy-pause)%s%s",
+                seconds, buffer_string(&work) ?: "", (double)bytes / 1e6, advice, snapshot->obstacle.text);
+}
+
+static int rehearse(Sender *sender, Error *error) {
+        _cleanup_scan_ Scan scan = {0};
+
+        snapshot_deinit(&sender->snapshot);
+        return sender_scan(sender, (ScanSpec){.visit = snapshot_rehearse, .userdata = &sender->snapshot}, &scan, error);
+}
+
+/* Does all that shortens the pause. The units are spared a pause that cannot suffice. */
+static int prepare_pause(Sender *sender, Error *error) {
+        const Usec bound = json_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC;
+        uint64_t left = 0;
+        int r;
+
+        if (has_snapshot(sender) && sender->snapshot.missed_bytes < FEW_BYTES)
+                return 0;
+        clones_deinit(&sender->snapshot.clones);
+        r = catch_up(sender, &left, error);
+        if (r < 0)
+                return r;
+        if (has_snapshot(sender)) {
+                r = rehearse(sender, error);
+                if (r < 0)
+                        return r;
+                left = min_of(left, sender->snapshot.missed_bytes);
+        }
+        if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
+                return fail_for_bound(sender, 0, left, error);
+        return 0;
 }
 
 static int add_texts(json_t *array, StringList *list) {
@@ -266,17 +364,23 @@ static int begin_pause(const Sender *sender, Usec bound, Pause **ret, Error *err
                                       ret, error);
 }
 
-/* Adds the facts of the moment to the request that commits it. */
+/* Adds the facts of the moment to the request that commits it. May return SNAPSHOT_NOT_ENOUGH. */
 static int send_paused(Sender *sender, json_t *commit, Error *error) {
-        const Usec bound = json_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC,
-                   deadline = clock_monotonic() + bound;
+        const Usec bound = json_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC;
         _cleanup_scan_ Scan scan = {0};
         Error ending = ERROR_NONE;
-        Usec length = 0;
+        Usec deadline, length = 0;
         WallUsec at;
         Pause *pause;
-        int ended, r;
+        int ended, r = prepare_pause(sender, error);
 
+        if (r < 0)
+                return r;
+        clones_flush(&sender->snapshot.clones);
+        deadline = clock_monotonic() + bound;
+        r = has_snapshot(sender) ? snapshot_begin(&sender->snapshot, sender->job->shelf, deadline, error) : 0;
+        if (r < 0)
+                return r;
         tell_doing(sender, "pauses the units, and sends the rest", 0);
         r = begin_pause(sender, bound, &pause, error);
         if (r < 0)
@@ -289,7 +393,9 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
                 return fail_for_bound(sender, scan.entries, scan.changed_bytes, error);
         if (ended < 0)
                 return error_set(error, JOB_TEMPORARY, "%s", ending.text);
-        if (r < 0)
+        if (r == 0 && has_snapshot(sender))
+                r = send_snapshot(sender, &scan, error);
+        if (r != 0)
                 return r;
         return json_object_update_new(
                        commit, json_pack("{sI,sI,sI,sO,sO}", "at", (json_int_t)(at / (WallUsec)USEC_PER_MSEC),
@@ -299,21 +405,22 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
                        : 0;
 }
 
-static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error *error) {
+static int finish_copy(Sender *sender, const char *warning, Error *error) {
         const json_t *job = sender->job->json;
-        const Usec bound = json_amount(job, "pauseMsec") * USEC_PER_MSEC;
         json_auto_t *commit = sender_request(sender, "commit"), *answer = NULL;
         int r;
 
-        /* The units are spared a pause that cannot suffice. */
-        if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
-                return fail_for_bound(sender, 0, left, error);
         if (json_object_update_new(commit,
                                    json_pack("{ss,sI,so,sO,sO*}", "reason", json_text(job, "reason"), "keepSec",
                                              (json_int_t)json_amount(job, "keepSec"), "warning", job_string(warning),
                                              "leftOut", sender->left_out, "after", json_object_get(job, "after"))) < 0)
                 return job_out_of_memory(error);
-        r = send_paused(sender, commit, error) ?: sender_check_marks(sender, error);
+        r = send_paused(sender, commit, error);
+        if (r == SNAPSHOT_NOT_ENOUGH)
+                r = send_paused(sender, commit, error);
+        if (r < 0)
+                return r;
+        r = sender_check_marks(sender, error);
         if (r < 0)
                 return r;
         tell_doing(sender, "waits until all is written", 0);
@@ -388,8 +495,7 @@ int send_run(Job *job, Error *error) {
         if (r < 0)
                 return r;
         if (sender_makes_copy(&sender))
-                return catch_up(&sender, &left, error)
-                               ?: finish_copy(&sender, left, buffer_string(&warning) ?: "", error);
+                return rehearse(&sender, error) ?: finish_copy(&sender, buffer_string(&warning) ?: "", error);
         /* The sync may be long, and it comes before the units stop. */
         return sender_ask(&sender, sender_request(&sender, "sync"), NULL, error) ?: catch_up(&sender, &left, error);
 }

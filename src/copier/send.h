@@ -1,7 +1,7 @@
 #pragma once
 /* The job "send" of fleet/copy/copier.h, and what its files share. */
 #include "base/json.h"
-#include "copier/scan.h"
+#include "copier/snapshot.h"
 
 int send_run(Job *job, Error *error);
 
@@ -18,6 +18,7 @@ typedef struct Sender {
         Index known;       /* what it has for certain, or will get in the next pass over the whole tree */
         uint64_t cost[2];  /* nanoseconds for a kilobyte, by differences and with whole files; 0: not measured */
         uint64_t measured; /* bytes of the pass that was timed last */
+        Snapshot snapshot;
 } Sender;
 
 static inline bool sender_makes_copy(const Sender *sender) {
@@ -36,8 +37,8 @@ int sender_check_counts(const Sender *sender, const Scan *scan, Error *error);
 /* Runs each CopyBefore=. What fails is appended to `warning`. */
 void sender_run_hooks(const Job *job, Buffer *warning);
 
-/* Scans the view, and compares it with `known`. `pause` is for a scan while nobody may write. */
-int sender_scan(const Sender *sender, bool still, const Pause *pause, Scan *scan, Error *error);
+/* Scans the view, and compares it with `known`. `spec` gives only `still`, `pause` and the visitor. */
+int sender_scan(const Sender *sender, ScanSpec spec, Scan *scan, Error *error);
 
 /* send-holder.c: chooses the holder, and opens a session there. */
 int sender_choose_holder(Sender *sender, Error *error);
