@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import shlex
+import shutil
 import stat
 import subprocess
 from collections.abc import Iterator
@@ -15,10 +16,26 @@ from machines import Machines
 SHELF = "/var/lib/faering/fleet/copies"
 IDLE = "ExecStart=/bin/sleep infinity"
 MARKS = ("trusted.faering.", "user.faering.", "trusted.overlay.")
+NAMED_VOLUMES = "/var/lib/faering/containers/volumes"
+# Nodes in a machine's own /dev. A loop device is free again when its mount is gone.
+LOOPS = "[ -e /dev/loop-control ] || { mknod /dev/loop-control c 10 237; for n in $(seq 0 63); do mknod /dev/loop$n b 7 $n; done; }"
+
+
+def kernel_has(file_system: str) -> bool:
+    if shutil.which("modprobe"):
+        subprocess.run(["modprobe", "-q", file_system], check=False)
+    return Path("/dev/loop-control").exists() and file_system in Path("/proc/filesystems").read_text().split()
+
+
+def mount_disk(machines: Machines, machine: str, folder: str, file_system: str, size: str = "1G") -> str:
+    """Mounts a new file system, which goes with the machine, and returns its image. Options of mkfs may follow in `file_system`."""
+    image = f"/var/{folder.replace('/', '-')}.img"
+    machines.sh(machine, f"{LOOPS}; mkdir -p {folder}; truncate -s {size} {image}; mkfs.{file_system} -q {image}; mount -o loop {image} {folder}")
+    return image
 
 
 def place_of(volume: str) -> str:
-    return volume if volume.startswith("/") else f"/var/lib/faering/containers/volumes/{volume}/_data"
+    return volume if volume.startswith("/") else f"{NAMED_VOLUMES}/{volume}/_data"
 
 
 def describe(top: Path) -> dict[str, dict]:
@@ -150,7 +167,13 @@ RSYNC = """#!/bin/sh
 if [ "$STALL" = during ] || { [ "$STALL" = paused ] && [ "$(ls /run/faering/fleet/pauses 2>/dev/null)" ]; }; then
     touch /run/stall/reached
     [ ! -e /run/stall/taken ] || set -- --bwlimit=16 "$@"
-elif [ "$STALL" ] && [ "$STALL" = "pass $(echo >>/run/stall/passes; wc -l </run/stall/passes)" ]; then
+elif [ "$STALL" = "after pass 1" ]; then
+    /usr/bin/rsync "$@" || exit
+    touch /run/stall/reached
+    while [ -e /run/stall/taken ]; do sleep 0.05; done
+    exit
+elif [ "$STALL" ] && [ "$STALL" = "pass $(echo >>/run/stall/passes; wc -l </run/stall/passes)" ] ||
+        { [ "$STALL" = cloned ] && echo "$*" | grep -q .snapshot/contents; }; then
     touch /run/stall/reached
     while [ -e /run/stall/taken ]; do sleep 0.05; done
 fi
@@ -161,7 +184,8 @@ exec /usr/bin/rsync "$@"
 class Stall:
     """Makes a machine slow at one point of its work, until it boots.
 
-    `when` is "before", "after", "during", "paused" (during the last pass of a copy) or "pass N" (before that run of rsync).
+    `when` is "before", "after", "during", "paused" (during the last pass of a copy), "cloned" (before clones are sent),
+    "pass N" (before that run of rsync) or "after pass 1".
     """
 
     def __init__(self, site: Site, machine: str, job: str, when: str):

@@ -11,6 +11,7 @@ import databases
 import pytest
 from applications import prepare
 from conftest import HANGS_SECONDS
+from copies import NAMED_VOLUMES, kernel_has, mount_disk
 from hosts import wait_until
 from machines import Machines
 
@@ -27,13 +28,17 @@ ExecStop=docker rm -f {kind}
 ON_THE_MACHINE = """[Service]
 ExecStart=/usr/bin/python3 {program} write {kind} {volume} /run/counts/{kind}
 """
-VOLUMES = {"postgres": "postgres", "sqlite-journal": "/var/lib/accounts", "sqlite-wal": "sqlite-wal", "sqlite-mmap": "sqlite-mmap", "redis": "redis"}
+VOLUMES = {"postgres": "postgres", "sqlite-journal": "/var/data/accounts", "sqlite-wal": "sqlite-wal", "sqlite-mmap": "sqlite-mmap", "redis": "redis"}
 
 
-@pytest.fixture(name="pair", scope="module")
-def make_pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+@pytest.fixture(name="pair", scope="module", params=["plain", *(pytest.param(name, marks=pytest.mark.full) for name in ("xfs", "btrfs"))])
+def make_pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    if request.param != "plain" and not kernel_has(request.param):
+        pytest.skip(f"the kernel lacks {request.param} or loop devices")
     with Machines(tmp_path_factory.mktemp("databases"), 2) as machines:
-        prepare(machines).sh("m1", "mkdir /run/counts")
+        prepare(machines).sh("m1", "mkdir /run/counts /var/data")
+        for folder in (NAMED_VOLUMES, "/var/data") if request.param != "plain" else ():
+            mount_disk(machines, "m1", folder, request.param, "8G")
         for name in machines.names:
             machines.write(name, PROGRAM, Path(databases.__file__).read_text())
         yield machines
@@ -91,7 +96,7 @@ def test_the_check_notices_a_copy_without_a_pause(pair: Machines, kind: str):
                                                    pytest.param("sqlite-journal", "has changed although", marks=pytest.mark.full)])
 def test_a_database_that_cannot_be_paused_gets_no_copy(pair: Machines, outsider: str, refusal: str):
     """It belongs to no unit that names the volume."""
-    volume, home = f"/var/lib/{outsider}", pair.sh("m1", "cat /etc/machine-id").strip()
+    volume, home = f"/var/data/{outsider}", pair.sh("m1", "cat /etc/machine-id").strip()
     writer = f"[Service]\nExecStart=/usr/bin/python3 {PROGRAM} write {outsider} {volume} /run/counts/outsider\n"
     pair.write("m1", "/root/owner.service", f"[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nVolume={volume}\nMachineID={home}\n")
     pair.write("m1", "/root/outsider.service", f"{writer}\n[X-Fleet]\nMachineID={home}\n")

@@ -21,6 +21,7 @@ PIECES = {
     "hosts-recovery": r"hosts_recovery",
     "hosts-other": r"hosts_",
     "copies-faults": r"copies_faults",
+    "copies-databases": r"copies_databases",
     "copies": r"copies|volume",
     "applications": r"deploy|dry_runs",
     "local-machines": r"entrance|sealed|machines",
