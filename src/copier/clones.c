@@ -1,6 +1,6 @@
 /*
  * Cloning takes time for each extent, and a file gains extents whenever it is written while it has a clone. XFS skips
- * the extents that two files share already. So a file is cloned once while it is in use, and again in the pause.
+ * the extents that two files share already. So a file is cloned while it is in use, and again in the pause.
  */
 #include "copier/clones.h"
 
@@ -17,7 +17,7 @@
 #include "base/array.h"
 #include "copier/shelf.h"
 
-enum { CLONES_MAX = 10000, SPARE_DESCRIPTORS = 256, PIECE = 4 << 20, FLUSHES_MAX = 4, QUICK_FLUSH_MSEC = 20 };
+enum { CLONES_MAX = 10000, SPARE_DESCRIPTORS = 256, PIECE = 4 << 20, ROUNDS_MAX = 4, QUICK_ROUND_MSEC = 20 };
 
 void clones_deinit(Clones *clones) {
         for (size_t i = 0; i < clones->length; i++) {
@@ -82,17 +82,19 @@ static void flush(int fd) {
 }
 
 /* The kernel locks the original for each call, so small pieces let its writers go on. The exact update reports errors. */
-static void clone_in_pieces(const Clone *clone, uint64_t size) {
+static void clone_in_pieces(const Clone *clone) {
+        const off_t size = lseek(clone->original, 0, SEEK_END);
         struct file_clone_range range = {.src_fd = clone->original, .src_length = PIECE};
         struct statfs disk;
 
         flush(clone->original);
         if (fstatfs(clone->fd, &disk) < 0 || disk.f_type != XFS_SUPER_MAGIC) /* Btrfs is quicker with an empty clone */
                 return;
-        while (range.src_offset + PIECE <= size && ioctl(clone->fd, FICLONERANGE, &range) == 0) {
+        while ((off_t)range.src_offset + PIECE <= size && ioctl(clone->fd, FICLONERANGE, &range) == 0) {
                 range.src_offset += PIECE;
                 range.dest_offset += PIECE;
         }
+        flush(clone->original);
 }
 
 int clones_update(Clones *clones, int original, const char *folder, bool exact, Error *error) {
@@ -115,20 +117,19 @@ int clones_update(Clones *clones, int original, const char *folder, bool exact, 
                 return shelf_fail_for_room(folder, total, room, error);
         clone->bytes = bytes;
         clones->bytes = total;
-        if (!exact)
-                clone_in_pieces(clone, (uint64_t)file.st_size);
-        else if (ftruncate(clone->fd, file.st_size) < 0 || ioctl(clone->fd, FICLONE, original) < 0)
+        if (exact && (ftruncate(clone->fd, file.st_size) < 0 || ioctl(clone->fd, FICLONE, original) < 0))
                 return error_set_errno(error, -errno, "cannot clone a file in %.300s", folder);
         return clone->fd;
 }
 
-void clones_flush(const Clones *clones) {
-        for (unsigned count = 0; count < FLUSHES_MAX; count++) {
+/* Each round has only what was written during the last one. */
+void clones_prepare(const Clones *clones) {
+        for (unsigned count = 0; count < ROUNDS_MAX; count++) {
                 const Usec begun = clock_monotonic();
 
                 for (size_t i = 0; i < clones->length; i++)
-                        flush(clones->items[i].original);
-                if (clock_monotonic() - begun < QUICK_FLUSH_MSEC * USEC_PER_MSEC)
+                        clone_in_pieces(&clones->items[i]);
+                if (clock_monotonic() - begun < QUICK_ROUND_MSEC * USEC_PER_MSEC)
                         return;
         }
 }

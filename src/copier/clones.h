@@ -27,12 +27,12 @@ bool clones_work_in(const char *folder);
 
 /*
  * Makes the clone of an open file, or brings it up to date, and returns its descriptor, which is borrowed. `folder` is a
- * writable path to the file's directory. Without `exact`, the file may be in use, and the call only speeds up the next.
+ * writable path to the file's directory. Without `exact`, the file is only noted for clones_prepare().
  */
 int clones_update(Clones *clones, int original, const char *folder, bool exact, Error *error);
 
-/* Writes the originals' dirty pages, for which an update would have to wait. */
-void clones_flush(const Clones *clones);
+/* Speeds up the next update while the originals are in use: flushes them, and on XFS clones them in advance. */
+void clones_prepare(const Clones *clones);
 
 /* -ENOSPC once a disk with clones is down to its reserve. */
 int clones_watch_room(const Clones *clones, Error *error);

@@ -376,9 +376,9 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
 
         if (r < 0)
                 return r;
-        clones_flush(&sender->snapshot.clones);
+        clones_prepare(&sender->snapshot.clones);
         deadline = clock_monotonic() + bound;
-        r = has_snapshot(sender) ? snapshot_begin(&sender->snapshot, sender->job->shelf, deadline, error) : 0;
+        r = has_snapshot(sender) ? snapshot_mount(&sender->snapshot, sender->job->shelf, deadline, error) : 0;
         if (r < 0)
                 return r;
         tell_doing(sender, "pauses the units, and sends the rest", 0);

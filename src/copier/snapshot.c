@@ -24,7 +24,7 @@ void snapshot_deinit(Snapshot *snapshot) {
         *snapshot = (Snapshot){0};
 }
 
-int snapshot_begin(Snapshot *snapshot, const char *shelf, Usec deadline, Error *error) {
+int snapshot_mount(Snapshot *snapshot, const char *shelf, Usec deadline, Error *error) {
         snapshot->deadline = deadline;
         snapshot->copied_bytes = snapshot->missed_bytes = 0;
         snapshot->folder = str_printf("%s/.snapshot", shelf);

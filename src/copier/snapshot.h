@@ -10,7 +10,7 @@
 #include "copier/scan.h"
 
 typedef struct Snapshot {
-        char *folder, *contents, *outline; /* NULL before snapshot_begin() */
+        char *folder, *contents, *outline; /* NULL before snapshot_mount() */
         Clones clones;
         Usec deadline;
         bool can_clone;      /* in some volume */
@@ -22,11 +22,11 @@ typedef struct Snapshot {
 
 void snapshot_deinit(Snapshot *snapshot);
 
-/* Visits a scan before the pause: prepares the clones, and sets `can_clone` and `missed_bytes`. */
+/* Visits a scan before the pause: notes the files to clone, and sets `can_clone` and `missed_bytes`. */
 ScanVisitor snapshot_rehearse;
 
 /* Makes the empty trees. The process must have mounts of its own. */
-int snapshot_begin(Snapshot *snapshot, const char *shelf, Usec deadline, Error *error);
+int snapshot_mount(Snapshot *snapshot, const char *shelf, Usec deadline, Error *error);
 
 /* Visits the scan in the pause, and fills the trees. -ETIMEDOUT after the deadline. */
 ScanVisitor snapshot_take;
