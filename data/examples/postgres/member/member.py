@@ -175,7 +175,7 @@ class Member:
     def run(self) -> None:
         configuration = settings.RUN / "patroni.yml"
         configuration.write_text(json.dumps(settings.patroni(), ensure_ascii=False), encoding="utf-8")
-        threading.Thread(target=Sensor(self.help_takeover).run, daemon=True).start()
+        Sensor(self.help_takeover)
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
             volume.repair()

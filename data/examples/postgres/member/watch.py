@@ -18,11 +18,12 @@ PASSWORD_SECONDS = 10
 
 
 class Sensor(Generic[T]):
-    """Calls a function again and again, and keeps its last result for a few seconds."""
+    """Calls a function again and again in a thread, and keeps its last result for a few seconds."""
 
     def __init__(self, function: Callable[[], T], every: float = 1) -> None:
         self.function, self.every = function, every
         self.last: tuple[float, T | None] = (0, None)
+        threading.Thread(target=self.run, daemon=True).start()
 
     def run(self) -> None:
         while True:
@@ -71,8 +72,8 @@ class Watch:
         self.silence = Sensor(server.Postmaster().is_silent)
         self.wrong_password = Sensor(lambda: self.is_primary() and server.refuses_password("127.0.0.1"), PASSWORD_SECONDS)
         self.stuck = Sensor(self.follow)
-        for sensor in (self.keys, self.local, self.others, self.silence, self.wrong_password, self.stuck, Sensor(self.commit), Sensor(self.seal)):
-            threading.Thread(target=sensor.run, daemon=True).start()
+        Sensor(self.commit)
+        Sensor(self.seal)
 
     def reset(self) -> None:
         self.timers = Timers()
