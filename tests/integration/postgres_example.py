@@ -37,10 +37,10 @@ LEFT_OUT = ["./dev/*", "./usr/share/doc", "./usr/share/man", "./usr/share/locale
 
 
 def instructions() -> dict[str, str]:
-    """The Dockerfile has each instruction once."""
+    """The first of each kind in the Dockerfile. Its second RUN only mends line ends."""
     found = re.findall(r"^([A-Z]+) (.*)", (EXAMPLE / "Dockerfile").read_text().replace("\\\n", ""), re.M)
-    assert [name for name, _ in found] == ["FROM", "RUN", "COPY", "ENV", "USER", "VOLUME", "HEALTHCHECK", "CMD"]
-    return dict(found)
+    assert [name for name, _ in found] == ["FROM", "RUN", "COPY", "RUN", "ENV", "USER", "VOLUME", "HEALTHCHECK", "CMD"]
+    return dict(reversed(found))
 
 
 def packages() -> Path:

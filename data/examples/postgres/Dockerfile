@@ -12,6 +12,9 @@ RUN export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 \
     && rm -r /var/lib/apt/lists/*
 
 COPY --chmod=755 member /opt/member
+# A checkout on Windows may have changed the line ends.
+RUN find /opt/member -maxdepth 1 -type f -exec sed -i 's/\r$//' {} +
+
 ENV PATH=/opt/member:/usr/lib/postgresql/17/bin:/usr/bin LANG=en_US.UTF-8 PATRONICTL_CONFIG_FILE=/run/postgresql/patroni.yml
 USER postgres
 VOLUME /var/lib/postgresql
