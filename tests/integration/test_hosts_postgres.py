@@ -1,0 +1,367 @@
+"""data/examples/postgres on three hosts whose disks forget what was not synced. A client writes all the time, and no test may lose a row of it."""
+import contextlib
+import json
+import subprocess
+import sys
+
+import pytest
+from host_machines import form_cluster
+from hosts import Hosts, needs_hosts, wait_until
+from postgres_example import CLIENT_IMAGE, container, load_image, primary, sql, try_sql, write_project
+from stores import ROOT
+
+sys.path.append(str(ROOT / "tests/soak"))
+
+from disks import Disk
+
+pytestmark = [needs_hosts, pytest.mark.full]
+
+SECONDS = 180
+INCLUDED = "/root/shop/postgres/compose.yaml"
+LOGIN = {"POSTGRES_USER": "Shop-owner", "POSTGRES_DB": "the \"shop's\" data", "POSTGRES_PASSWORD": " a$$b'c\"d\\e:f#g%h\ni`ü😀 "}
+PROJECT = f"""services:
+  writer:
+    image: {CLIENT_IMAGE}
+    command: python3 -u /writer.py
+    init: true
+    deploy: {{mode: global}}
+    volumes: ["./writer.py:/writer.py:ro", "/srv/confirmed:/confirmed"]
+    environment: {{PGHOST: db, PGUSER: $POSTGRES_USER, PGPASSWORD: $POSTGRES_PASSWORD, PGDATABASE: postgres}}
+"""
+WRITER = """
+import contextlib, time, uuid, psycopg2
+while True:
+    with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(connect_timeout=2, keepalives_idle=2)) as connection:
+        connection.autocommit = True
+        while True:
+            row = uuid.uuid4().hex
+            connection.cursor().execute("INSERT INTO rows VALUES (%s)", [row])
+            with open("/confirmed/rows", "a") as file:
+                file.write(f"{row} {time.time()}\\n")
+            time.sleep(0.2)
+    time.sleep(0.3)
+"""
+FORGET_KEYS = "import store; store.forget_database()"
+
+
+class Shop:
+    def __init__(self, hosts, disks, confirmed):
+        self.hosts, self.disks, self.file = hosts, disks, confirmed / "rows"
+        self.file.touch()
+
+    def faering(self, *words, code=0):
+        done = next(host for host in self.hosts if host.leader).run("faering", *words, timeout=2 * SECONDS)
+        assert code is None or done.returncode == code, done.stdout + done.stderr
+        return done
+
+    def deploy(self, *words, code=0):
+        return self.faering("deploy", "--yes", "/root/shop/compose.yaml", *words, code=code)
+
+    def status(self):
+        return self.faering("status", "--check", code=None)
+
+    def story(self):
+        return "\n".join([self.status().stdout, *(f"--- {host.name}\n{self.log(host)[-5000:]}" for host in self.hosts if host.leader)])
+
+    def wait(self, what, condition):
+        return wait_until(lambda: f"{what}\n{self.story()}", condition, SECONDS, 0.5)
+
+    def log(self, host):
+        return host.run("sh", "-c", 'docker logs --timestamps "$0" 2>&1', container(host)).stdout
+
+    @contextlib.contextmanager
+    def says(self, host, text):
+        """Waits at the end until the member has logged the text once more."""
+        before = self.log(host).count(text)
+        yield
+        self.wait(f"{host.name} says: {text}", lambda: self.log(host).count(text) > before)
+
+    def members(self):
+        """The primary's host comes first."""
+        first = self.wait("there is a primary", lambda: primary(self.hosts))
+        return [first, *(host for host in self.hosts if host is not first)]
+
+    def confirmed(self):
+        return [line.split() for line in self.file.read_text().splitlines()]
+
+    def wait_for_rows(self):
+        before = len(self.confirmed())
+        self.wait("rows are confirmed", lambda: len(self.confirmed()) > before + 5)
+
+    def wait_for_takeover(self, standbys):
+        self.wait("a standby takes over", lambda: primary(standbys))
+        self.wait_for_rows()
+
+    def wait_red(self):
+        self.wait("the status names db-complete", lambda: (done := self.status()).returncode != 0 and "db-complete" in done.stdout)
+
+    def wait_whole(self):
+        def is_whole():
+            host = primary(self.hosts)
+            return (host and try_sql(host, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'").stdout == "2\n"
+                    and self.status().returncode == 0)
+        self.wait("the status is green", is_whole)
+
+    def cut_power(self, *hosts):
+        for host in hosts:
+            host.cut()
+        for host in hosts:
+            disk = self.disks[host.number - 1]
+            disk.lose_power()
+            host.pull_plug()
+            disk.regain_power()
+            host.reset_kernel()
+            host.mount_root()
+            host.cut()
+
+    def power_on(self, *hosts):
+        for host in hosts:
+            host.heal()
+            host.power_on(wait=False)
+        for host in hosts:
+            host.wait_booted()
+
+
+def inside(host, script, *options):
+    return host.ok("docker", "exec", *options, container(host), "bash", "-ec", script)
+
+
+def python(host, program):
+    return host.ok("docker", "exec", "-w", "/opt/member", container(host), "python3", "-c", program)
+
+
+def volume_of(host):
+    return next(mount for mount in json.loads(host.ok("docker", "inspect", container(host)))[0]["Mounts"] if mount["Type"] == "volume")
+
+
+@contextlib.contextmanager
+def filtered(host, rule):
+    """A rule for the packets that arrive in the member's container."""
+    nft = ("nsenter", "--net", "--target", host.ok("docker", "inspect", "--format", "{{.State.Pid}}", container(host)).strip(), "nft")
+    host.ok(*nft, f"table ip test {{ chain input {{ type filter hook input priority 0; iifname eth0 {rule}; }}; }}")
+    try:
+        yield
+    finally:
+        host.ok(*nft, "delete table ip test")
+
+
+@contextlib.contextmanager
+def stopped(*hosts):
+    names = {host: container(host) for host in hosts}
+    for host, name in names.items():
+        host.ok("docker", "stop", name)
+    try:
+        yield
+    finally:
+        for host, name in names.items():
+            host.ok("docker", "start", name)
+
+
+@pytest.fixture(scope="module")
+def deployed(tmp_path_factory):
+    folder, confirmed = tmp_path_factory.mktemp("postgres"), tmp_path_factory.mktemp("confirmed")
+    with Hosts(folder, binds={"/srv/confirmed": confirmed}) as hosts, pytest.MonkeyPatch.context() as patch:
+        patch.setattr("disks.MEGABYTES", 8192)
+        disks = []
+        for name in ("h1", "h2", "h3"):
+            disks.append(Disk(folder / f"{name}.ext4", hosts.folder / name, hosts.inside, hosts.outside(hosts.folder / name)))
+            hosts.add()
+        form_cluster(hosts)
+        load_image(*hosts)
+        write_project(hosts[0], "/root/shop", PROJECT)
+        hosts[0].write("/root/shop/writer.py", WRITER)
+        hosts[0].write("/root/shop/init/rows.sql", "\\connect postgres\nCREATE TABLE rows (id text)")
+        hosts[0].write(INCLUDED, hosts[0].read(INCLUDED) + "    volumes:\n      - ../init:/docker-entrypoint-initdb.d:ro\n")
+        made = Shop(hosts, disks, confirmed)
+        made.faering("app", "env", "set", "shop", *(f"{name}={value}" for name, value in LOGIN.items()))
+        made.deploy()
+        made.wait_whole()
+        for disk in disks:
+            disk.sync()
+        yield made
+
+
+@pytest.fixture
+def shop(deployed):
+    """After each test the database heals by itself, and each member has all confirmed rows."""
+    deployed.wait_for_rows()
+    first = len(deployed.confirmed()) - 1
+    yield deployed
+    deployed.wait_whole()
+    deployed.wait_for_rows()
+    confirmed = deployed.confirmed()
+    for host in deployed.hosts:
+        deployed.wait(f"{host.name} has all rows", lambda host=host: {row for row, _ in confirmed} <= set(try_sql(host, "TABLE rows").stdout.split()))
+    times = sorted(float(at) for _, at in confirmed[first:])
+    print(f"{len(confirmed)} rows; longest gap {max(b - a for a, b in zip(times, times[1:])):.1f} s")
+
+
+def test_the_variables_may_have_any_characters_and_guard_both_ports(shop):
+    _, standby, _ = shop.members()
+    assert inside(standby, "primary psql -Atc 'SELECT current_user, current_database()'") == "{POSTGRES_USER}|{POSTGRES_DB}\n".format(**LOGIN)
+    assert "password authentication failed" in inside(standby, "! primary env PGPASSWORD=wrong psql -h db -c '' 2>&1")
+    assert " 401 " in inside(standby, r"exec 3<>/dev/tcp/127.0.0.1/8008; printf 'POST /reload HTTP/1.0\r\n\r\n' >&3; head -1 <&3")
+    assert "Reload request received" in inside(standby, "patronictl reload postgres --force")
+
+
+def test_a_primary_comes_back_after_a_power_cut_without_a_clone(shop):
+    old, *standbys = shop.members()
+    inside(old, "stat -c %i.%W ~/data >~/before; sync ~/before ~")
+    shop.cut_power(old)
+    shop.wait_for_takeover(standbys)
+    shop.wait_red()
+    shop.power_on(old)
+    shop.wait_whole()
+    inside(old, "stat -c %i.%W ~/data | cmp - ~/before")
+
+
+def test_all_come_back_after_a_power_cut(shop):
+    shop.cut_power(*shop.hosts)
+    shop.power_on(*shop.hosts)
+
+
+@pytest.mark.parametrize("process, why", [("head -1 ~/data/postmaster.pid", "the postmaster hangs"), ("pgrep -x patroni", "lock has not been renewed")],
+                         ids=["postmaster", "patroni"])
+def test_a_primary_that_hangs_is_ended(shop, process, why):
+    old, *standbys = shop.members()
+    with shop.says(old, why):
+        inside(old, f"kill -STOP $({process})")
+    shop.wait_for_takeover(standbys)
+
+
+@pytest.mark.parametrize("rule", ["tcp dport 5432 drop", "tcp dport 5432 reject with tcp reset", "meta l4proto tcp drop"], ids=["drop", "reset", "all"])
+def test_a_primary_that_its_standbys_cannot_reach_is_ended(shop, rule):
+    old, *standbys = shop.members()
+    with filtered(old, rule):
+        shop.wait_for_takeover(standbys)
+        shop.wait_red()
+
+
+def test_a_primary_whose_disk_hangs_is_ended(shop):
+    old, *standbys = shop.members()
+    disk = shop.disks[old.number - 1].seen
+    with shop.says(old, "were ended"):
+        subprocess.run(["fsfreeze", "--freeze", disk], check=True)
+        try:
+            wait_until("a standby takes over", lambda: primary(standbys))
+        finally:
+            subprocess.run(["fsfreeze", "--unfreeze", disk], check=True)
+
+
+def test_a_primary_that_is_busy_and_out_of_connections_is_spared(shop):
+    host = shop.members()[0]
+    started = sql(host, "SELECT pg_postmaster_start_time()")
+    # The fault lasts longer than each limit of the probe.
+    assert "too many clients" in python(host, """if True:
+        import psycopg2, settings, threading
+        def work(cursor):
+            cursor.execute("DO $$ BEGIN WHILE clock_timestamp() < now() + '25 s' LOOP END LOOP; END $$")
+        held = []
+        try:
+            for _ in range(200):
+                held.append(psycopg2.connect(user=settings.USER, dbname="postgres"))
+        except psycopg2.OperationalError as error:
+            print(error)
+        for connection in held[:8]:
+            threading.Thread(target=work, args=(connection.cursor(),)).start()
+        """)
+    assert sql(host, "SELECT pg_postmaster_start_time()") == started
+
+
+def test_a_primary_without_standbys_is_spared_and_confirms_nothing(shop):
+    host, *standbys = shop.members()
+    started = sql(host, "SELECT pg_postmaster_start_time()")
+    with stopped(*standbys):
+        shop.wait_red()
+        rows = shop.confirmed()
+        shop.wait("a commit has waited longer than each limit of the probe", lambda: sql(
+            host, "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '25 s'"))
+        assert "commits wait" in inside(host, "! check ready")
+        assert sql(host, "SELECT pg_postmaster_start_time()") == started
+        with shop.says(host, "does not become the primary"):
+            host.ok("docker", "restart", container(host))
+        assert shop.confirmed() == rows
+
+
+def test_a_power_cut_in_a_rewind_and_in_the_next_clone(shop):
+    """Stand-ins run the real programs without their last sync, and then wait for the power cut."""
+    old, *standbys = shop.members()
+    for program in ("pg_rewind", "pg_basebackup"):
+        inside(old, f"""printf '%s\\n' '#!/bin/sh' "real=$(which {program})" '[ ! -e ~/{program} ] || exec $real "$@"' 'touch ~/{program}; sync ~' \
+            '$real --no-sync "$@"; exec sleep 600' >/opt/member/{program}; chmod +x /opt/member/{program}; sync -f /opt""", "-u", "root")
+    shop.cut_power(old)
+    shop.wait_for_takeover(standbys)
+    for program in ("pg_rewind", "pg_basebackup"):
+        shop.power_on(old)
+        shop.wait(f"{program} has written", lambda program=program: old.run(
+            "docker", "exec", container(old), "sh", "-c", f"test -e ~/{program} && pgrep -x sleep").returncode == 0)
+        shop.wait_red()
+        shop.cut_power(old)
+    shop.power_on(old)
+
+
+def test_a_standby_that_has_missed_too_much_is_cloned_again(shop):
+    host, standby, _ = shop.members()
+    with shop.says(standby, "does not continue its own"), stopped(standby):
+        for query in ["ALTER SYSTEM SET wal_keep_size = '2MB'", "ALTER SYSTEM SET max_slot_wal_keep_size = '2MB'", "SELECT pg_reload_conf()",
+                      *["INSERT INTO rows VALUES (pg_switch_wal())"] * 5, "CHECKPOINT", "ALTER SYSTEM RESET ALL", "SELECT pg_reload_conf()"]:
+            sql(host, query)
+
+
+def test_keys_that_are_lost_while_it_runs(shop):
+    python(shop.members()[0], FORGET_KEYS)
+    shop.wait("the keys are back", lambda: python(shop.hosts[0], "import store; print(len(store.read().voters))") == "2\n")
+
+
+@pytest.mark.parametrize("keys", ["lost", "stale"])
+def test_a_member_that_is_behind_and_an_empty_one_wait_for_the_third(shop, keys):
+    first, behind, emptied = shop.members()
+    names, data = {host: container(host) for host in shop.hosts}, volume_of(emptied)["Source"]
+    behind.ok("docker", "stop", names[behind])
+    shop.wait_for_rows()
+    emptied.ok("docker", "stop", names[emptied])
+    emptied.ok("find", data, "-mindepth", "1", "-delete")
+    with stopped(first):
+        emptied.ok("docker", "start", names[emptied])
+        sync = json.dumps({"leader": behind.ok("docker", "inspect", "--format", "{{.Config.Hostname}}", names[behind]).strip(), "quorum": 0})
+        python(emptied, FORGET_KEYS if keys == "lost" else f"import store; store.call('PUT', '/sync', value={sync!r})")
+        behind.ok("docker", "start", names[behind])
+        with shop.says(behind, "may have commits that this one lacks"):
+            shop.wait_red()
+        assert not primary(shop.hosts)
+
+
+def test_a_primary_that_is_rewound_to_a_copy_does_not_take_the_others_back(shop):
+    first, *standbys = shop.members()
+    volume = volume_of(first)["Name"]
+    shop.faering("volume", "copy", volume)
+    shop.wait_for_rows()
+    with stopped(*standbys):
+        rewind = subprocess.Popen(first.command("faering", "volume", "rewind", volume, "--to", "latest", "--yes"))
+        with shop.says(first, "does not become the primary"):
+            pass
+    assert rewind.wait(SECONDS) == 0
+
+
+def test_a_deploy_with_a_wrong_password_goes_back(shop):
+    assert "The primary refuses" in shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=other", code=1).stderr
+
+
+def test_a_deploy_changes_the_password_and_the_primary_once(shop):
+    timeline = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+    before = int(sql(shop.members()[0], timeline), 16)
+    sql(shop.members()[0], "ALTER ROLE CURRENT_USER PASSWORD 'new'")
+    shop.wait_red()
+    shop.faering("app", "env", "set", "shop", "POSTGRES_PASSWORD=new")
+    shop.deploy()
+    assert int(sql(shop.members()[0], timeline), 16) == before + 1
+
+
+def test_a_deploy_waits_for_a_clone_that_takes_longer_than_its_patience(shop):
+    first, standby, _ = shop.members()
+    inside(standby, "touch ~/rewinding")
+    # The clone takes longer than the three minutes that a deploy gives an unhealthy service.
+    shop.hosts[0].write("/root/shop/slow", '#!/bin/sh\nsleep 190\nexec /usr/lib/postgresql/*/bin/pg_basebackup "$@"\n', 0o755)
+    shop.hosts[0].write(INCLUDED, shop.hosts[0].read(INCLUDED) + "      - ../slow:/opt/member/pg_basebackup:ro\n")
+    shop.deploy()
+    assert "Cloning the primary" in shop.log(standby) and shop.members()[0] is not first
