@@ -6,7 +6,5 @@ services:
     scale: 3
     restart: always
     stop_grace_period: 1m
-    x-faering:
-      apart: true
-      store: true
-      roles: {db: "http://localhost:8008/primary", db-complete: "http://localhost:8009/complete"}
+    x-faering: {apart: true, store: true, recover_after: never,
+                roles: {db: "http://localhost:8008/primary", db-complete: "http://localhost:8009/complete"}}
