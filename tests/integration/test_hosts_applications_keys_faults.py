@@ -57,7 +57,7 @@ def test_requests_and_watches_get_past_a_store_that_hangs(clients: list[Keys], a
         for _ in range(12):  # for longer than a machine's pulse lasts
             time.sleep(1)
             assert clients[(at + 1) % 3].host.sh("fleetctl list-machines --no-legend").count("\n") == 4
-    wait_until("fleet is back", lambda: "store works again" in clients[at].host.journal("faering-fleet"))
+    wait_until("fleet is back", lambda: "uses this machine's store again" in clients[at].host.journal("faering-fleet"))
     assert clients[at].ask("GET", queue)["node"]["nodes"] == nodes
     assert clients[0].ask("PUT", f"/later{at}", "value=x") == json.load(watch)
 

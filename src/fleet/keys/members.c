@@ -48,15 +48,9 @@ static void on_listed(HttpCall *call, int r, _unused_ const Error *error) {
 /* A store of an older release does not know the route, and so is passed over. */
 static void on_probed(HttpCall *call, int r, _unused_ const Error *error) {
         KeyMember *member = http_call_userdata(call);
-        Probe *probe = &member->probe;
 
         tick_soon(member->all);
-        probe->is_pending = false;
-        probe->has_failed = r < 0 || http_call_status(call) != 200;
-        if (probe->has_failed)
-                return;
-        probe->confirmed = probe->asked;
-        probe->answered = clock_monotonic();
+        probe_end(&member->probe, r >= 0 && http_call_status(call) == 200, clock_monotonic());
 }
 
 static void send_probe(KeyMember *member, Usec now) {
@@ -74,19 +68,32 @@ static void send_probe(KeyMember *member, Usec now) {
         member->probe.has_failed |= !member->probe.is_pending;
 }
 
+/*
+ * A detour costs the other member many TLS handshakes, which can keep a slow leader from ever catching up. So it does not
+ * begin just because that member is the first to answer after an outage, and it ends when that member falls silent.
+ */
+static const KeyMember *choose_detour(const KeyMembers *members, Usec now) {
+        if (probe_vouches(&members->items[0].probe, 0, now))
+                return NULL;
+        if (members->detour && probe_vouches(&members->detour->probe, 0, now))
+                return members->detour;
+        for (size_t i = 1; i < members->length; i++)
+                if (probe_is_steady(&members->items[i].probe, now))
+                        return &members->items[i];
+        return NULL;
+}
+
 /* fleet takes the same way as its applications. Otherwise they would keep their locks on a machine that counts as dead. */
 static void steer_fleet(KeyMembers *members, Usec now) {
-        const bool is_well = probe_vouches(&members->items[0].probe, 0, now);
-        const KeyMember *detour = is_well ? NULL : key_members_choose(members, 0, now);
+        const KeyMember *detour = choose_detour(members, now);
 
-        if ((!is_well && !detour) || detour == members->detour ||
-            (detour && members->detour && probe_vouches(&members->detour->probe, 0, now)))
+        if (detour == members->detour)
                 return;
         if (detour)
                 log_warning("this machine's store does not work, so fleet and its applications use that of %s",
                             detour->url.host);
         else
-                log_info("this machine's store works again");
+                log_info("fleet uses this machine's store again");
         members->detour = detour;
         http_storeclient_set_tls(members->store, http_client_config(members->http)->tls);
         http_storeclient_set_detour(members->store, detour ? &detour->url : NULL);

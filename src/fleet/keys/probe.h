@@ -8,6 +8,7 @@
 typedef struct Probe {
         Usec asked;               /* when the last probe was sent */
         Usec confirmed, answered; /* when the last one that passed was sent, and when its answer came */
+        Usec works_since;         /* when the first answer came after the last silence */
         bool is_pending, has_failed;
 } Probe;
 
@@ -16,3 +17,8 @@ bool probe_is_due(const Probe *probe, const Probe *own, Usec wanted, Usec now);
 
 /* Whether the member works, and has every write that was confirmed before `since`. */
 bool probe_vouches(const Probe *probe, Usec since, Usec now);
+
+void probe_end(Probe *probe, bool has_passed, Usec now);
+
+/* Whether the member has kept working for about a second. */
+bool probe_is_steady(const Probe *probe, Usec now);

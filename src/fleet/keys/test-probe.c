@@ -40,11 +40,28 @@ static void test_others_are_asked_only_while_the_own_member_is_slow_or_fails(_un
         assert_true(probe_is_due(&failed, &failed, AT(1), AT(300)));
 }
 
+static bool is_steady_after_answer(Probe *probe, Usec asked) {
+        probe->asked = asked;
+        probe_end(probe, true, asked + 1);
+        return probe_is_steady(probe, asked + 2);
+}
+
+static void test_the_first_answers_after_an_outage_begin_no_detour(_unused_ void **state) {
+        Probe probe = {0};
+
+        assert_false(is_steady_after_answer(&probe, AT(0)));
+        assert_false(is_steady_after_answer(&probe, AT(500)));
+        assert_true(is_steady_after_answer(&probe, AT(1000)));
+        assert_false(probe_is_steady(&probe, AT(4000)));
+        assert_false(is_steady_after_answer(&probe, AT(4000)));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_request_needs_a_probe_that_was_sent_after_it),
                 cmocka_unit_test(test_an_idle_member_is_asked_before_it_counts_as_lost),
                 cmocka_unit_test(test_others_are_asked_only_while_the_own_member_is_slow_or_fails),
+                cmocka_unit_test(test_the_first_answers_after_an_outage_begin_no_detour),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
