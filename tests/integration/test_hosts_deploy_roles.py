@@ -227,6 +227,20 @@ def test_a_drain_moves_the_holder_last(three, option):
         assert shop.home("pg") == "m3" and shop.last_started() == "pg.1"
 
 
+@pytest.mark.variant
+def test_a_dependent_waits_only_for_the_holder(three):
+    with Shop(three, "needs") as shop:
+        shop.services["web"] = service(depends_on=["pg"], **{"x-faering": {"machines": "m1"}})
+        shop.deploy()
+        holder = shop.on("m2")
+        shop.give_role()
+        with cordoned(three, "m3"):
+            three.sh("m1", "faering machine drain m3; faering fleet stop needs-web@1; faering fleet start --no-block needs-web@1")
+            wait_until(shop.ps, lambda: "waiting for" in shop.ps()["web.1"]["why"] and "pg" in shop.ps()["web.1"]["why"])
+            shop.inside(holder, "touch /data/primary")
+            wait_until(shop.ps, lambda: shop.states()["web.1"] == "running")
+
+
 @pytest.mark.full
 def test_after_a_fall_back_the_name_leads_nowhere_and_the_status_says_so(three):
     with Shop(three, "old") as shop:

@@ -93,8 +93,15 @@ static bool is_away(const Agent *agent, const RegistryUnit *unit) {
         return unit->machine && !(machine && machine->present);
 }
 
-/* The name of a unit that is not as far as the need asks; NULL: all are. */
+static bool holds_first_role(const Agent *agent, const RegistryUnit *unit) {
+        const RegistryState *state = registry_live_state(agent->registry, unit->machine, unit);
+
+        return state && state->record.role_weight == UNIT_ROLES_MAX;
+}
+
+/* The name of a unit that is not as far as the need asks; NULL: all are, or the holder of their first role is. */
 static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_optional) {
+        const char *unmet = NULL;
         bool any = false;
 
         if (unit_name_split(slice_from(need->unit)).kind != UNIT_NAME_TEMPLATE)
@@ -105,13 +112,18 @@ static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_option
                 if (!unit->hash || !is_instance_of(unit->name, need->unit))
                         continue;
                 any = true;
-                if (is_optional && is_away(agent, unit))
+                if (holds_first_role(agent, unit)) {
+                        if (is_met(agent, unit, need->kind))
+                                return NULL;
+                        unmet = unit->name;
+                }
+                if (unmet || (is_optional && is_away(agent, unit)))
                         continue;
                 /* what is wanted of a new unit may not have arrived yet */
                 if ((unit->desired != UNIT_INACTIVE || !unit->desired_index) && !is_met(agent, unit, need->kind))
-                        return unit->name;
+                        unmet = unit->name;
         }
-        return any ? NULL : need->unit;
+        return any ? unmet : need->unit;
 }
 
 /* Takes `progress`. Without memory the unit waits all the same, and is looked at in the next run. */
@@ -329,11 +341,13 @@ void agent_answer_machine(Agent *agent, const RegistryMachine *machine) {
 
 void agent_hold_changed(Agent *agent, const char *name) {
         const RegistryUnit *unit = name ? registry_unit(agent->registry, name) : NULL;
+        const bool is_holder = unit && holds_first_role(agent, unit); /* it meets the need for its siblings, too */
 
         list_foreach (&agent->waiting, node) {
                 const AgentUnit *waiter = container_of(node, AgentUnit, hold.link);
 
-                if (!name || str_equals(name, waiter->hold.awaits) || is_instance_of(name, waiter->hold.awaits))
+                if (!name || is_holder || str_equals(name, waiter->hold.awaits) ||
+                    is_instance_of(name, waiter->hold.awaits))
                         touched_add(&agent->touched, waiter->name);
         }
         if (!unit || !registry_state_is_dated(agent->registry, unit))
