@@ -7,6 +7,8 @@
 static json_t *describe_time(const char *outage, uint64_t seconds) {
         if (str_equals(outage, "none"))
                 return json_string("none");
+        if (str_equals(outage, "role"))
+                return json_string("until another instance takes over");
         if (str_equals(outage, "person"))
                 return json_string("until you recover it");
         if (str_equals(outage, "machine"))
@@ -18,7 +20,7 @@ static json_t *describe_data(const json_t *cost) {
         if (json_flag(cost, "losesAll"))
                 return json_string("all without a copy");
         if (json_amount(cost, "lostSec") == 0)
-                return json_string("none");
+                return json_string(json_flag(cost, "reliesOnRole") ? "what it has not replicated" : "none");
         return json_sprintf("up to %s", copies_span(json_amount(cost, "lostSec")).text);
 }
 

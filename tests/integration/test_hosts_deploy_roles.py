@@ -241,6 +241,15 @@ def test_a_dependent_waits_only_for_the_holder(three):
             wait_until(shop.ps, lambda: shop.states()["web.1"] == "running")
 
 
+@pytest.mark.variant
+def test_the_loss_of_one_instance_is_not_announced_as_an_outage(three):
+    with Shop(three, "cost") as shop, cordoned(three, "m2", "m3"):
+        assert re.search("cost +m2, m3 +until another instance takes over +what it has not replicated", three.sh("m1", "faering status"))
+        assert "Data lost: all without a copy" in three.run("m1", "faering", "fleet", "whatif", "node-loss", "m2", "m3").stdout
+        assert "will be off" not in three.sh("m1", "faering machine drain m2")
+        assert f"Application {shop.name} will be off" in three.sh("m1", "faering machine drain m3")
+
+
 @pytest.mark.full
 def test_after_a_fall_back_the_name_leads_nowhere_and_the_status_says_so(three):
     with Shop(three, "old") as shop:

@@ -104,7 +104,7 @@ int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Pictu
 int fleet_write_costs(JsonWriter *json, const Loss *loss, Forecast *forecast) {
         static const char *const outages[OUTAGES] = {
                 [OUTAGE_NONE] = "none",     [OUTAGE_MOVES] = "moves",     [OUTAGE_RECOVERS] = "recovers",
-                [OUTAGE_PERSON] = "person", [OUTAGE_MACHINE] = "machine",
+                [OUTAGE_PERSON] = "person", [OUTAGE_MACHINE] = "machine", [OUTAGE_ROLE] = "role",
         };
         _cleanup_(costs_deinit) Costs costs = {0};
 
@@ -120,6 +120,8 @@ int fleet_write_costs(JsonWriter *json, const Loss *loss, Forecast *forecast) {
                 json_field_u64(json, "outageSec", cost->outage < OUTAGE_PERSON ? cost->seconds : 0);
                 json_field_bool(json, "losesAll", cost->lost_seconds == COST_ALL_DATA);
                 json_field_u64(json, "lostSec", cost->lost_seconds == COST_ALL_DATA ? 0 : cost->lost_seconds);
+                if (cost->relies_on_role)
+                        json_field_bool(json, "reliesOnRole", true);
                 json_end_object(json);
         }
         json_end_array(json);

@@ -7,6 +7,7 @@
 #include "fleet/copy/keep.h"
 #include "fleet/recovery/choice.h"
 #include "fleet/registry/runs.h"
+#include "fleet/schedule/roles.h"
 
 enum { PULSE_SEC = 8, DEFAULT_TTL_SEC = 30 }; /* what "Failover" in a registration stands for */
 
@@ -89,6 +90,12 @@ static int judge_row(const Loss *loss, const RegistryUnit *unit, ForecastRow *ro
 
         if (row->homeless && copy_group_of_unit(loss->picture, row->unit, &group) < 0)
                 return -ENOMEM;
+        if (group.volumes.length > 0 && group.recover_after == 0 &&
+            schedule_role_survives(loss->picture, picture_unit(loss->picture, row->unit), loss->machines)) {
+                cost->outage = OUTAGE_ROLE;
+                cost->relies_on_role = true;
+                return 0;
+        }
         if (group.volumes.length > 0)
                 return judge_data(loss, &group, row, cost);
         if (!*cost->application.text || unit->desired != UNIT_LAUNCHED || registry_is_done(loss->registry, unit) ||
@@ -106,6 +113,7 @@ static int add_cost(Costs *costs, const Cost *cost) {
                 if (!str_equals(known->application.text, cost->application.text))
                         continue;
                 known->outage = max_of(known->outage, cost->outage);
+                known->relies_on_role |= cost->relies_on_role;
                 known->seconds = max_of(known->seconds, cost->seconds);
                 known->lost_seconds = max_of(known->lost_seconds, cost->lost_seconds);
                 return 0;

@@ -8,7 +8,8 @@
 typedef enum Outage {
         OUTAGE_NONE,     /* other instances go on */
         OUTAGE_MOVES,    /* for `seconds`, and the time to start */
-        OUTAGE_RECOVERS, /* likewise */
+        OUTAGE_ROLE,     /* until another instance takes its role over */
+        OUTAGE_RECOVERS, /* as OUTAGE_MOVES */
         OUTAGE_PERSON,   /* until somebody recovers its data */
         OUTAGE_MACHINE,  /* until the machine is back */
         OUTAGES,
@@ -21,6 +22,7 @@ typedef struct Cost {
         Outage outage;
         uint64_t seconds;
         uint64_t lost_seconds; /* the writes of so long, or COST_ALL_DATA */
+        bool relies_on_role;   /* only the service knows whether its other instances have the data */
 } Cost;
 
 typedef struct Costs {

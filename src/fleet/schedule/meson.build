@@ -14,6 +14,7 @@ fleet_schedule_sources = files(
   'picture.c',
   'plan.c',
   'replaces.c',
+  'roles.c',
   'schedule.c',
         'teams.c',
 )

@@ -5,6 +5,7 @@
 
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/picture-internal.h"
+#include "fleet/schedule/roles.h"
 
 void outage_deinit(Outage *outage) {
         free(outage->units.items);
@@ -43,7 +44,7 @@ int schedule_find_outage(const Picture *picture, bool with_jobs, Outage *outage)
 
                 if (unit->desired != UNIT_INACTIVE && !unit->target && schedule_is_tied(picture, unit) &&
                     schedule_decide(picture, unit).at_home == OBSTACLE_CORDONED &&
-                    picture_units_add(&outage->units, unit) < 0)
+                    !schedule_role_survives(picture, unit, NULL) && picture_units_add(&outage->units, unit) < 0)
                         return -ENOMEM;
         }
         outage->n_stopped = outage->units.length;
