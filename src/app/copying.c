@@ -153,7 +153,7 @@ int app_read_before_copy(Drafting *service, const json_t *own, Error *error) {
 
 static const char *first_file_key(const json_t *own) {
         for (CopyKey key = 0; key < COPY_KEYS; key++)
-                if (json_object_get(own, keys[key].file))
+                if (json_object_get(own, keys[key].file) && !copies_is_never(key, json_text(own, keys[key].file)))
                         return keys[key].file;
         return NULL;
 }
