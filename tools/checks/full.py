@@ -14,6 +14,7 @@ from .suites import WORKERS, files_in, prepare_pytest, run_meson_tests, run_pyte
 NOTES = BUILDS / "passed"
 # The integration tests in pieces that should take 20 minutes or less on two cores. A file belongs to the first piece that matches its name after "test_".
 PIECES = {
+    "hosts-postgres": r"hosts_(docs_)?postgres",
     "manual": r"(hosts_)?docs|entrance_docs|demo|manual",
     "host-image": r"host_|hosts_(update|install|assemble)",
     "hosts-fleet": r"hosts_(fleet|healing|failover|endings|embedded|events|volumes|copies|deploy|applications|sealed)",
