@@ -257,7 +257,7 @@ def test_after_a_fall_back_the_name_leads_nowhere_and_the_status_says_so(three):
         shop.give_role(holder)
         boot(three.hosts["m3"], build_release("2f994627"))
         wait_until(shop.problems, lambda: "Containers on m3 cannot reach the role db of old" in "".join(shop.problems()))
-        wait_until(shop.states, lambda: set(shop.states().values()) == {"running"} and len(shop.reached("pg", old)) == 3)
+        wait_until(shop.states, lambda: set(shop.states().values()) == {"running"} and shop.reached(f"old-{holder.replace('.', '-')}", old) == {holder})
         assert shop.reached() == {holder} and not shop.reached(asker=old) & set(shop.members.values())
         done = Application(three, "new", {"pg": member()}).try_deploy()
         assert done.returncode == 1 and "has Role=, and machine m3 runs a release that does not know that" in done.stderr, done
