@@ -113,7 +113,7 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
                 return -ENOMEM;
         if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
                 return -EINVAL;
-        key = requirements.uses_store ? "Store=" : unit_networking_new_form(&requirements.networking);
+        key = unit_new_form(&requirements);
         older = key ? fleet_name_below(api->registry, requirements.uses_store || requirements.networking.n_roles > 0
                                                               ? APPLICATIONS_ROLES
                                                               : APPLICATIONS_ROUTES)

@@ -18,21 +18,24 @@ static const struct {
         {GUARD("volumes"), ASSERTION "volumes\n"},         {GUARD("applications"), ASSERTION "applications\n"},
 };
 
-char *text_guard_add(const char *text) {
-        _cleanup_string_list_ StringList volumes = {0};
-        int keys = unit_text_has_application_keys(slice_from(text)), paths = unit_text_has_paths(slice_from(text));
-        const int recovers = unit_text_has_recovery(slice_from(text)), stores = unit_text_has_store(slice_from(text));
+static const char *choose_guard(const UnitRequirements *requirements) {
+        if (requirements->copying.recover_after > 0)
+                return LATER_GUARD("recovery");
+        if (requirements->uses_store)
+                return LATER_GUARD("store");
+        if (requirements->paths.length > 0)
+                return LATER_GUARD("paths");
+        if (unit_application_key(requirements))
+                return GUARD("applications");
+        return requirements->volumes.length > 0 && !requirements->global ? GUARD("volumes") : "";
+}
 
-        if (keys < 0 || paths < 0 || recovers < 0 || stores < 0 ||
-            unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
+char *text_guard_add(const char *text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+
+        if (unit_text_requirements(slice_from(text), &requirements) < 0)
                 return NULL;
-        if (recovers)
-                return str_printf("%s%s", text, LATER_GUARD("recovery"));
-        if (stores)
-                return str_printf("%s%s", text, LATER_GUARD("store"));
-        if (paths || keys)
-                return str_printf("%s%s", text, paths ? LATER_GUARD("paths") : GUARD("applications"));
-        return str_printf("%s%s", text, volumes.length > 0 ? GUARD("volumes") : "");
+        return str_printf("%s%s", text, choose_guard(&requirements));
 }
 
 bool text_guard_is_in(Slice text) {

@@ -176,7 +176,7 @@ static int explain_keys(const UnitRequirements *requirements, MachineVerdict *ve
             add(verdict, OBSTACLE_SECRETS, "", strdup("the unit has Files=, and this machine may not have secrets"),
                 str_printf("run \"faering machine allow-secrets %.*s\" on a voter", *hostname ? INT16_MAX : MACHINE_ID_SHORT, *hostname ? hostname : machine->id)) < 0)
                 return -ENOMEM;
-        if (machine->knows_keys && !(machine->lacks_fence && (requirements->copying.recover_after > 0 || requirements->uses_store)))
+        if (machine->knows_keys && !(machine->lacks_fence && unit_needs_new_agent(requirements)))
                 return 0;
         return add(verdict, OBSTACLE_RELEASE, key, str_printf("its release does not know %s", key), strdup("upgrade the machine"));
 }

@@ -529,7 +529,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
         picture->with_keys -= unit_application_key(unit->requirements) != NULL;
         picture->with_paths -= unit->requirements->paths.length > 0;
         picture->with_guards -= unit->requirements->copying.recover_after > 0;
-        picture->with_routes -= unit->requirements->uses_store || unit_networking_new_form(&unit->requirements->networking) != NULL;
+        picture->with_routes -= unit_new_form(unit->requirements) != NULL;
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
         picture_withdraw(picture, &unit->replaces);
@@ -554,7 +554,7 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
         picture->with_keys += unit_application_key(unit->requirements) != NULL;
         picture->with_paths += unit->requirements->paths.length > 0;
         picture->with_guards += unit->requirements->copying.recover_after > 0;
-        picture->with_routes += unit->requirements->uses_store || unit_networking_new_form(&unit->requirements->networking) != NULL;
+        picture->with_routes += unit_new_form(unit->requirements) != NULL;
         if (picture_join_team(picture, unit) < 0)
                 return -ENOMEM;
         if (unit->requirements->volumes.length > 0 && !unit->requirements->global &&

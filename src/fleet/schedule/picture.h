@@ -74,7 +74,7 @@ struct PictureMachine {
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
-        bool lacks_fence;   /* its release knows neither RecoverAfter= nor Store= */
+        bool lacks_fence;   /* its release is too old for the units of unit_needs_new_agent() */
         bool knows_keys;    /* and those of application-keys.h */
         bool knows_paths;   /* and NeedsPath= */
         PathFindings paths; /* what it has reported of those */
@@ -190,7 +190,7 @@ typedef struct Picture {
         size_t with_keys;        /* units that use a key of application-keys.h */
         size_t with_paths;        /* units with NeedsPath= */
         size_t with_guards;       /* units with RecoverAfter= */
-        size_t with_routes;       /* units that need APPLICATIONS_ROUTES or APPLICATIONS_ROLES */
+        size_t with_routes;       /* units for which unit_new_form() names something */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;

@@ -127,7 +127,7 @@ static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit
                 return staying && has_volumes && !picture_volume_lacking(picture, unit, machine) ? OBSTACLE_KINDS : OBSTACLE_GONE;
         if (!picture_admits(machine, requirements))
                 return why_not_admitted(requirements, machine);
-        if ((!machine->knows_keys && unit_application_key(requirements)) || (machine->lacks_fence && (requirements->copying.recover_after > 0 || requirements->uses_store)))
+        if ((!machine->knows_keys && unit_application_key(requirements)) || (machine->lacks_fence && unit_needs_new_agent(requirements)))
                 return OBSTACLE_RELEASE;
         if (has_volumes && (question == MAY_COME ? picture_volume_lacking(picture, unit, machine) != NULL
                                                  : picture_has_volume_elsewhere(picture, unit, machine)))

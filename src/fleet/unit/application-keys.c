@@ -303,8 +303,15 @@ const char *unit_application_key(const UnitRequirements *requirements) {
         return requirements->fault ? "an invalid key" : NULL;
 }
 
-/* Leaves `ret` alone for a text that has no such section, or cannot be parsed. */
-static int read_text(Slice text, UnitRequirements *ret) {
+const char *unit_new_form(const UnitRequirements *requirements) {
+        return requirements->uses_store ? "Store=" : unit_networking_new_form(&requirements->networking);
+}
+
+bool unit_needs_new_agent(const UnitRequirements *requirements) {
+        return requirements->copying.recover_after > 0 || requirements->uses_store;
+}
+
+int unit_text_requirements(Slice text, UnitRequirements *ret) {
         _cleanup_unitfile_ UnitFile file = {0};
         int r;
 
@@ -318,30 +325,9 @@ static int read_text(Slice text, UnitRequirements *ret) {
 
 int unit_text_has_application_keys(Slice text) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-        const int r = read_text(text, &requirements);
+        const int r = unit_text_requirements(text, &requirements);
 
         return r < 0 ? r : unit_application_key(&requirements) != NULL;
-}
-
-int unit_text_has_paths(Slice text) {
-        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-        const int r = read_text(text, &requirements);
-
-        return r < 0 ? r : requirements.paths.length > 0;
-}
-
-int unit_text_has_recovery(Slice text) {
-        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-        const int r = read_text(text, &requirements);
-
-        return r < 0 ? r : requirements.copying.recover_after > 0;
-}
-
-int unit_text_has_store(Slice text) {
-        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-        const int r = read_text(text, &requirements);
-
-        return r < 0 ? r : requirements.uses_store;
 }
 
 bool machine_names_admit(const StringList *names, const char *hostname) {

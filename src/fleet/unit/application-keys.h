@@ -16,10 +16,15 @@ bool application_key_is_known(const char *key);
 const char *unit_application_key(const UnitRequirements *requirements);
 /* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
 int unit_text_has_application_keys(Slice text);
-/* Likewise for NeedsPath= and RecoverAfter=, which 0.3.0 does not know. */
-int unit_text_has_paths(Slice text);
-int unit_text_has_recovery(Slice text);
-int unit_text_has_store(Slice text);
+
+/* Reads a text that may be a template's. Leaves `ret` alone if it has no [X-Fleet] section, or cannot be parsed. -ENOMEM. */
+int unit_text_requirements(Slice text, UnitRequirements *ret);
+
+/* The first thing in the unit that a leader with 0.3.0 would get wrong, such as "Store="; NULL: there is none. */
+const char *unit_new_form(const UnitRequirements *requirements);
+
+/* Whether a machine with 0.3.0 must not run the unit. */
+bool unit_needs_new_agent(const UnitRequirements *requirements);
 
 /* The first of the keys of network-keys.h that the unit uses; NULL: none. */
 const char *unit_network_key(const UnitRequirements *requirements);
