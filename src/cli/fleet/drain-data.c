@@ -122,7 +122,10 @@ static bool try_once(const json_t *volume, json_t *tried) {
 typedef int VolumeStep(FleetGroup *group, const json_t *volume, const StringList *machines, const char *target,
                        json_t *tried);
 
-static int for_each_group(FleetGroup *group, VolumeStep *step, const StringList *machines, const char *target) {
+typedef enum GroupOrder { ANY_ORDER, HOLDERS_LAST } GroupOrder;
+
+static int for_each_group(FleetGroup *group, GroupOrder order, VolumeStep *step, const StringList *machines,
+                          const char *target) {
         json_auto_t *tried = json_object();
         int result = 0, code = 0;
 
@@ -130,8 +133,9 @@ static int for_each_group(FleetGroup *group, VolumeStep *step, const StringList 
                 json_auto_t *all = NULL;
                 const json_t *volumes;
 
-                if (fleet_get_volumes(group, &all) != 0 ||
-                    drain_sort_volumes(group, json_object_get(all, "volumes")) != 0)
+                if (fleet_get_volumes(group, &all) != 0)
+                        return CLI_FAILED;
+                if (order == HOLDERS_LAST && drain_sort_volumes(group, json_object_get(all, "volumes")) != 0)
                         return CLI_FAILED;
                 volumes = json_object_get(all, "volumes");
                 code = -1;
@@ -175,7 +179,7 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
 }
 
 int drain_move_volumes(FleetGroup *group, const StringList *machines, const char *target) {
-        return for_each_group(group, move_group, machines, target);
+        return for_each_group(group, HOLDERS_LAST, move_group, machines, target);
 }
 
 static int copy_group(FleetGroup *group, const json_t *volume, const StringList *machines, const char *target,
@@ -201,7 +205,7 @@ static int copy_group(FleetGroup *group, const json_t *volume, const StringList 
 }
 
 int drain_copy_volumes(FleetGroup *group, const StringList *machines) {
-        return for_each_group(group, copy_group, machines, NULL);
+        return for_each_group(group, ANY_ORDER, copy_group, machines, NULL);
 }
 
 /* ---- what is left ---- */

@@ -341,8 +341,8 @@ static void write_member(Draft *draft, const Member *member) {
 /* ---- services ---- */
 
 /* A role goes by its check alone. But a holder that is about to stop gets new connections only if no other holds it. */
-static Fitness fitness_for(const Draft *draft, const Member *member, const char *network, const char *name) {
-        const Fitness fitness = directory_fitness(draft->directory, member->unit, member->instance);
+static Fitness fitness_for(const Draft *draft, const Member *member, Fitness fitness, const char *network,
+                           const char *name) {
         const UnitRole *role = unit_networking_find_role(member->networking, name);
         const char *unit = member->unit->name;
 
@@ -358,6 +358,7 @@ static Fitness fitness_for(const Draft *draft, const Member *member, const char 
 
 /* Adds an offer for each of the unit's names that `member` has, too. Without a member they are the services' own. 1: a name has no address. */
 static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *member) {
+        const Fitness own = member ? directory_fitness(draft->directory, unit, member->instance) : FITNESS_NONE;
         const UnitNetworking *wanted = &unit->wanted.networking;
         bool lacks = false;
 
@@ -367,7 +368,7 @@ static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *mem
                         char room[SERVICE_KEY_SIZE];
                         const RegistryGrant *service =
                                 map_get(&draft->services, registry_service_key(network, name, room));
-                        const Fitness fitness = member ? fitness_for(draft, member, network, name) : FITNESS_NONE;
+                        const Fitness fitness = member ? fitness_for(draft, member, own, network, name) : FITNESS_NONE;
 
                         lacks |= !service;
                         if (!service || (member && fitness == FITNESS_NONE))
