@@ -1,6 +1,7 @@
 """`x-faering: {store: true}` on one host: what an application sees, and how long its keys last."""
 import contextlib
 import json
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -105,6 +106,22 @@ def test_jobs_sidecars_and_one_offs_reach_the_keys_in_any_network(one: HostMachi
         assert "first" in app.app("run", "main", "--", "wget", "-qO-", f"{URL}/v2/keys")
         with pytest.raises(ConnectionRefusedError):
             Keys(one.hosts["m1"], f"{name}.other.1").connect()
+
+
+@pytest.mark.variant
+def test_fleet_probes_the_store_only_while_a_container_has_keys(one: HostMachines) -> None:
+    def count_reads() -> int:
+        return int(one.sh("m1", "curl -s http://127.0.0.1:2379/metrics | grep 'received_total{method=\"GET\"}'").split()[1])
+
+    def is_quiet() -> bool:
+        before = count_reads()
+        time.sleep(3)  # a span in which three probes would be sent
+        return count_reads() == before
+
+    for name in ("early", "late"):
+        with deployed(one, name) as (_, keys):
+            assert "node" in keys.ask("PUT", "/key", "value=x") and not is_quiet()
+        wait_until("fleet no longer probes", is_quiet)
 
 
 @pytest.mark.variant

@@ -104,6 +104,10 @@ static void on_tick(uv_timer_t *timer) {
         KeyMembers *members = timer->data;
         const Usec now = clock_monotonic();
 
+        if (members->users == 0 && !members->detour) { /* fleet must learn when it can leave a detour */
+                (void)uv_timer_stop(timer);
+                return;
+        }
         if (now >= members->next_listing &&
             http_storeclient_get(members->store, "/v2/machines", ANSWER_TIME, &ops, members) >= 0)
                 members->next_listing = now + (members->length > 1 ? LISTING_INTERVAL : USEC_PER_SEC);

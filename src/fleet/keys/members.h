@@ -1,5 +1,5 @@
 #pragma once
-/* Finds out which members of the store work. It does nothing until it is woken for the first time. */
+/* Finds out which members of the store work. It does nothing until it is woken, and rests again when it has no users. */
 #include "fleet/keys/probe.h"
 #include "storeclient/http-storeclient.h"
 
@@ -22,6 +22,7 @@ struct KeyMembers {
         size_t length;
         size_t first; /* that applications use. It is 1 on a worker, whose store would hide which member it asks */
         const KeyMember *detour; /* that `store` uses; NULL: none */
+        size_t users;            /* the containers that can send requests; the owner counts them */
         Usec wanted, next_listing;
 };
 

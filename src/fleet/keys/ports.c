@@ -38,7 +38,7 @@ static void port_close(Port *port) {
         if (port->http)
                 http_server_close(port->http, NULL, NULL);
         list_unlink(&port->link);
-        port->all->count--;
+        port->all->forwarder.members.users--;
         uv_close((uv_handle_t *)&port->poll, on_closed);
         (void)close(port->engine);
 }
@@ -69,11 +69,12 @@ static void on_readable(uv_poll_t *poll, int status, _unused_ int events) {
 
 /* The containers' connections must not take the descriptors that fleet needs for itself. */
 static void allow_more_files(KeyPorts *ports) {
+        const size_t count = ports->forwarder.members.users;
         struct rlimit limit;
 
-        if (ports->count <= ports->most || getrlimit(RLIMIT_NOFILE, &limit) < 0)
+        if (count <= ports->most || getrlimit(RLIMIT_NOFILE, &limit) < 0)
                 return;
-        ports->most = ports->count;
+        ports->most = count;
         limit.rlim_cur = min_of(limit.rlim_cur + FILES_OF_PORT, limit.rlim_max);
         (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
@@ -92,7 +93,7 @@ static void on_engine(uv_poll_t *poll, _unused_ int status, _unused_ int events)
         port->poll.data = port;
         list_init(&port->link);
         list_append(&ports->ports, &port->link);
-        ports->count++;
+        ports->forwarder.members.users++;
         allow_more_files(ports);
         (void)uv_poll_start(&port->poll, UV_READABLE, on_readable);
 }

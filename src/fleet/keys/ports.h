@@ -8,7 +8,7 @@ typedef struct KeyPorts {
         uv_poll_t poll;
         int fd; /* listens at APP_KEYS_SOCKET */
         List ports;
-        size_t count, most; /* of the ports: now, and ever */
+        size_t most; /* ports that were ever open at once */
 } KeyPorts;
 
 /* `own` is the address of this machine's store. `store` and `tls`, which may be NULL, are borrowed. */
