@@ -229,7 +229,8 @@ def test_a_drain_moves_the_holder_last(three, option):
 
 @pytest.mark.variant
 def test_a_dependent_waits_only_for_the_holder(three):
-    with Shop(three, "needs") as shop:
+    """All instances hold the optional role, which here comes first."""
+    with Shop(three, "needs", pg=member(3, apart=True, roles=dict(reversed(ROLES.items())))) as shop:
         shop.services["web"] = service(depends_on=["pg"], **{"x-faering": {"machines": "m1"}})
         shop.deploy()
         holder = shop.on("m2")

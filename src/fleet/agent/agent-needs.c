@@ -93,13 +93,19 @@ static bool is_away(const Agent *agent, const RegistryUnit *unit) {
         return unit->machine && !(machine && machine->present);
 }
 
-static bool holds_first_role(const Agent *agent, const RegistryUnit *unit) {
+static bool holds_main_role(const Agent *agent, const RegistryUnit *unit) {
         const RegistryState *state = registry_live_state(agent->registry, unit->machine, unit);
+        _cleanup_(unit_text_deinit) UnitText text = {0};
+        const UnitRole *role;
 
-        return state && state->record.role_weight == UNIT_ROLES_MAX;
+        if (!state || state->record.role_weight == 0 || !registry_unit_is_complete(unit) ||
+            !read_text(unit->text, unit->name, &text))
+                return false;
+        role = unit_networking_main_role(&text.requirements.networking);
+        return role && state_holds_role(&state->record, role->name);
 }
 
-/* The name of a unit that is not as far as the need asks; NULL: all are, or the holder of their first role is. */
+/* The name of a unit that is not as far as the need asks; NULL: all are, or the holder of their main role is. */
 static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_optional) {
         const char *unmet = NULL;
         bool any = false;
@@ -112,7 +118,7 @@ static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_option
                 if (!unit->hash || !is_instance_of(unit->name, need->unit))
                         continue;
                 any = true;
-                if (holds_first_role(agent, unit)) {
+                if (holds_main_role(agent, unit)) {
                         if (is_met(agent, unit, need->kind))
                                 return NULL;
                         unmet = unit->name;
@@ -341,7 +347,7 @@ void agent_answer_machine(Agent *agent, const RegistryMachine *machine) {
 
 void agent_hold_changed(Agent *agent, const char *name) {
         const RegistryUnit *unit = name ? registry_unit(agent->registry, name) : NULL;
-        const bool is_holder = unit && holds_first_role(agent, unit); /* it meets the need for its siblings, too */
+        const bool is_holder = unit && holds_main_role(agent, unit); /* it meets the need for its siblings, too */
 
         list_foreach (&agent->waiting, node) {
                 const AgentUnit *waiter = container_of(node, AgentUnit, hold.link);

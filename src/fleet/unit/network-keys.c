@@ -186,6 +186,13 @@ const UnitRole *unit_networking_find_role(const UnitNetworking *networking, cons
         return NULL;
 }
 
+const UnitRole *unit_networking_main_role(const UnitNetworking *networking) {
+        for (size_t i = 0; i < networking->n_roles; i++)
+                if (!networking->roles[i].is_optional)
+                        return &networking->roles[i];
+        return NULL;
+}
+
 static int validate_role_check(const char *text, Error *error) {
         _cleanup_health_check_ HealthCheck check = {0};
         const int r = health_check_parse(text, &check, NULL);

@@ -70,6 +70,9 @@ int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error)
 /* NULL: the unit has no role of that name. */
 const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name);
 
+/* The first role that is not optional, whose holder stands for the whole service. NULL: the unit has none. */
+const UnitRole *unit_networking_main_role(const UnitNetworking *networking);
+
 /* Leaves only those of `published` that lead to a port of the unit. */
 void unit_networking_drop_redirects(UnitNetworking *networking);
 
