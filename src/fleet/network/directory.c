@@ -76,13 +76,6 @@ static int text_replace(DirectoryText *text, const char *hash, const char *sourc
         return 0;
 }
 
-bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name) {
-        for (size_t i = 0; i < networking->n_networks; i++)
-                if (str_equals(networking->networks[i].name, network))
-                        return string_list_contains(&networking->networks[i].names, name);
-        return false;
-}
-
 const UnitPublished *networking_find_published(const UnitNetworking *networking, const UnitPublished *like) {
         for (size_t i = 0; i < networking->n_published; i++)
                 if (str_equals(networking->published[i].host, like->host) &&

@@ -72,8 +72,7 @@ Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit,
 bool directory_has_substitute(const Directory *directory, const char *unit, const char *machine,
                               const UnitNetworking *networking);
 
-/* Look a name up in the keys of a unit. */
-bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name);
+/* Looks a published name up in the keys of a unit. */
 const UnitPublished *networking_find_published(const UnitNetworking *networking, const UnitPublished *like);
 
 /* Refuses a file that publishes a name of another owner. -EEXIST with `error`, -ENOMEM. */

@@ -91,7 +91,7 @@ static int judge_row(const Loss *loss, const RegistryUnit *unit, ForecastRow *ro
         if (row->homeless && copy_group_of_unit(loss->picture, row->unit, &group) < 0)
                 return -ENOMEM;
         if (group.volumes.length > 0 && group.recover_after == 0 &&
-            schedule_role_survives(loss->picture, picture_unit(loss->picture, row->unit), loss->machines)) {
+            schedule_role_fate(loss->picture, picture_unit(loss->picture, row->unit), loss->machines) != ROLE_ENDS) {
                 cost->outage = OUTAGE_ROLE;
                 cost->relies_on_role = true;
                 return 0;

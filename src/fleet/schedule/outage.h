@@ -12,9 +12,9 @@ void outage_deinit(Outage *outage);
 #define _cleanup_outage_ _cleanup_(outage_deinit)
 
 /*
- * Finds the units that wait for a cordoned home and whose role does not survive, and all that reach one of those
- * through Needs= and MachineOf=. A job that has finished stays so, and the picture does not know which have:
- * the wait for a job counts only `with_jobs`. -ENOMEM.
+ * Finds the units that wait for a cordoned home, and all that reach one of those through Needs= and MachineOf=. A unit
+ * whose role goes on is left out, and so are those whose need the next holder meets. A job that has finished stays so,
+ * and the picture does not know which have: the wait for a job counts only `with_jobs`. -ENOMEM.
  */
 int schedule_find_outage(const Picture *picture, bool with_jobs, Outage *outage);
 

@@ -168,11 +168,72 @@ static void test_a_global_unit_says_where_it_is_missed(void **state) {
         assert_non_null(strstr(buffer_string(&why), "on machine m2, web.service has its port 80"));
 }
 
+#define DB "Role=db tcp://:1\n"
+
+/* The three members have their data on m0, m1 and m2, and web runs on m3. m0 is drained. */
+static void check_outage(const char *const members[3][2], const char *web, const char *expected) {
+        _cleanup_picture_ Picture picture = {0}, settled = {0};
+        _cleanup_free_ char *client = str_printf("[X-Fleet]\nMachineName=m3\n%s\n", web);
+        _cleanup_forecast_ Forecast forecast = {0};
+        _cleanup_buffer_ Buffer found = BUFFER_INIT;
+
+        for (unsigned i = 0; i < 4; i++)
+                add_machine(&picture, i);
+        for (unsigned i = 0; i < 3; i++) {
+                _cleanup_free_ char *text = str_printf("[X-Fleet]\nVolume=data%u\n%s", i, members[i][1]);
+
+                put_text(&picture, members[i][0], text);
+        }
+        put_text(&picture, "web.service", client);
+        assert_int_equal(schedule_settle(&picture, &settled), 0);
+        assert_int_equal(schedule_forecast_fate(&settled, &(StringList){.items = &settled.slots[0]->id, .length = 1},
+                                                FATE_DRAINED, &forecast),
+                         0);
+        for (size_t i = 0; i < forecast.stopped.length; i++)
+                (void)buffer_printf(&found, "%s stops. ", forecast.stopped.items[i]);
+        for (size_t i = 0; i < forecast.needing.length; i++)
+                (void)buffer_printf(&found, "%s needs it.", forecast.needing.items[i]);
+        assert_string_equal(buffer_string(&found) ?: "", expected);
+}
+
+static void test_a_role_spares_only_those_whose_need_the_next_holder_meets(_unused_ void **state) {
+        static const char *const one[3][2] = {{"pg@1.service", "Network=n\n" DB},
+                                              {"pg@2.service", "Network=n\n" DB},
+                                              {"pg@3.service", "Network=n\n" DB}};
+        static const char *const three[3][2] = {{"a@1.service", "Network=n\n" DB},
+                                                {"b@1.service", "Network=n\n" DB},
+                                                {"c@1.service", "Network=n\n" DB}};
+
+        check_outage(one, "Needs=pg@.service", "");
+        check_outage(one, "Needs=pg@2.service", "");
+        check_outage(one, "Needs=pg@1.service", "web.service needs it.");
+        check_outage(three, "", "");
+        check_outage(three, "Needs=a@.service", "web.service needs it.");
+}
+
+static void test_a_role_must_go_on_in_each_network_and_must_not_be_optional(_unused_ void **state) {
+        static const char *const cases[][3] = {
+                {"Network=n\nNetwork=back\n" DB, "Network=n\n" DB, "a.service stops. "},
+                {"Network=n\n" DB, "Network=back\nNetwork=n\n" DB, ""},
+                {"Network=n\n" DB, "Network=n db\n", "a.service stops. "},
+                {"Network=n\nRole=db tcp://:1 optional\n", "Network=n\n" DB, "a.service stops. "},
+                {"Network=n\nRole=read tcp://:1 optional\n" DB, "Network=n\n" DB, ""},
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                check_outage((const char *const[3][2]){{"a.service", cases[i][0]},
+                                                       {"b.service", cases[i][1]},
+                                                       {"c.service", cases[i][1]}},
+                             "", cases[i][2]);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_loss_leaves_no_trace_for_the_next),
                 cmocka_unit_test(test_a_drain_accounts_for_each_unit_once),
                 cmocka_unit_test(test_a_global_unit_says_where_it_is_missed),
+                cmocka_unit_test(test_a_role_spares_only_those_whose_need_the_next_holder_meets),
+                cmocka_unit_test(test_a_role_must_go_on_in_each_network_and_must_not_be_optional),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -177,6 +177,13 @@ int unit_networking_add_network(UnitNetworking *to, const char *line, bool inter
         return add_names(to, network, line, error);
 }
 
+bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name) {
+        for (size_t i = 0; i < networking->n_networks; i++)
+                if (str_equals(networking->networks[i].name, network))
+                        return string_list_contains(&networking->networks[i].names, name);
+        return false;
+}
+
 /* ---- roles ---- */
 
 const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name) {

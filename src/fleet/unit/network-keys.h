@@ -67,6 +67,9 @@ int unit_networking_add_published(UnitNetworking *to, const char *line, Error *e
 int unit_networking_add_redirect(UnitNetworking *to, const char *line, Error *error);
 int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error);
 
+/* Whether the unit has that name in that network. Its roles count as names. */
+bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name);
+
 /* NULL: the unit has no role of that name. */
 const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name);
 
