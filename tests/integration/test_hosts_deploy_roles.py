@@ -37,7 +37,8 @@ class Shop(Application):
     """The client runs on m1, and is asked through that machine's engine alone."""
 
     def __init__(self, machines, name, **members):
-        super().__init__(machines, name, {**(members or {"pg": member(3, apart=True)}), "client": service(**{"x-faering": {"machines": "m1"}})})
+        super().__init__(machines, name, {**(members or {"pg": member(3, apart=True)}), "client": service(**{"x-faering": {"machines": "m1"}})},
+                         networks={"back": {}})
         self.deploy()
         self.homes = {name: machines.hosts[row["machine"]] for name, row in self.ps().items()}
         self.members = {self.inside(name, "hostname"): name for name in self.homes if name != "client.1"}
@@ -187,6 +188,14 @@ def test_a_version_in_which_nobody_holds_the_role_is_taken_back(three):
         done = shop.try_deploy("--wait", "10s")
         assert done.returncode == 1 and "no instance passes the check of the role db" in done.stderr, done
         assert "Going back to version 1" in done.stdout and shop.reached() == {"pg.1"}
+
+
+@pytest.mark.variant
+def test_a_holder_in_another_network_does_not_count(three):
+    with Shop(three, "two", a=member(), b={**member(), "networks": ["back"]}) as shop:
+        shop.services["b"]["x-faering"]["roles"] = {"db": "http://localhost:8008/master"}
+        done = shop.try_deploy("--wait", "10s")
+        assert done.returncode == 1 and "no instance passes the check of the role db" in done.stderr, done
 
 
 @contextlib.contextmanager

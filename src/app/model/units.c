@@ -174,3 +174,13 @@ int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *erro
         unit_hash_to_hex(&hash, ret);
         return 0;
 }
+
+int text_networking(const char *text, UnitNetworking *ret) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+
+        if (unit_text_requirements(slice_from(text), &requirements) < 0)
+                return -ENOMEM;
+        *ret = requirements.networking;
+        requirements.networking = (UnitNetworking){0};
+        return 0;
+}

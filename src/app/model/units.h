@@ -4,6 +4,7 @@
  * those of the command line. Both join the text only here, so the options outlast a rollback, as --scale does. Pure.
  */
 #include "app/model/head.h"
+#include "fleet/unit/network-keys.h"
 #include "fleet/unit/unit.h"
 
 #define APP_COPY_NEVER "never"
@@ -33,3 +34,6 @@ char *service_text(const AppOptions *options, const Version *version, const Serv
 
 /* The hash by which fleet knows a text. -ENOMEM, or -EINVAL with `error`. */
 int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *error);
+
+/* Reads the text's networks, roles and published names. -ENOMEM. */
+int text_networking(const char *text, UnitNetworking *ret);

@@ -1,9 +1,9 @@
 #pragma once
 /* What the files of a rollout share. rollout.c has its stages, prepare.c the early ones, and run.c and unit.c the main one. */
+#include "app/model/units.h"
 #include "app/rollout/rollout.h"
 
 #define TELL (3 * USEC_PER_SEC) /* a shorter wait is not worth a line */
-#define ROLE_LINE "\nRole="
 
 typedef enum Phase {
         PHASE_PENDING,
@@ -68,8 +68,8 @@ struct Part {
         const char *broken;       /* the service that has failed and keeps this one from working; may be its own name */
         const char *obstacle;     /* the same, but never its own name */
         bool has_run_on_data;
-        bool has_roles;
-        bool awaits_roles; /* it depends, directly or not, on a service with roles that does not work yet */
+        UnitNetworking networking; /* of its text */
+        bool awaits_roles;         /* it depends, directly or not, on a service with roles that does not work yet */
 };
 
 typedef enum Stage {
@@ -124,6 +124,10 @@ struct Rollout {
         RolloutAction spare;          /* stands for an action that there was no memory for */
         bool has_acted, lacks_memory;
 };
+
+static inline bool part_has_roles(const Part *part) {
+        return part->networking.n_roles > 0;
+}
 
 static inline const Instance *unit_instance(const Rollout *run, const Unit *unit) {
         return unit->place ? unit->place : instances_find(&run->app->instances, unit->name.text);
@@ -226,7 +230,7 @@ bool rollout_stop_unit(Rollout *run, const Instance *instance, bool destroys);
 /* Whether a unit with roles must keep running for now, because another instance is being changed or goes first. */
 bool roles_hold_back(Rollout *run, const Unit *unit);
 
-/* Once all units work: whether each role of a changed service has a holder. If that takes too long, the service fails. */
+/* Once all units work: whether each role of a changed service has a holder in each network. If that takes too long, the service fails. */
 bool roles_are_settled(Rollout *run);
 
 /* ---- run.c ---- */

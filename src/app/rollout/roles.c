@@ -1,38 +1,25 @@
 /*
  * The instances that share a role take turns, also across services, and its holder goes last. So the role passes on only
- * once, and to an instance that has the new version. Who holds it is looked up anew before each turn.
+ * once, and to an instance that has the new version. Who holds it is looked up anew before each turn. A role is a
+ * name in one network, so services that have no network in common share none.
  */
-#include <stdio.h>
-
 #include "app/rollout/internal.h"
 
 enum { HOLDER_WAIT_SEC = 60 }; /* longer than the usual leases of databases */
 
-/* Walks over the lines of Role= in a service's unit. Set `rest` to its text. */
-typedef struct RoleLines {
-        const char *rest;
-        char name[DNS_NAME_MAX + 1];
-        bool is_optional;
-} RoleLines;
-
-static bool next_role(RoleLines *lines) {
-        const char *at = strstr(lines->rest, ROLE_LINE);
-
-        if (!at)
-                return false;
-        at += strlen(ROLE_LINE);
-        lines->rest = at + strcspn(at, "\n");
-        (void)snprintf(lines->name, sizeof(lines->name), "%.*s", (int)strcspn(at, " \n"), at);
-        lines->is_optional = memmem(at, (size_t)(lines->rest - at), " optional", strlen(" optional"));
-        return true;
-}
-
 /* ---- the order ---- */
 
-static bool share_a_role(const Part *part, const Part *other) {
-        for (RoleLines role = {.rest = part->service->unit}; other->has_roles && next_role(&role);)
-                if (service_unit_has(other->service, "Role", role.name))
+static bool share_a_network(const Service *service, const Service *other) {
+        for (size_t i = 0; i < service->n_cluster; i++)
+                if (service_membership(other, service->cluster[i].network))
                         return true;
+        return false;
+}
+
+static bool share_a_role(const Part *part, const Part *other) {
+        for (size_t i = 0; i < part->networking.n_roles; i++)
+                if (unit_networking_find_role(&other->networking, part->networking.roles[i].name))
+                        return share_a_network(part->service, other->service);
         return false;
 }
 
@@ -41,7 +28,7 @@ static bool awaits_roles(const Rollout *run, const Service *service) {
         for (size_t i = 0; i < service->n_needs; i++) {
                 const Part *other = map_get(&run->by_service, slice_from(service->needs[i].service));
 
-                if (other && !other->is_good && (other->has_roles || other->awaits_roles))
+                if (other && !other->is_good && (part_has_roles(other) || other->awaits_roles))
                         return true;
         }
         return false;
@@ -71,11 +58,26 @@ bool roles_hold_back(Rollout *run, const Unit *unit) {
 
 /* ---- the end ---- */
 
-static bool has_holder(const Rollout *run, const char *role) {
-        instances_foreach (&run->app->instances, instance)
-                if (state_holds_role(&instance->state, role))
+static bool has_holder(const Rollout *run, const char *network, const char *role) {
+        instances_foreach (&run->app->instances, instance) {
+                const Service *service = version_service(run->version, instance->service.text);
+
+                if (service && state_holds_role(&instance->state, role) && service_membership(service, network))
                         return true;
+        }
         return false;
+}
+
+/* The first role that must have a holder, and lacks one in a network of the service. NULL: there is none. */
+static const char *find_vacant_role(const Rollout *run, const Part *part) {
+        for (size_t i = 0; i < part->networking.n_roles; i++) {
+                const UnitRole *role = &part->networking.roles[i];
+
+                for (size_t k = 0; !role->is_optional && k < part->service->n_cluster; k++)
+                        if (!has_holder(run, part->service->cluster[k].network, role->name))
+                                return role->name;
+        }
+        return NULL;
 }
 
 static void await_holder(Rollout *run, Unit *unit, const char *role) {
@@ -102,15 +104,16 @@ static void await_holder(Rollout *run, Unit *unit, const char *role) {
 bool roles_are_settled(Rollout *run) {
         for (Part *part = run->parts; part && part < run->parts + run->n_parts; part++) {
                 Unit *changed = NULL;
+                const char *role;
 
                 for (size_t i = 0; part->is_good && i < part->n_units; i++)
                         if (unit_counts(&part->units[i]))
                                 changed = &part->units[i];
-                for (RoleLines role = {.rest = part->service->unit}; changed && next_role(&role);)
-                        if (!role.is_optional && !has_holder(run, role.name)) {
-                                await_holder(run, changed, role.name);
-                                return false;
-                        }
+                role = changed ? find_vacant_role(run, part) : NULL;
+                if (role) {
+                        await_holder(run, changed, role);
+                        return false;
+                }
         }
         run->holder_missed = 0;
         return true;

@@ -25,6 +25,7 @@ static void forget_parts(Rollout *run) {
                 }
                 free(part->extra.told);
                 free(part->units);
+                unit_networking_deinit(&part->networking);
                 for (Form form = 0; form < FORMS; form++)
                         free(part->texts[form]);
         }
@@ -68,7 +69,6 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
         int unchanged;
 
         *part = (Part){.service = service, .replicas = application_replicas(run->app, service)};
-        part->has_roles = strstr(service->unit, ROLE_LINE);
         part->starts_first = is_switch(run->request.verb) && !list_has(run->request.crowded, service->name) &&
                              application_order(run->app, run->version, service) == ORDER_STARTS_FIRST;
         for (size_t form = 0; form < forms; form++) {
@@ -82,6 +82,7 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
         unchanged = count_unchanged(run, part);
         part->units = calloc(forms * part->replicas + 1, sizeof(*part->units));
         if (unchanged < 0 || !part->units || write_stand_in(part) < 0 ||
+            text_networking(part->texts[FORM_SERVICE], &part->networking) < 0 ||
             map_put(&run->by_service, slice_from(service->name), part, NULL) < 0)
                 return -ENOMEM;
         for (; part->n_units < forms * part->replicas; part->n_units++) {

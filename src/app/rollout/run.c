@@ -135,7 +135,7 @@ static bool awaits_partner(const Rollout *run, const Part *part) {
         const Service *service = part->service;
 
         for (const Part *other = run->parts; service->is_apart && other < run->parts + run->n_parts; other++) {
-                const bool is_any_order = part->has_roles || other->has_roles;
+                const bool is_any_order = part_has_roles(part) || part_has_roles(other);
 
                 if (other == part || (other > part && !is_any_order))
                         continue;
@@ -162,8 +162,8 @@ static void begin_units(Rollout *run, Part *part, bool is_ready) {
         for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
                 const bool waits = is_busy && (unit->is_timer || is_disturbed(run, unit));
 
-                if (part->has_roles && !part->obstacle && unit->phase == PHASE_PENDING && is_disturbed(run, unit) &&
-                    roles_hold_back(run, unit))
+                if (part_has_roles(part) && !part->obstacle && unit->phase == PHASE_PENDING &&
+                    is_disturbed(run, unit) && roles_hold_back(run, unit))
                         continue;
                 if (unit->phase == PHASE_PENDING && (part->obstacle || (is_ready && !waits)))
                         unit_begin(run, unit);
