@@ -36,6 +36,11 @@ bool view_take_overview(json_t *facts, json_t *overview) {
                 (void)json_object_set(member, "answers", json_object_get(machine, "present"));
                 (void)json_object_set_new(member, "state", json_string(""));
         }
+        if (json_object_get(overview, "roles") &&
+            !json_equal(json_object_get(overview, "roles"), member_of(facts, "fleet", "roles"))) {
+                is_outdated = true; /* the machines have told their checks together with their tunnels */
+                (void)json_object_del(facts, "tunnels");
+        }
         is_outdated = is_outdated && before;
         (void)json_object_set(facts, "fleet", overview);
         return is_outdated;

@@ -22,6 +22,9 @@
 /* WireGuard repeats a lost handshake after 5 to 5.33 s, and a machine waits for a silent peer for one second in each round. */
 enum { TUNNEL_ROUNDS = 6 };
 
+/* A machine learns of a role's new holder with its next check, which can begin and end within 3 s. */
+enum { ROLE_LAG_SEC = 3, ROLE_PAUSE_USEC = 250000 };
+
 enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each */
 
 enum { USAGE_ROUNDS = 12, USAGE_PAUSE_USEC = 500000 }; /* a machine takes five seconds to say that a look hangs */
@@ -143,6 +146,20 @@ static void add_tunnels(FleetClient *fleet, const json_t *machines, json_t *fact
                         return;
                 (void)json_object_update_new(json_object_get(facts, "tunnels"),
                                              fleet_ask_machines(fleet, "tunnel", cut_off));
+        }
+}
+
+static void confirm_missing_holders(FleetClient *fleet, json_t *facts) {
+        const Usec deadline = clock_monotonic() + ROLE_LAG_SEC * USEC_PER_SEC;
+
+        while (clock_monotonic() < deadline) {
+                json_auto_t *missing = report_list_missing_a_holder(facts);
+
+                if (json_array_size(missing) == 0)
+                        return;
+                (void)usleep(ROLE_PAUSE_USEC);
+                (void)json_object_update_new(json_object_get(facts, "tunnels"),
+                                             fleet_ask_machines(fleet, "tunnel", missing));
         }
 }
 
@@ -320,6 +337,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                 add_links(&fleet, json_object_get(answer.json, "machines"), facts);
         if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
                 add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
+        confirm_missing_holders(&fleet, facts);
         fleet.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && json_flag(answer.json, "current")) {
                 add_entrance(&fleet, facts);

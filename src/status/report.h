@@ -42,6 +42,9 @@ int report_add_names(const json_t *facts, const json_t *machines, MachineNames *
 /* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
 json_t *report_list_cut_off(const json_t *facts);
 
+/* Lists the machines whose checks find no holder of a role, although those of another machine do. NULL without memory. */
+json_t *report_list_missing_a_holder(const json_t *facts);
+
 /* The machines whose container engine has not answered. NULL without memory. */
 json_t *report_list_silent_engines(const json_t *facts);
 

@@ -467,6 +467,34 @@ static void test_errors_of_a_name_are_reported_once(void **state) {
         expect_only(facts, "unhealthy(a.service)");
 }
 
+static json_t *role_db(bool is_held) {
+        return json_pack("{s:{s:s, s:s, s:o, s:o}}", "db of shop", "unit", "pg@1.service", "check", "tcp://:1",
+                         "holders", is_held ? json_pack("[s]", "pg@1.service") : json_array(), "vacantIn",
+                         is_held ? json_array() : json_pack("[s]", "shop"));
+}
+
+/* The store has a holder. `reached` has a digit for each machine. */
+static void expect_role(const char *reached, const char *text, size_t asked_again) {
+        json_auto_t *facts = healthy(3), *report = NULL, *missing = NULL;
+
+        set(json_object_get(facts, "fleet"), "roles", role_db(true));
+        set(facts, "network", json_pack("{s:O}", "machines", part(facts, "fleet", "machines")));
+        set(facts, "tunnels", json_object());
+        for (size_t i = 0; reached[i]; i++)
+                set(json_object_get(facts, "tunnels"), ids[i], json_pack("{s:o}", "roles", role_db(reached[i] == '1')));
+        report = expect(facts, *text ? "role(db of shop)" : "");
+        assert_true(str_starts_with(json_text(item(report, "problems", 0), "text"), text));
+        missing = report_list_missing_a_holder(facts);
+        assert_int_equal(json_array_size(missing), asked_again);
+}
+
+static void test_each_machine_must_reach_the_holder_of_a_role(_unused_ void **state) {
+        expect_role("111", "", 0);
+        expect_role("", "", 0);
+        expect_role("010", "Containers on m1, m3 cannot reach the role db of shop", 2);
+        expect_role("00", "No instance holds the role db of shop, so", 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
@@ -489,6 +517,7 @@ int main(void) {
                 cmocka_unit_test(test_another_writer_is_named_and_silence_is_not_taken_for_none),
                 cmocka_unit_test(test_errors_of_a_name_are_reported_once),
                 cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
+                cmocka_unit_test(test_each_machine_must_reach_the_holder_of_a_role),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -196,6 +196,22 @@ def test_a_holder_in_another_network_does_not_count(three):
         shop.services["b"]["x-faering"]["roles"] = {"db": "http://localhost:8008/master"}
         done = shop.try_deploy("--wait", "10s")
         assert done.returncode == 1 and "no instance passes the check of the role db" in done.stderr, done
+        shop.give_role("a.1")
+        problem, = shop.problems()
+        assert re.match(r"No instance holds the role db of two in the network \S*back,", problem)
+
+
+@pytest.mark.variant
+def test_the_status_names_a_machine_from_which_the_check_fails(three):
+    with Shop(three, "far") as shop:
+        shop.give_role(shop.on("m2"))
+        three.sh("m1", "nft 'add table ip test; add chain ip test out { type filter hook output priority 0; }; add rule ip test out tcp dport 8008 drop'")
+        try:
+            assert wait_until("it is reported", shop.problems)[0].startswith("Containers on m1 cannot reach the role db of far, because the check")
+            assert shop.holders() == {shop.on("m2")}
+        finally:
+            three.sh("m1", "nft delete table ip test")
+        wait_until(shop.problems, lambda: not shop.problems())
 
 
 @contextlib.contextmanager

@@ -174,32 +174,56 @@ void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path)
 
 /* ---- tunnel ---- */
 
+typedef struct TunnelInquiry {
+        FleetApi *api;
+        HttpCall *call;
+} TunnelInquiry;
+
 static void on_gone(HttpRequest *request) {
-        http_call_cancel(http_request_data(request));
+        _cleanup_free_ TunnelInquiry *inquiry = http_request_data(request);
+
+        http_call_cancel(inquiry->call);
+}
+
+/* This machine's containers go by its own checks, which can fail where those of the holder's machine pass. */
+static int add_roles(const FleetApi *api, json_t *answer) {
+        json_auto_t *roles = NULL;
+
+        if (!api->networking)
+                return 0;
+        roles = networking_report_roles(api->networking);
+        if (!roles)
+                return -ENOMEM;
+        return json_object_size(roles) > 0 && json_object_set(answer, "roles", roles) < 0 ? -ENOMEM : 0;
 }
 
 static void on_engine_answer(HttpCall *call, int r, const Error *failure) {
         HttpRequest *request = http_call_userdata(call);
+        _cleanup_free_ TunnelInquiry *inquiry = http_request_data(request);
         Error error = ERROR_NONE;
         json_auto_t *answer = local_network_answer(call, r, failure, &error);
 
         http_request_set_gone(request, NULL, false);
-        if (answer)
-                respond(request, answer);
-        else
+        if (!answer)
                 fleet_fail(request, 502, error.text);
+        else if (add_roles(inquiry->api, answer) < 0)
+                fleet_fail(request, 500, "out of memory");
+        else
+                respond(request, answer);
 }
 
 void fleet_tunnel_state_handle(FleetApi *api, HttpRequest *request, const char *path) {
         static const HttpCallOps ops = {.done = on_engine_answer};
-        HttpCall *call;
+        _cleanup_free_ TunnelInquiry *inquiry = NULL;
 
         if (!is_plain_get(request, path) || fleet_relay_if_named(api, request, "the tunnel's state is"))
                 return;
-        if (local_network_call(api->http, (Slice){0}, &ops, request, &call) < 0) {
+        inquiry = malloc(sizeof(*inquiry));
+        if (!inquiry || local_network_call(api->http, (Slice){0}, &ops, request, &inquiry->call) < 0) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
-        http_request_set_data(request, call);
+        inquiry->api = api;
+        http_request_set_data(request, take_ptr(inquiry));
         http_request_set_gone(request, on_gone, false);
 }

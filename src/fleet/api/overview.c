@@ -8,6 +8,7 @@
 
 #include "fleet/api/conditions.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/network/role-report.h"
 #include "fleet/registry/disks.h"
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
@@ -156,43 +157,13 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return buffer_failed(&rows);
 }
 
-static int add_role(json_t *roles, const Registry *registry, const DirectoryUnit *unit, const UnitRole *role) {
-        const DirectoryText *text = &unit->wanted;
-        const char *scope = text->is_of_application ? text->owner : text->networking.networks[0].name;
-        _cleanup_free_ char *key = str_printf("%s of %s", role->name, scope);
-
-        if (!key || (!json_object_get(roles, key) &&
-                     json_object_set_new(roles, key,
-                                         json_pack("{s:s, s:s, s:b, s:[]}", "unit", unit->name, "check", role->check,
-                                                   "optional", role->is_optional, "holders")) < 0))
-                return -ENOMEM;
-        for (size_t i = 0; i < unit->n_instances; i++) {
-                const RegistryState *state =
-                        registry_live_state(registry, unit->instances[i].machine, registry_unit(registry, unit->name));
-
-                if (state && state_holds_role(&state->record, role->name) &&
-                    json_array_append_new(json_object_get(json_object_get(roles, key), "holders"),
-                                          json_string(unit->name)) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
 /* The roles of all launched units, and a machine whose release does not know roles. */
 static int write_roles(JsonWriter *json, const Registry *registry, const Directory *directory) {
-        json_auto_t *roles = json_object();
+        json_auto_t *roles = role_report(directory, NULL);
         _cleanup_free_ char *text = NULL;
 
-        map_foreach (&directory->units, entry) {
-                const DirectoryUnit *unit = entry->value;
-                const UnitNetworking *keys = &unit->wanted.networking;
-                const RegistryUnit *known = registry_unit(registry, unit->name);
-
-                for (size_t i = 0;
-                     known && known->desired == UNIT_LAUNCHED && keys->n_networks > 0 && i < keys->n_roles; i++)
-                        if (add_role(roles, registry, unit, &keys->roles[i]) < 0)
-                                return -ENOMEM;
-        }
+        if (!roles)
+                return -ENOMEM;
         if (json_object_size(roles) == 0)
                 return 0;
         text = json_dumps(roles, JSON_COMPACT | JSON_SORT_KEYS);

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "fleet/network/document.h"
 #include "fleet/network/ipam.h"
+#include "fleet/network/role-report.h"
 #include "fleet/network/routes.h"
 #include "fleet/network/tunnel-mtu.h"
 
@@ -423,6 +424,10 @@ const json_t *networking_routes(const Networking *networking) {
 
 const Directory *networking_directory(const Networking *networking) {
         return &networking->directory;
+}
+
+json_t *networking_report_roles(const Networking *networking) {
+        return role_report(&networking->directory, &networking->roles);
 }
 
 RoleChecks *networking_role_checks(Networking *networking) {

@@ -30,6 +30,9 @@ Usec networking_next(const Networking *networking);
 const json_t *networking_routes(const Networking *networking);
 const Directory *networking_directory(const Networking *networking);
 
+/* role_report() by this machine's own checks. */
+json_t *networking_report_roles(const Networking *networking);
+
 /* ---- for the agent ---- */
 
 /* The agent sets their checker and notes their results. It calls networking_touch() after a new result. */

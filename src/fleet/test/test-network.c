@@ -1,7 +1,9 @@
 /* What machine "a" derives from what the machines "b" and "c" report: its document, and the routes. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/network/document.h"
+#include "fleet/network/role-report.h"
 #include "fleet/network/routes.h"
 #include "fleet/test/bench.h"
 
@@ -298,11 +300,39 @@ static void test_the_own_check_of_a_role_counts_more_than_the_state(void **state
         check_holders(scene, "blog", "");
 }
 
+static void check_vacancy(Scene *scene, const char *role, const char *network) {
+        json_auto_t *roles = NULL;
+        const json_t *vacant;
+
+        json_decref(derive(scene));
+        roles = role_report(&scene->directory, NULL);
+        vacant = json_object_get(json_object_get(roles, role), "vacantIn");
+        assert_non_null(vacant);
+        assert_int_equal(json_array_size(vacant), *network != '\0');
+        assert_string_equal(json_item(vacant, 0), network);
+}
+
+static void test_a_role_needs_a_holder_in_each_network(void **state) {
+        static const char third[] = "2222222222222222222222222222222222222222";
+        Scene *scene = *state;
+
+        put_unit(scene, "a.service", OTHER_HASH, "[X-Fleet]\nNetwork=shop\nRole=db tcp://:1 optional\n", "b");
+        check_vacancy(scene, "db of shop", "");
+        put_unit(scene, "b.service", third, "[X-Fleet]\nNetwork=shop\nNetwork=back\nRole=db tcp://:1\n", "c");
+        report(scene, "b", "a.service",
+               (StateRecord){.address = "10.210.1.3", .hash = OTHER_HASH, .roles = "db", .role_weight = 1});
+        check_vacancy(scene, "db of shop", "back");
+        report(scene, "c", "b.service",
+               (StateRecord){.address = "10.210.2.3", .hash = third, .roles = "db", .role_weight = 1});
+        check_vacancy(scene, "db of shop", "");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_the_own_check_of_a_role_counts_more_than_the_state, set_up,
                                                 tear_down),
+                cmocka_unit_test_setup_teardown(test_a_role_needs_a_holder_in_each_network, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_destroyed_unit_may_finish_its_work, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_machine_cannot_claim_what_is_not_its_own, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_bad_record_costs_only_its_machine_the_tunnel, set_up, tear_down),
