@@ -15,7 +15,7 @@ BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /roo
 chroot /root/bb /bin/busybox --install -s /bin
 tar -C /root/bb -c . | docker import - bb"""
 IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
-CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "100ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
+CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "500ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
 
 

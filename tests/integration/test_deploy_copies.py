@@ -16,7 +16,8 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need r
 pytestmark = pytest.mark.in_order
 
 SECRET = "correct-horse-battery-staple"
-CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "100ms"}  # without one, each start takes three seconds
+# Without a health check, each start takes three seconds.
+CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "5s", "start_period": "1m", "start_interval": "100ms"}
 
 
 @pytest.fixture(scope="module", name="three")

@@ -24,7 +24,7 @@ services:
     build: {dockerfile_inline: "FROM scratch\\nCOPY busybox /bin/sh\\nCOPY busybox /bin/sleep"}
     command: [sh, -c, "trap exit TERM; sleep 86400 & wait"]
     volumes: [rows:/rows]
-    healthcheck: {test: [CMD, sleep, "0"], interval: 100ms}
+    healthcheck: {test: [CMD, sleep, "0"], interval: 5s, start_period: 1m, start_interval: 100ms}
 volumes:
   rows:
 """
