@@ -107,6 +107,9 @@ test('layers', find_program('tools/check-layers'), args: [meson.project_source_r
 
 # Fuzzers: with -Dfuzz=true as libFuzzer programs; otherwise each runs its corpus, and mutations of it from a fixed seed,
 # as a test.
+if with_tests and not get_option('fuzz')
+  run_corpus = static_library('test-run-corpus', 'tests/fuzz/run-corpus.c', include_directories: source_root, dependencies: base_dep)
+endif
 foreach fuzzer : fuzzers
   source = 'tests/fuzz/fuzz-' + fuzzer['name'] + '.c'
   if get_option('fuzz')
@@ -114,7 +117,7 @@ foreach fuzzer : fuzzers
       dependencies: fuzzer['dependencies'], c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
   elif with_tests
     test('fuzz-' + fuzzer['name'],
-      executable('fuzz-' + fuzzer['name'], source, 'tests/fuzz/run-corpus.c', include_directories: source_root,
+      executable('fuzz-' + fuzzer['name'], source, link_whole: run_corpus, include_directories: source_root,
         dependencies: fuzzer['dependencies'] + [base_dep]),
       args: [meson.project_source_root() / 'tests/fuzz/corpus' / fuzzer['name']], suite: 'unit', timeout: 60)
   endif
