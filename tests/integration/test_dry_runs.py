@@ -132,6 +132,7 @@ def test_refusals_are_those_of_the_real_command(three: Machines) -> None:
         assert done.returncode == 2 and command.split()[-1] in done.stderr
 
 
+@pytest.mark.variant
 def test_applications_change_as_planned(three: Machines) -> None:
     services = {"db": service(volumes=["rows:/rows"]), "job": {"image": "bb", "command": ["true"]},
                 "tick": {"image": "bb", "command": ["true"], "x-faering": {"schedule": "yearly"}},

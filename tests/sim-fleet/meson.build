@@ -31,5 +31,5 @@ sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: sour
 
 # A sample for every build. ./check runs many more seeds.
 test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)
-test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-3'], suite: 'unit', timeout: 120)
+test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-recovery', sim_fleet, args: ['--recovery', '--seeds', '1-1'], suite: 'unit', timeout: 120)

@@ -8,6 +8,7 @@
 
 #include "base/random.h"
 #include "base/str.h"
+#include "base/test-seeds.h"
 #include "fleet/copy/pauses.h"
 
 #define SEC USEC_PER_SEC
@@ -67,7 +68,7 @@ static void test_a_clock_that_was_ahead_delays_by_one_window_at_most(void **stat
 /* The ledger goes through its stored form at each step, as if the daemon were restarted. */
 static void test_no_ten_minutes_have_more_than_the_budget(void **state) {
         (void)state;
-        for (uint64_t seed = 1; seed <= 50; seed++) {
+        for (uint64_t seed = 1; seed <= test_seeds(50); seed++) {
                 PastPause all[ATTEMPTS];
                 PauseLedger ledger = {0};
                 WallUsec now = START;
