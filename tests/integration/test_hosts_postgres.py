@@ -298,6 +298,8 @@ def test_a_power_cut_in_a_rewind_and_in_the_next_clone(shop):
         shop.wait_red()
         shop.cut_power(old)
     shop.power_on(old)
+    shop.wait_whole()
+    inside(old, "rm /opt/member/pg_rewind /opt/member/pg_basebackup; sync -f /opt", "-u", "root")
 
 
 def test_a_standby_that_has_missed_too_much_is_cloned_again(shop):
