@@ -12,6 +12,8 @@ The comment of a command can say "exit code N". If it begins with "after", the c
 
 Any other indented block is a file. The paragraph before it ends with a colon, and the last name in backquotes is the file's. It is written on the
 machine of the next command, or on m1 to m3 if the paragraph says "On each machine".
+
+A test follows a whole page, or some of its chapters. A chapter begins with a heading of the first or second level.
 """
 import re
 import subprocess
@@ -70,6 +72,7 @@ class Command:
 
 @dataclass
 class Block:
+    chapter: str
     section: str
     before: str
     lines: list[str]
@@ -90,9 +93,11 @@ class Block:
         return names[-1] if names and self.before.endswith(":") and not self.commands() else None
 
 
-def blocks(page: str) -> Iterator[Block]:
-    """The indented blocks, blank lines and all, except for those in UNTYPED."""
-    return (block for block in all_blocks(page) if (page, block.section) not in UNTYPED)
+def blocks(page: str, *chapters: str) -> Iterator[Block]:
+    """The indented blocks, blank lines and all, except for those in UNTYPED. Without chapters, those of the whole page."""
+    found = [block for block in all_blocks(page) if (page, block.section) not in UNTYPED]
+    assert set(chapters) <= {block.chapter for block in found}, (page, chapters)
+    return (block for block in found if not chapters or block.chapter in chapters)
 
 
 def all_blocks(page: str) -> Iterator[Block]:
@@ -100,7 +105,8 @@ def all_blocks(page: str) -> Iterator[Block]:
     text = re.sub(r"^```text\n.*?^```\n", "", text, flags=re.M | re.S)
     for found in re.finditer(r"((?:^.+\n)+?)\n((?:^    .*\n\n*)+)", text, re.M):
         section = re.findall(r"^#+ (.*)", text[:found.start(2)], re.M)[-1]
-        yield Block(section, found.group(1).strip(), [line[4:] for line in found.group(2).rstrip("\n").split("\n")])
+        chapter = re.findall(r"^##? (.*)", text[:found.start(2)], re.M)[-1]
+        yield Block(chapter, section, found.group(1).strip(), [line[4:] for line in found.group(2).rstrip("\n").split("\n")])
 
 
 def pattern_of(shown: str) -> tuple[str, list[str]]:
@@ -170,8 +176,8 @@ class Reader:
         except AssertionError as error:
             raise AssertionError("\n".join([f"{command.machine}# {command.text}", *command.shown, f"--- but it gave {seen}"])) from error
 
-    def follow(self, page: str, *, only_files: bool = False) -> None:
-        self.follow_blocks(list(blocks(page)), only_files=only_files)
+    def follow(self, page: str, *chapters: str, only_files: bool = False) -> None:
+        self.follow_blocks(list(blocks(page, *chapters)), only_files=only_files)
 
     def follow_blocks(self, found: list[Block], *, only_files: bool = False) -> None:
         self.names = {}

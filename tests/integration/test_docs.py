@@ -100,9 +100,11 @@ def test_the_readme_leads_to_each_page() -> None:
     assert set(MANUAL[1:]) - {target for target, _ in links(MANUAL[0])} == set()
 
 
-def test_each_page_with_commands_is_followed_by_a_test() -> None:
-    followed = {page for test in Path(__file__).parent.glob("test_*docs*.py") for page in re.findall(r'\.follow\("([\w-]+)"\)', test.read_text())}
-    assert followed == {page for page in PAGES if any(blocks(page))}
+def test_each_chapter_with_commands_is_followed_by_a_test() -> None:
+    calls = [re.findall(r'"(.*?)"', arguments) for test in Path(__file__).parent.glob("test_*docs*.py")
+             for arguments in re.findall(r'\.follow\(((?:"[^"]+",?\s*)+)\)', test.read_text())]
+    followed = {(page, block.chapter) for page, *chapters in calls for block in blocks(page, *chapters)}
+    assert followed == {(page, block.chapter) for page in PAGES for block in blocks(page)}
 
 
 def test_each_block_is_typed_or_has_a_reason() -> None:
