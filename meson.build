@@ -67,7 +67,9 @@ if get_option('manual')
   daemons = [faering_boot, faering_containers, faering_fleet, faering_init, faering_join, faering_machines, faering_store, faering_update]
   manual_files = []
   manual_folders = []
-  foreach page : ['faering', 'faering-app', 'faering-boot', 'faering-cert', 'faering-cluster', 'faering-containers', 'faering-context', 'faering-files', 'faering-fleet', 'faering-host', 'faering-local', 'faering-machine', 'faering-registry', 'faering-store', 'faering-volume']
+  foreach page : ['faering', 'faering-app', 'faering-boot', 'faering-cert', 'faering-cluster', 'faering-containers', 'faering-context', 'faering-entrance',
+                  'faering-files', 'faering-fleet', 'faering-host', 'faering-local', 'faering-machine', 'faering-notify', 'faering-offsite', 'faering-registry',
+                  'faering-store', 'faering-volume']
     manual_files += page + '.1'
     manual_folders += get_option('mandir') / 'man1'
   endforeach

@@ -38,7 +38,7 @@ class Command:
 
 def parse(text: str) -> Help:
     found = Help()
-    paragraphs = text.strip().split("\n\n")
+    paragraphs = re.sub(r"\A(.*\n)(?=\w)", r"\1\n", text.strip()).split("\n\n")  # `faering` has no blank line after its usage
     found.usage = paragraphs[0].removeprefix("Usage: ")
     for paragraph in paragraphs[1:]:
         lines = paragraph.splitlines()

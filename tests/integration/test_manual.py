@@ -43,6 +43,11 @@ def test_pages_have_each_command_and_option(made):
     assert (made / "docker.1").read_text() == ".so man1/faering-containers.1\n"
 
 
+def test_each_page_of_a_group_is_installed(made):
+    assert [page.name for page in made.glob("*.1") if f"'{page.stem}'" not in (ROOT / "meson.build").read_text()] == []
+    assert "faering \\- Runs Compose applications" in (made / "faering.1").read_text()
+
+
 def test_completions_follow_the_words_before(made):
     assert "cluster" in completed(made, "")
     assert completed(made, "fleet", "uns") == [] and completed(made, "fleet", "unl") == ["unload"]
