@@ -29,6 +29,8 @@ answer() {
     echo "$machine asked $question" >>"$WORK/facts"
     if [ "$question" != inspect ]; then
         on "$machine" "$question" "$@" >"$WORK/answer" || fail "$(login_of "$machine") has stopped answering. Nothing was changed"
+    elif [ -n "$REPOSITORY" ]; then
+        repository_key | feed "$machine" inspect_repository "$REPOSITORY" "$1" >"$WORK/answer" || fail "the repository cannot be used. Nothing was changed"
     elif (list_packages "$@"); then
         pack_packages "$@" | feed "$machine" inspect >"$WORK/answer" || fail "the packages in $PACKAGES cannot be used. Nothing was changed"
     else

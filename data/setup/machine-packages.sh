@@ -3,13 +3,18 @@
 
 APT_SECONDS=600
 
-# Unpacks standard input into a new folder $incoming below $1. What a login script has printed before the archive is skipped.
-unpack() {
+# Makes a new folder $incoming below $1, which goes when the step ends.
+make_incoming() {
     mkdir -p "$1"
     find "$1" -maxdepth 1 -name 'faering-incoming.*' -user root -mtime +0 -exec rm -rf {} + # a power cut has left them
     incoming=$(mktemp -d "$1/faering-incoming.XXXXXX")
     trap 'rm -rf "$incoming"' EXIT
     chmod 755 "$incoming"
+}
+
+# Unpacks standard input into such a folder. What a login script has printed before the archive is skipped.
+unpack() {
+    make_incoming "$1"
     while IFS= read -r line && [ "$line" != ARCHIVE ]; do :; done
     tar -x --no-same-owner --no-same-permissions --warning=no-unknown-keyword --warning=no-timestamp -f - -C "$incoming"
 }
@@ -41,10 +46,14 @@ keep_packages() {
     mv "$1" "$CACHE/packages"
 }
 
-step_inspect() {
-    unpack /tmp
+offer_incoming() {
     keep_newest "$incoming"
     fact offer "$(describe_packages "$incoming")"
+}
+
+step_inspect() {
+    unpack /tmp
+    offer_incoming
 }
 
 step_send() {

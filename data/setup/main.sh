@@ -53,7 +53,7 @@ check_arguments
 {
     printf '0 network %s\n0 reboot %s\n0 accept %s\n' "$NETWORK" "$REBOOT" "$ACCEPT"
     printf '0 boot %s\n0 id %s\n' "$(cat /proc/sys/kernel/random/boot_id 2>/dev/null)" "$(cat /etc/machine-id 2>/dev/null)"
-    if [ -n "$PACKAGES" ]; then printf '0 folder %s\n' "$PACKAGES"; else find_source; fi
+    if [ -n "$PACKAGES$REPOSITORY" ]; then printf '0 folder %s\n' "$PACKAGES$REPOSITORY"; else find_source; fi
 } >>"$WORK/facts"
 probe_all
 make_plan

@@ -9,16 +9,18 @@ Usage: $PROGRAM [OPTIONS] [USER@]HOST[:PORT]…
 make a cluster of these machines over ssh, or add those that are new, and upgrade the others
 
 Options:
-      --packages DIR       take the packages from DIR (default: build this clone on a machine)
-      --network NETWORK    the machines reach each other in this range, or by this interface
-      --vote-only LOGIN    add a small machine that votes and runs no services; can be repeated
-      --reboot             reboot the cluster's machines, one after the other
-      --wait TIME          how long a machine and its services may take to be back (default: 10m)
-      --accept-problems    go on although the last run has stopped at a new problem
-      --context NAME       name of the context that is added (default: the cluster's name)
-      --dry-run            only check the machines and show the plan
-  -y, --yes                do not ask
-  -h, --help               print this help
+      --packages DIR         take the packages from DIR (default: build this clone on a machine)
+      --repository URL       take them from the apt repository of a release
+      --repository-key FILE  the public key that must have signed that repository
+      --network NETWORK      the machines reach each other in this range, or by this interface
+      --vote-only LOGIN      add a small machine that votes and runs no services; can be repeated
+      --reboot               reboot the cluster's machines, one after the other
+      --wait TIME            how long a machine and its services may take to be back (default: 10m)
+      --accept-problems      go on although the last run has stopped at a new problem
+      --context NAME         name of the context that is added (default: the cluster's name)
+      --dry-run              only check the machines and show the plan
+  -y, --yes                  do not ask
+  -h, --help                 print this help
 
 Example:
   $PROGRAM root@m1 root@m2 root@m3
@@ -46,6 +48,8 @@ set_option() {
     [ -n "$2" ] || refuse "$1 needs a value"
     case $1 in
         --packages) PACKAGES=$2 ;;
+        --repository) REPOSITORY=$2 ;;
+        --repository-key) REPOSITORY_KEY=$2 ;;
         --network) NETWORK=$2 ;;
         --vote-only) add_machine "$2" vote-only ;;
         --wait) set_wait "$2" ;;
@@ -54,11 +58,11 @@ set_option() {
 }
 
 read_arguments() {
-    COUNT=0 PACKAGES='' NETWORK='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
+    COUNT=0 PACKAGES='' REPOSITORY='' REPOSITORY_KEY='' NETWORK='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
     while [ $# -gt 0 ]; do
         case $1 in
-            --packages=* | --network=* | --vote-only=* | --wait=* | --context=*) set_option "${1%%=*}" "${1#*=}" ;;
-            --packages | --network | --vote-only | --wait | --context)
+            --packages=* | --repository=* | --repository-key=* | --network=* | --vote-only=* | --wait=* | --context=*) set_option "${1%%=*}" "${1#*=}" ;;
+            --packages | --repository | --repository-key | --network | --vote-only | --wait | --context)
                 set_option "$1" "${2:-}"
                 shift
                 ;;
@@ -74,12 +78,26 @@ read_arguments() {
     done
 }
 
+check_repository() {
+    [ -z "$PACKAGES" ] || refuse "give either --packages or --repository"
+    [ -n "$REPOSITORY" ] && [ -n "$REPOSITORY_KEY" ] || refuse "--repository URL and --repository-key FILE go together. A release has its key in faering.asc"
+    case $REPOSITORY in
+        *@*) refuse "--repository takes no user or password. Put them into /etc/apt/auth.conf.d on the machines" ;;
+        *[!]A-Za-z0-9._~%+:/[-]*) refuse "--repository needs a URL without blanks, a query or other special characters, not \"$REPOSITORY\"" ;;
+        http://?* | https://?*) REPOSITORY=${REPOSITORY%/} ;;
+        *) refuse "--repository needs a URL that begins with https:// or http://. For a folder, use --packages" ;;
+    esac
+    [ -f "$REPOSITORY_KEY" ] && [ -r "$REPOSITORY_KEY" ] || refuse "--repository-key needs a file on this computer, and \"$REPOSITORY_KEY\" cannot be read"
+    [ -n "$(repository_key)" ] || refuse "\"$REPOSITORY_KEY\" has no public key as text. Take the release's faering.asc, or use \"gpg --armor --export\""
+}
+
 check_arguments() {
     [ "$COUNT" -gt 0 ] || refuse "name the machines as ssh reaches them, such as: $PROGRAM root@m1 root@m2 root@m3"
     case $NETWORK in -* | *[!A-Za-z0-9._:/-]*) refuse "--network needs a range such as 10.0.0.0/24, or an interface such as wg0, not \"$NETWORK\"" ;; esac
     case $CONTEXT in default | [!A-Za-z0-9]* | *[!A-Za-z0-9._-]*) refuse "\"$CONTEXT\" cannot be the name of a context" ;; esac
     [ -z "$CONTEXT" ] || command -v "$FAERING" >/dev/null || refuse "--context needs the command faering, which this computer does not have"
     [ -z "$PACKAGES" ] || [ -d "$PACKAGES" ] || refuse "--packages needs a folder with .deb files, and \"$PACKAGES\" is no folder"
+    [ -z "$REPOSITORY$REPOSITORY_KEY" ] || check_repository
     for program in ssh tar; do
         command -v "$program" >/dev/null || fail "this computer has no $program: install it, and run the command again"
     done

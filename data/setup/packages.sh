@@ -1,7 +1,7 @@
 #!/bin/sh
-# Finds and packs what this computer has for the machines: a clone, or a folder of packages.
+# Finds and packs what this computer has for the machines: a clone, a folder of packages, or the key of a repository.
 
-SOURCE_FILES="LICENSE README.md data debian docs meson.build meson_options.txt src tools"
+SOURCE_FILES="CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md data debian docs meson.build meson_options.txt src tools"
 export COPYFILE_DISABLE=1 # or the tar of macOS adds files of its own
 
 is_git_clone() {
@@ -43,6 +43,11 @@ pack_source() {
     else
         (cd "$SOURCE" && tar -cf - $SOURCE_FILES)
     fi
+}
+
+# Only the public key leaves this computer. An editor or a web page may have added a byte order mark, zero bytes of UTF-16, CRs or indents.
+repository_key() {
+    LC_ALL=C tr -cd '\n -~' <"$REPOSITORY_KEY" | sed -n 's/^ *//; s/ *$//; /^-----BEGIN PGP PUBLIC KEY BLOCK/,/^-----END PGP/p'
 }
 
 # Usage: list_packages SYSTEM ARCHITECTURE. Changes into their folder: that of the system, if there is one.

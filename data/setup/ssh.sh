@@ -128,7 +128,7 @@ feed() (
     {
         eval "printf '%s\n' \"\${PASSWORD_$machine:-}\""
         echo SCRIPT
-        (cd "$SETUP_FOLDER" && cat machine.sh machine-look.sh machine-packages.sh machine-cluster.sh machine-wait.sh)
+        (cd "$SETUP_FOLDER" && cat machine.sh machine-look.sh machine-packages.sh machine-repository.sh machine-cluster.sh machine-wait.sh)
         printf 'step_%s%s\nINPUT\n' "$step" "$(quote "$@")"
         cat
     } | run_ssh "$machine" "$(cat "$WORK/sudo-$machine") $LOADER"

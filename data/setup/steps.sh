@@ -33,6 +33,15 @@ reboot_machine() {
     return 1
 }
 
+# Usage: bring_packages MACHINE SYSTEM ARCHITECTURE
+bring_packages() {
+    if [ -n "$REPOSITORY" ]; then
+        repository_key | feed "$1" download "$REPOSITORY" "$2"
+    else
+        pack_packages "$2" "$3" | feed "$1" receive
+    fi
+}
+
 # Usage: take_step STEP MACHINE [ARGUMENT…]
 take_step() {
     step=$1 target=$2
@@ -40,7 +49,7 @@ take_step() {
     case $step in
         say) printf '%s\n' "$*" ;;
         build) pack_source | feed "$target" build "$COMMIT" ;;
-        upload) pack_packages "$@" | feed "$target" receive ;;
+        upload) bring_packages "$target" "$@" ;;
         copy) on "$1" send | feed "$target" receive ;;
         create) check_still_free "$target" && on "$target" create "$@" ;;
         join) invitation=$(on "$1" token | sed -n 's/^fact token //p') && [ -n "$invitation" ] && shift && echo "$invitation" | feed "$target" join "$@" ;;

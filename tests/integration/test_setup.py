@@ -215,7 +215,11 @@ def test_facts_of_any_form_never_reach_a_step() -> None:
 MISTAKES = [([], "name the machines"), (["-i", "key", "a"], "~/.ssh/config"), (["-oProxyCommand=x"], "unknown option"), (["a;b"], "not a login"),
             (["a b"], "not a login"), (["root@"], "not a login"), (["root@-x"], "not a login"), (["a:"], "not a login"), (["a:x"], "not a login"),
             (["a", "--network"], "needs a value"), (["a", "--network=a b"], "a range such as"), (["a", "--wait", "soon"], "such as 90s"),
-            (["a", "--packages", "nowhere"], "no folder"), (["a", "--context", "../x"], "name of a context"), (["--vote-only=a b"], "not a login")]
+            (["a", "--packages", "nowhere"], "no folder"), (["a", "--context", "../x"], "name of a context"), (["--vote-only=a b"], "not a login"),
+            (["a", "--repository=http://r"], "go together"), (["a", "--repository-key=k"], "go together"), (["a", "--repository=r", "--packages=."], "either"),
+            *((["a", "--repository", url, "--repository-key", key], text) for url, key, text in (
+                ("out/apt", "k", "use --packages"), ("http://r ./\ndeb x", "k", "special characters"), ("https://u:p@r", "k", "auth.conf.d"),
+                ("http://[::1]:80/~a/", "k", "cannot be read"), ("http://r", ".", "cannot be read"), ("http://r", ROOT / "LICENSE", "no public key")))]
 
 
 @pytest.mark.parametrize("shell", SHELLS, ids=lambda shell: shell[0])
