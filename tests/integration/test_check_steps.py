@@ -68,6 +68,15 @@ def test_step_runs_again_only_when_what_it_uses_has_changed(steps, capsys, monke
     assert steps.run() == ("abc", 0)
 
 
+def test_note_holds_in_a_clone_at_another_place(tmp_path, monkeypatch):
+    digests = set()
+    for clone in (tmp_path / "here", tmp_path / "there"):
+        clone.mkdir()
+        monkeypatch.setattr("checks.steps.ROOT", clone)
+        digests.add(Steps(clone).steps[0].digest())
+    assert len(digests) == 1
+
+
 def test_run_goes_on_where_it_was_interrupted(steps):
     steps.write(b="pass interrupt")
     with pytest.raises(KeyboardInterrupt):

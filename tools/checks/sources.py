@@ -8,7 +8,7 @@ from pathlib import Path
 
 from .commands import ROOT
 
-MANUAL = ("docs/", "README.md")
+MANUAL = ("docs/", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "mkdocs.yml")
 PYTEST_FOLDERS = ("tests/integration/", "tests/full/", "tests/image/", "tests/soak/")
 # A module is imported, or its file is named in a string.
 NAMED = re.compile(r"^\s*(?:from|import) (\w+)|^[^#\n]*\b(\w+)\.py\b", re.M)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from .commands import ROOT
 from .report import Report
 
 SETTINGS = ("FAERING_", "FUZZ_", "PYTEST_ADDOPTS")  # variables of the environment that change what a step tests
@@ -18,11 +19,11 @@ class Step:
     uses: Callable[[], Iterable[Path | str]]  # files, and texts that stand for anything else that decides its result
 
     def digest(self) -> str:
-        """The user counts too, because many tests are skipped for all but root."""
+        """The user counts too, because many tests are skipped for all but root. The place of the clone does not, so notes can be gathered from several."""
         settings = [f"{name}={value}" for name, value in sorted(os.environ.items()) if name.startswith(SETTINGS)]
         total = hashlib.sha256()
         for one in (*self.uses(), *settings, f"user {os.geteuid()}"):
-            total.update(os.fsencode(one) + b"\0")
+            total.update(os.fsencode(one).removeprefix(os.fsencode(ROOT)) + b"\0")
             if isinstance(one, Path) and one.is_file():
                 total.update(hashlib.sha256(one.read_bytes()).digest() + (b"x" if one.stat().st_mode & 0o100 else b"-"))
         return total.hexdigest()
