@@ -6,6 +6,7 @@
 ./check full          all tests, with more seeds and builds; it skips the steps that have passed with today's files
 ./check full STEP…    only these steps, also if they have passed; ./check full --list shows all steps and their state
 ./check arm64         unit tests for arm64 under qemu-user; a step of ./check full
+./check fuzz [NAME…]  runs each fuzzer, or these, for a minute under libFuzzer
 ./check mutants       plants faults one at a time and shows that the simulations find each
 ./check TEST…         only these files, or single tests (FILE::NAME), of tests/integration, tests/full or tests/image
 ./check stress TEST…  the same beside busy loops, 20 times or for ten minutes
@@ -24,6 +25,7 @@ from checks.arm64 import check_arm64
 from checks.builds import QUICK, RELEASE, SANITIZERS, Build, make
 from checks.commands import CORES, ROOT, interrupt
 from checks.full import NOTES, all_steps
+from checks.fuzz import check_fuzzers, fuzzer_names
 from checks.report import Report
 from checks.steps import run_step, run_steps, state_of
 from checks.stress import stress
@@ -109,7 +111,7 @@ def check(report: Report, what: str) -> None:
 def main() -> int:
     builds = {build.name: build for build in (RELEASE, SANITIZERS)}
     parser = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|arm64|mutants|stress|TEST")
+    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|arm64|fuzz|mutants|stress|TEST")
     parser.add_argument("--build", choices=builds, help="the build that TEST runs on (default: release)")
     parser.add_argument("--list", action="store_true", help="with full: show the steps and which have passed, and run none")
     arguments = parser.parse_intermixed_args()
@@ -121,8 +123,8 @@ def main() -> int:
         parser.error("--list goes with full only, and without a step")
     if all(word.startswith("tests/") for word in arguments.what):
         return check_some(report, build, arguments.what)
-    if what not in ("full", "stress") and (more or what not in ("quick", "all", "arm64", "mutants")):
-        parser.error(f"give one of quick, full, arm64, mutants and stress, or paths that begin with tests/, not: {' '.join(arguments.what)}")
+    if what not in ("full", "fuzz", "stress") and (more or what not in ("quick", "all", "arm64", "mutants")):
+        parser.error(f"give one of quick, full, arm64, fuzz, mutants and stress, or paths that begin with tests/, not: {' '.join(arguments.what)}")
     if arguments.build and what != "stress":
         parser.error("--build goes with TEST only")
     if arguments.list:
@@ -133,6 +135,10 @@ def main() -> int:
         if not more or not all(word.startswith("tests/") and os.path.exists(word.partition("::")[0]) for word in more):
             parser.error("stress needs files below tests/ that exist, or single tests (FILE::NAME) of them")
         check_stress(report, build, more)
+    elif what == "fuzz":
+        if unknown := [name for name in more if name not in fuzzer_names()]:
+            parser.error(f"there is no fuzzer {unknown[0]}; the fuzzers are: {' '.join(fuzzer_names())}")
+        check_fuzzers(report, more or fuzzer_names())
     elif what == "full":
         check_full(report, more, parser.error)
     else:

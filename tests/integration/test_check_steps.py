@@ -134,7 +134,7 @@ def test_steps_run_each_file_once_on_each_build(monkeypatch):
 
 @pytest.mark.parametrize(("words", "said"), [("full unit-arm64 nothing", "there is no step nothing; the steps are:\n  unit-sanitizers\n"),
                                              ("stress", "stress needs files"), ("stress tests/integration/test_none.py", "stress needs files"),
-                                             ("quick --list", "--list goes with full only")])
+                                             ("fuzz nothing", "there is no fuzzer nothing"), ("quick --list", "--list goes with full only")])
 def test_mistake_in_usage_is_refused_before_anything_runs(words, said):
     done = subprocess.run([sys.executable, ROOT / "tools/check.py", *words.split()], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (2, "") and said in done.stderr, done.stderr
