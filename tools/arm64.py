@@ -77,6 +77,7 @@ def make_sysroot(release: str, names: list[str], root: Path) -> None:
             run("dpkg-deb", "--control", package, Path(work, package.stem))
         for name in ("shlibs", "symbols"):  # dpkg-shlibdeps reads there which package has a library, and since which version
             put(root / "DEBIAN" / name, b"".join(path.read_bytes() for path in sorted(Path(work).glob(f"*/{name}"))))
+        put(root / "DEBIAN/versions", "".join(run("dpkg-deb", "--show", "--showformat=${Package}:${Architecture}\t${Version}\n", one) for one in packages))
     shutil.rmtree(root / "usr/share/doc")
     for path in list((root / "usr").rglob("*")):
         if path.is_symlink() and path.readlink().is_absolute():
