@@ -79,7 +79,7 @@ def install(host: DebianHost, repository: str) -> None:
 
 def upgrade(host: DebianHost) -> None:
     """With the manual's command, word for word. The reader answers apt's question."""
-    command = next(all_blocks("upgrade")).commands()[0].text
+    command = next(all_blocks("maintain")).commands()[0].text
     done = host.run("sh", "-c", f"cd /new; {command}", input="y\n", timeout=APT_SECONDS)
     assert done.returncode == 0, done.stdout + done.stderr
 

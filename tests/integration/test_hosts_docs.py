@@ -152,8 +152,7 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReade
     # certificates of people still count
     assert "blue" in four.sh(f"""cd /srv/person; curl -sf --cacert ca.pem --cert cert.pem --key key.pem https://{four.address}:2379/v2/keys/app/config""")
 
-    reader.follow("upgrade")
-    reader.follow("uninstall")
+    reader.follow("maintain", "Upgrade", "Reboot a machine", "Remove a machine")
     worker = re.search(r"FJ1-\S+", four.ok("faering", "cluster", "token", "--worker")).group()
     three.ok("faering", "cluster", "join", four.address, worker)
     assert three.ok("etcdctl", "get", "/app/config") == "blue\n"

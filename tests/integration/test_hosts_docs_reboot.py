@@ -21,7 +21,7 @@ def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ReaderW
 
 
 def commands_for(machine: str) -> list:
-    (block,) = [block for block in blocks("upgrade") if block.section == "Reboot a machine"]
+    (block,) = blocks("maintain", "Reboot a machine")
     return [dataclasses.replace(command, machine=machine, text=command.text.replace("m3", machine)) for command in block.commands()]
 
 
