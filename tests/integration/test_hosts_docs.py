@@ -55,7 +55,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
             for host in hosts:
                 host.write("/usr/local/sbin/apt", PACKAGE_MANAGER, 0o755)
             hosts.power_on()
-            made.follow("install")
+            made.follow("install", "Create a cluster by hand", "Machines that boot at once")
             for host in list(hosts)[:3]:
                 wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
                 import_image(host)
