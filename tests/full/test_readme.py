@@ -20,8 +20,8 @@ COMMAND_LINE = "/var/cache/faering/setup/packages/faering-cli.deb"
 
 
 def get_the_command(reader: ReaderWithImages) -> None:
-    """As docs/setup.md says."""
-    assert f"`{COMMAND_LINE}`" in (ROOT / "docs/setup.md").read_text()
+    """As docs/install.md says."""
+    assert f"`{COMMAND_LINE}`" in (ROOT / "docs/install.md").read_text()
     append(reader.hosts[3], "/etc/sudoers", f"Defaults !fqdn\n{USER} ALL=(ALL) NOPASSWD: ALL\n")
     reader.terminal.ok(f"scp -q root@m2:{COMMAND_LINE} . && sudo apt install -y ./faering-cli.deb >/dev/null 2>&1")
     assert "Nothing is left to do" in reader.terminal.ok("./setup root@m1 root@m2 root@m3")

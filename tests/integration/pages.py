@@ -46,8 +46,8 @@ UNTYPED = {
     ("hardware", "Without questions"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("installer", "The installer"): ("they erase a disk", "tests/integration/test_host_install.py"),
     ("notifications", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/test_hosts_notify_services.py"),
-    ("ports", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
-    ("ports", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    ("install", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    ("install", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("updates", "Publish a version"): ("it needs a built image", "tests/integration/test_hosts_update.py"),
 }
 

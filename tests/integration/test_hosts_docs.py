@@ -90,7 +90,7 @@ def test_containers(reader: HostsReader) -> None:
 
 
 def test_short_pages(reader: HostsReader) -> None:
-    reader.follow("ports")
+    reader.follow("install", "Ports and firewall")
     reader.follow("status")
     reader.follow("troubleshooting")
     reader.follow("updates")

@@ -1,4 +1,4 @@
-"""The pages that begin with ./setup, each typed into one shell of a computer beside three empty hosts; pages.py tells how they are read.
+"""The chapters that begin with ./setup, each typed into one shell of a computer beside three empty hosts; pages.py tells how they are read.
 The hosts have Faering's files already. tests/full/test_readme.py and test_setup_packages.py have hosts that get packages."""
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,18 +23,20 @@ def reader_fixture(tmp_path: Path) -> Iterator[ReaderWithImages]:
 
 def test_setup(reader: ReaderWithImages) -> None:
     with Firmware(reader.hosts) as firmware:
-        reader.follow("setup")
+        reader.follow("install", "Run setup")
+        reader.follow("maintain", "Reboot all machines")
     assert firmware.boots == reader.hosts.hosts[:3]
 
 
 def test_one_server(reader: ReaderWithImages) -> None:
-    reader.follow("one-server")
+    reader.follow("install", "One server")
     assert reader.hosts[0].ok("faering", "app", "ps", "notes").count("running") == 4
     assert reader.hosts[0].journal("notes-web@1.service", 1000).count("Started") == 1
 
 
 def test_two_machines(reader: ReaderWithImages) -> None:
-    reader.follow("two-machines")
+    reader.follow("install", "One server", only_files=True)
+    reader.follow("install", "Two machines and a small third")
     small = reader.hosts[2]
     assert small.ok("docker", "ps", "-aq") + small.ok("docker", "volume", "ls", "-q") == "" and not small.is_active("faering-entrance")
     assert small.path("/etc/faering/cluster/ca-key.pem").exists()
@@ -52,5 +54,5 @@ def test_vpn(reader: ReaderWithImages) -> None:
         host.nft("""table inet outside { chain input { type filter hook input priority 0; ct state established,related accept
             iifname host0 tcp dport != { 22, 80, 443 } drop; iifname host0 udp dport != 51820 drop; }; }\n""")
     assert "they need a VPN" in reader.terminal.ends_with(1, "./setup root@m1 root@m2 root@m3")
-    reader.follow("vpn")
+    reader.follow("install", "Machines in several places")
     assert "does not work from here" in reader.terminal.transcript
