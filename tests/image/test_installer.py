@@ -1,4 +1,4 @@
-"""The recipes of docs/hardware.md, all with Secure Boot: a server from a CD, a USB stick, a machine like Proxmox's, and network boot.
+"""The recipes of docs/host.md, all with Secure Boot: a server from a CD, a USB stick, a machine like Proxmox's, and network boot.
 
 pytest -s prints the consoles.
 """
@@ -198,7 +198,7 @@ def test_a_usb_stick_in_a_machine_like_proxmoxs(lab, out, key, request):
 
 def serve_network_boot(lab, folder) -> None:
     """The manual's command, on a computer of its own beside the DHCP server."""
-    command = re.search(r"dnsmasq --(?:.*\\\n)*.*", (TOOLS.parent / "docs/hardware.md").read_text())[0]
+    command = re.search(r"dnsmasq --(?:.*\\\n)*.*", (TOOLS.parent / "docs/host.md").read_text())[0]
     run(*lab.inside("sh", "-ec", f"""
         ip netns add pc
         ip link add pc type veth peer name wire netns pc

@@ -93,7 +93,7 @@ def test_short_pages(reader: HostsReader) -> None:
     reader.follow("install", "Ports and firewall")
     reader.follow("status")
     reader.follow("troubleshooting")
-    reader.follow("updates")
+    reader.follow("host")
 
 
 def test_dashboard_uses_metrics_that_exist(reader: HostsReader) -> None:
