@@ -1,4 +1,4 @@
-"""The page about the cluster network does what it says; pages.py tells how it is read."""
+"""The chapter about the cluster network does what it says; pages.py tells how it is read."""
 import os
 from pathlib import Path
 
@@ -15,4 +15,4 @@ def test_network(tmp_path: Path) -> None:
         prepare(machines)
         for name in machines.names:
             machines.sh(name, f"{BUSYBOX if name != 'm1' else ''}\ndocker tag bb busybox")
-        MachinesReader(machines).follow("network")
+        MachinesReader(machines).follow("units", "The cluster network")

@@ -24,4 +24,4 @@ def test_volumes(tmp_path: Path) -> None:
         reader.follow("copies")
         hosts[0].ok("faering", "fleet", "destroy", "diary.service")
         hosts[0].ok("faering", "volume", "remove", "/srv/diary", "--yes")
-        reader.follow("volumes")
+        reader.follow("units", "Volumes")
