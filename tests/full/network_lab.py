@@ -146,7 +146,7 @@ def machine(plan: dict) -> Iterator[Space]:
         for number, name in enumerate(plan["served"], 1):
             (outside.units / f"{name}.network").write_text(SERVER.format(name=name, number=number))
         outside.restart_networkd()
-        # An MTU from the lease of the default unit would stay; docs/boot-network.md says so.
+        # An MTU from the lease of the default unit would stay; docs/boot.md says so.
         served = " ".join(stand_in(plan["cards"][name]) for name in plan["served"])
         (inside.units / "zz-dhcp.network").write_text(plan["default"].replace("Kind=!*", f"Name={served}").replace("UseMTU=yes", ""))
         yield inside

@@ -62,7 +62,7 @@ REPORTS: dict[str, str] = {
     r'"(keyboard|mcollective|rsyslog|salt)\w*" is not': r"file (/opt/etc|.*/\1.*)|packages",
 }
 
-# docs/boot-users.md and docs/boot.md give the reasons.
+# docs/boot.md gives the reasons.
 PURPOSES: dict[str, Callable[[Difference], bool]] = {
     "without a default user, another user gets the keys and the password":
         lambda d: not d.names_default() and (d.adds() or d.only_we_make()),
