@@ -82,7 +82,7 @@ def test_units(reader: HostsReader) -> None:
 
 
 def test_keys(reader: HostsReader) -> None:
-    reader.follow("keys")
+    reader.follow("store", "Keys", "Users and roles")
 
 
 def test_containers(reader: HostsReader) -> None:

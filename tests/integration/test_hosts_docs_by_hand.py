@@ -33,12 +33,12 @@ def reader(machines: HostsReader) -> HostsReader:
 
 @pytest.mark.variant
 def test_store_operation(reader: HostsReader) -> None:
-    reader.follow("store-operation")
+    reader.follow("store", "Run the store by hand")
 
 
 @pytest.mark.variant
 def test_tls(reader: HostsReader) -> None:
-    reader.follow("tls")
+    reader.follow("store", "TLS with your own certificates")
 
 
 @pytest.mark.variant
