@@ -44,7 +44,7 @@
 afterwards, too. Its other units have been taken from it, and are placed anew when it is back: one that no other machine could take
 (`MachineID=`) is stopped and started there.
 
-7: docs/fleet-operation.md says what the embedded supervisor makes of units that act on each other.
+7: docs/settings.md says what the embedded supervisor makes of units that act on each other.
 
 17: in fleet's test only one of them was launched. A ring of `Replaces=` counts as none here, as fleet's source has it for a pair.
 """

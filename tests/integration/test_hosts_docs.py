@@ -77,7 +77,6 @@ def test_the_first_service_fails_over(reader: HostsReader) -> None:
 
 def test_units(reader: HostsReader) -> None:
     reader.follow("units", "States", "Options in [X-Fleet]", "Checks and previews")
-    reader.follow("fleet-operation")
     reader.follow("settings")
 
 
