@@ -81,7 +81,7 @@ def test_containers_see_the_same(machines, under_compose, seed):
     print(f"\nproject {seed} on {machines.count}: {len(theirs)} facts, {len(differences)} differ: {dict(Counter(rows.values()))}")
     assert not {fact: differences[fact] for fact, row in rows.items() if not row}
     assert theirs.keys() <= ours.keys()
-    table = (ROOT / "docs/applications.md").read_text().partition("## Differences from Compose")[2]
+    table = (ROOT / "docs/compose.md").read_text().partition("## Differences from Compose")[2]
     assert all(f"\n| {row} |" in table for row in rows.values())
     # Docker has no such names, so they are held against what it gives for the service's.
     for fact in (fact for fact in ours if (fact.name, fact.kind) == ("tasks", "addresses")):
