@@ -94,7 +94,7 @@ def hosts_fixture(reader: HostsReader) -> Hosts:
 
 
 def test_page(reader: HostsReader) -> None:
-    reader.follow("laptop")
+    reader.follow("laptop", "Add a context", "Select a context", "Renewal and revocation")
 
 
 @pytest.mark.variant

@@ -79,7 +79,7 @@ def test_push_and_mac(reader: ReaderWithForge) -> None:
     assert [len(token) for token in tokens] == [32, 32]
     assert "opens only the application shop-staging" in reader.terminal.ends_with(1, 'DEPLOY_KEY="$(cat ~/staging-key)" sh deploy.sh shop')
 
-    reader.follow("mac")
+    reader.follow("laptop", "From a Mac or Windows")
     assert reader.page("shop-staging") == "Welcome back"
 
     reader.hosts[0].sh("systemctl stop ssh")
