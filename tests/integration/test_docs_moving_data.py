@@ -42,4 +42,4 @@ def test_moving_data(tmp_path: Path) -> None:
         for name in machines.names:
             machines.sh(name, f"{BUSYBOX if name != 'm1' else ''}\ndocker tag bb busybox; sync")
         machines.sh("m1", "docker volume create notes")  # fleet prefers the machine that has it
-        MachinesReader(machines).follow("moving-data")
+        MachinesReader(machines).follow("recovery", "Move a volume", "Rewind", "Export and import", "Recover from a lost machine", "Retire a machine")

@@ -1,4 +1,4 @@
-"""Types docs/recovery.md on three local machines."""
+"""Types the chapter "Automatic recovery" of docs/recovery.md on three local machines."""
 import os
 from pathlib import Path
 
@@ -14,4 +14,4 @@ def test_recovery(tmp_path: Path) -> None:
     with Machines(tmp_path) as machines:
         prepare(machines).sh("m1", "docker tag bb busybox")
         machines.sh("m2", "docker volume create diary_data")  # fleet prefers the machine that has it
-        MachinesReader(machines).follow("recovery")
+        MachinesReader(machines).follow("recovery", "Automatic recovery")
