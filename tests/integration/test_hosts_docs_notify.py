@@ -81,7 +81,7 @@ def test_bad_input_is_refused_without_the_url(host: Host) -> None:
 
 
 def test_the_page(reader: Reader, host: Host) -> None:
-    reader.follow("notifications")
+    reader.follow("monitoring", "Notifications")
     assert published(host, "cluster-k7w2q9")[0]["title"].endswith("] Test") and published(host, "ping")
     host.sh("faering notify remove heartbeat")
 
