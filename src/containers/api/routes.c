@@ -229,7 +229,7 @@ static bool on_head(void *userdata, HttpRequest *request) {
 enum { CREATE_VALUES_MAX = 100000 }; /* a published port takes five, and an ordinary range has up to 16,384 */
 
 static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
-        /* POST requests with an environment, labels or a seccomp profile. The table in docs/limits.md says the same. */
+        /* POST requests with an environment, labels or a seccomp profile. See docs/formats/api-limits.md. */
         static const char *const large[] = {"/containers/create", "/containers/*/exec", "/commit", "/networks/create",
                                             "/volumes/create"};
         const char *bad;

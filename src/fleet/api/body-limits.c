@@ -1,4 +1,4 @@
-/* The routes that need more than 64 KiB. The table in docs/limits.md says the same. */
+/* The routes that need more than 64 KiB. See docs/formats/api-limits.md. */
 #include "fleet/api/body-limits.h"
 
 #include "fleet/api/handlers.h"

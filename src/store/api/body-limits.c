@@ -1,4 +1,4 @@
-/* Only values of keys, users and roles need more than a small body. The table in docs/limits.md says the same. */
+/* Only values of keys, users and roles need more than a small body. See docs/formats/api-limits.md. */
 #include "store/api/body-limits.h"
 
 #include "store/api/auth-json.h"
