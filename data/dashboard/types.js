@@ -1,4 +1,4 @@
-// The shapes of what the commands print. docs/status.md describes the report, and docs/events.md an event.
+// The shapes of what the commands print. docs/status.md describes the report and the events.
 
 /** @typedef {{kind: string, subject: string, text: string, next: string, part?: string}} Problem */
 /** @typedef {{path: string, free: number, size: number, nearlyFull: boolean}} Disk */

@@ -278,7 +278,7 @@ function check_all(    m, other) {
     for (m = 1; m <= count; m++)
         check_reach(m)
     if (is_walled)
-        problem("Between the machines, open these ports and UDP port 2372; see docs/ports.md. " \
+        problem("Between the machines, open these ports and UDP port 2372; see docs/install.md. " \
             "Or choose another network with --network; behind NAT they need a VPN.")
     return !problems && !questions
 }

@@ -76,7 +76,7 @@ function decide_installation(m) {
     if (offer[m] == "")
         return
     if (fact[m, "digest"] != "" && compare_versions(offer[m], fact[m, "version"]) < 0)
-        problem(name(m) " has Faering " fact[m, "version"] ", and the packages would be " offer[m] ". Take newer ones. To go back, see docs/upgrade.md.")
+        problem(name(m) " has Faering " fact[m, "version"] ", and the packages would be " offer[m] ". Take newer ones. To go back, see docs/maintain.md.")
     else if (!is_member(m) && compare_versions(offer[m], OLDEST_VERSION) < 0)
         problem(name(m) " would have Faering " offer[m] ", which setup cannot add to a cluster. It needs 0.4.0 or later.")
 }

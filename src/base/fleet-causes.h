@@ -1,5 +1,5 @@
 #pragma once
-/* Words for the member "cause" of fleet's errors (docs/fleet-operation.md). Older daemons send none. */
+/* Words for the member "cause" of fleet's errors (docs/formats/fleet-api.md). Older daemons send none. */
 
 #define FLEET_CAUSE_NO_STORE "no-store"           /* the daemon is not in touch with the store */
 #define FLEET_CAUSE_STORE_TIMEOUT "store-timeout" /* of a write; "detail" may have the store's sentence */

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * A drill runs a group on a duplicate of its copy, cut off from everything (docs/drills.md). The command only writes a
+ * A drill runs a group on a duplicate of its copy, cut off from everything (docs/data.md). The command only writes a
  * request. A global unit carries it out on the copy's holder, so neither a lost connection nor a power cut leaves anything
  * behind. Unless a comment says otherwise, functions return 0, or UI_FAILED after they have told the Ui why.
  */

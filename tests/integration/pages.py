@@ -25,7 +25,7 @@ from hosts import NET, Host, Hosts, wait_until
 from stores import ROOT
 
 MANUAL = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "performance")
+FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "RELEASING", "performance")
 
 # Sections whose commands no test types from the page: why not, and the test that runs them.
 UNTYPED = {
@@ -45,7 +45,7 @@ UNTYPED = {
     ("host", "Network boot"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("host", "Without questions"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("host", "Install it"): ("they erase a disk", "tests/integration/test_host_install.py"),
-    ("notifications", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/test_hosts_notify_services.py"),
+    ("monitoring", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/test_hosts_notify_services.py"),
     ("install", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("install", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("host", "Publish a version"): ("it needs a built image", "tests/integration/test_hosts_update.py"),

@@ -90,14 +90,14 @@ def test_containers(reader: HostsReader) -> None:
 
 def test_short_pages(reader: HostsReader) -> None:
     reader.follow("install", "Ports and firewall")
-    reader.follow("status")
+    reader.follow("monitoring", "Check the status")
     reader.follow("troubleshooting")
     reader.follow("host")
 
 
 def test_dashboard_uses_metrics_that_exist(reader: HostsReader) -> None:
     """They are reached as the page on monitoring says, while a container runs."""
-    reader.follow("monitoring")
+    reader.follow("monitoring", "Prometheus and Grafana")
     one = reader.hosts[0]
     one.ok("docker", "run", "-d", "--name", "measured", "busybox", "sleep", "1000")
     config = one.read("/etc/prometheus/prometheus.yml")
@@ -130,7 +130,7 @@ def restored(reader: HostsReader) -> Host:
     one.write("/root/hello.service", "[Service]\nExecStart=/bin/sh -c 'echo hello; exec sleep 1000'\n")
     one.ok("fleetctl", "start", "/root/hello.service")
     one.sh("cd /srv; touch faering-early-20200101T000000Z.backup other.backup; faering cluster client-cert person")
-    reader.follow("backup")
+    reader.follow("data", "Back up the cluster")
     return reader.hosts[3]
 
 

@@ -21,7 +21,7 @@ def test_volumes(tmp_path: Path) -> None:
             host.ok("docker", "tag", "bb", "busybox")
             wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
         wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", hosts[0].run("faering", "cluster", "status").stdout)) == 3)
-        reader.follow("copies")
+        reader.follow("data", "Copies")
         hosts[0].ok("faering", "fleet", "destroy", "diary.service")
         hosts[0].ok("faering", "volume", "remove", "/srv/diary", "--yes")
         reader.follow("units", "Volumes")

@@ -21,7 +21,7 @@ from promises import STORE, store_keys
 # as growth, and so do 4 KiB of memory or disk in each.
 ALLOWANCES = {"memory": 1024, "disk": 1024, "descriptors": 3, "keys": 3, "processes": 3, "mounts": 3, "groups": 3, "links": 3, "rules": 3, "files": 30}
 # These do not fill up within 1,000 deploys, so they are held to a limit in KiB instead. That of the events is the sum of their rooms in
-# docs/events.md. A program in Go first collects its garbage when its heap has 4 MiB.
+# docs/status.md. A program in Go first collects its garbage when its heap has 4 MiB.
 LIMITS = {"events": 1024, "memory of wireguard-go": 16384}
 KEY_NOT_FOUND = 100
 Figures = dict[str, int]

@@ -1,5 +1,5 @@
 #pragma once
-/* What differs in a build of a deploy key (docs/builds.md). These functions are only for builds that are confined. */
+/* What differs in a build of a deploy key (docs/containers.md). These functions are only for builds that are confined. */
 #include "containers/build/internal.h"
 #include "containers/build/plan.h"
 

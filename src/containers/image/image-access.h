@@ -1,5 +1,5 @@
 #pragma once
-/* Decides by its name how a deploy key may use an image (docs/builds.md). Pure. */
+/* Decides by its name how a deploy key may use an image (docs/containers.md). Pure. */
 #include "containers/image/reference.h"
 
 typedef enum ImageAccess {

@@ -1,5 +1,5 @@
 #pragma once
-/* The names that a member of the cluster network knows, and their addresses (docs/network.md). Pure. */
+/* The names that a member of the cluster network knows, and their addresses (docs/units.md). Pure. */
 #include "containers/network/cluster-document.h"
 
 typedef enum ClusterAnswer {

@@ -31,7 +31,7 @@ typedef struct UnitNeed {
         NeedKind kind;
 } UnitNeed;
 
-/* What a unit says about the copies of its volumes (docs/copies.md). */
+/* What a unit says about the copies of its volumes (docs/data.md). */
 typedef struct UnitCopying {
         Usec every, keep, pause; /* CopyEvery=, CopyKeep=, CopyPause=; 0: not said */
         StringList to;           /* CopyTo=: host names, as in MachineName= */

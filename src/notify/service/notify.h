@@ -1,5 +1,5 @@
 #pragma once
-/* The service that sends a message when the cluster needs somebody (docs/notifications.md), and its records in the store. */
+/* The service that sends a message when the cluster needs somebody (docs/monitoring.md), and its records in the store. */
 #include "base/ui.h"
 #include "cluster/rules/keys.h"
 #include "fleetclient/service.h"
