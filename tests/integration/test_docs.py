@@ -1,6 +1,4 @@
 """The manual has all that the code has, its links lead somewhere, and a test types each of its commands. Nothing is started here."""
-import importlib.util
-import json
 import re
 import sys
 from collections.abc import Iterator
@@ -10,17 +8,20 @@ import pytest
 from pages import FOR_DEVELOPERS, MANUAL, UNTYPED, all_blocks, blocks, compare
 from stores import BUILD, ROOT
 
+sys.path.append(str(ROOT / "tools"))
+
+import manual
+import reference
+
 PAGES = {path.stem: path.read_text() for path in MANUAL if path.stem not in FOR_DEVELOPERS}
-EVERY_FILE = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+EVERY_FILE = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
+OLDER_SPELLINGS = ("faering up", "faering fleet drain", "faering cluster remove")  # they work, but --help leaves them out
+WORDS_MOST = 68_500  # as `wc -w` counts them
 
 
-@pytest.fixture(scope="module")
-def manual() -> object:
-    """tools/manual.py, which reads what the programs say with --help."""
-    spec = importlib.util.spec_from_file_location("manual", ROOT / "tools/manual.py")
-    module = sys.modules["manual"] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+@pytest.fixture(scope="module", name="faering")
+def all_commands() -> manual.Command:
+    return manual.collect(str(BUILD / "src/cli/faering"), [])
 
 
 def sections(text: str) -> Iterator[tuple[str, str]]:
@@ -47,35 +48,56 @@ def test_the_table_of_fleet_options_has_those_of_the_code() -> None:
 
 def test_the_table_of_error_codes_has_those_of_the_code() -> None:
     known = re.findall(r'^ +\{(\d+), (\d+), "', (ROOT / "src/store/api/keys-response.c").read_text(), re.M)
-    assert [tuple(row[:2]) for row in next(tables(dict(sections(PAGES["keys"]))["Error codes"]))[2:]] == known
+    assert [tuple(row[:2]) for row in next(tables(dict(sections(PAGES["store"]))["Error codes"]))[2:]] == known
 
 
-def test_each_command_is_in_the_manual(manual) -> None:
-    """By its whole name, or in the first column of a table that is headed `faering GROUP …`. Such a table has no others."""
-    written = [found for text in PAGES.values() for found in (*quoted(text), *re.findall(r"^    \w+# (.*)", text, re.M))]
-    listed = [f"{table[0][0].strip('`…')}{name}" for text in PAGES.values() for table in tables(text) if re.fullmatch(r"`faering \w+ …`", table[0][0])
-              for row in table[2:] for name in quoted(row[0])]
-    waiting, known = [manual.collect(str(BUILD / "src/cli/faering"), [])], []
-    while waiting:
-        command = waiting.pop()
-        waiting += command.below
-        known += [] if command.below else [f"{command.name} "]
-    assert [name for name in known if not any(f"{found} ".startswith(name) for found in written + listed)] == []
-    assert [name for name in listed if not f"{name} ".startswith(tuple(known))] == []
+def test_the_reference_has_what_the_programs_say(faering) -> None:
+    written = {page.name: page.read_text() for page in reference.FOLDER.iterdir()}
+    assert written == reference.make_pages(faering, reference.ask_daemons(BUILD)), f"run tools/reference.py {BUILD}"
 
 
-def test_each_setting_is_in_the_section_of_its_daemon(manual) -> None:
-    installed = json.loads((BUILD / "meson-info/intro-installed.json").read_text())
-    daemons = [Path(built) for built, target in installed.items() if Path(target).parent.name == "sbin"]
-    assert daemons
-    missing = []
-    for daemon in daemons:
-        text = "".join(body for page in PAGES.values() for heading, body in sections(page) if daemon.name in heading.split())
-        written = {word for span in quoted(text) for word in span.split()} | {"--help", "-help", "--version", "-version"}
-        flags = [flag for rows in manual.ask(str(daemon)).sections.values() for row, _ in rows for flag in re.findall(r"(?<!\S)--?[a-z][\w-]+", row)]
-        assert flags, daemon
-        missing += [f"{daemon.name} {flag}" for flag in flags if flag not in written]
-    assert missing == []
+def unknown_words(command: manual.Command, words: list[str]) -> list[str]:
+    """Of a command line that begins with `faering`: a verb, or the long options, that --help does not have."""
+    known = {"--context"}
+    while True:
+        known.update(re.findall(r"--[\w-]+", str(command.help)), ["--help", "--version"])
+        depth = len(command.name.split())
+        below = [one for one in command.below if len(words) > depth and all(a == b for a, b in zip(one.name.split(), words))]
+        if not below:
+            break
+        command = below[0]
+    if command.below:
+        return [word for word in words[depth:depth + 1] if re.fullmatch("[a-z][a-z-]*", word)]
+    own = words[:words.index("--")] if "--" in words else words
+    return [word for word in own if word.startswith("--") and word.partition("=")[0] not in known]
+
+
+def test_the_commands_that_the_text_names_exist(faering) -> None:
+    assert unknown_words(faering, "faering volume mvoe a".split()) == ["mvoe"] and unknown_words(faering, "faering deploy --yes --no".split()) == ["--no"]
+    named = [(page, line) for page, text in PAGES.items() for line in re.findall(r"`(faering [^`|;]+)", text)]
+    assert [(page, line) for page, line in named if unknown_words(faering, line.split()) and line not in OLDER_SPELLINGS] == []
+
+
+def test_the_figures_of_the_readme_are_those_of_the_sections_that_it_cites() -> None:
+    measured = dict(sections((ROOT / "docs/performance.md").read_text()))
+    [table] = [table for table in tables(PAGES["README"]) if "performance.md" in table[0][0]]
+    for what, ours, theirs in table[2:]:
+        [section] = [text for heading, text in measured.items() if f"performance.md#{heading.lower()})" in what]
+        first, (other, _, figure) = next(tables(section)), theirs.rpartition(": ")
+        for name, value in [("Faering", ours), (other, figure)] if theirs else [("**all", ours)]:
+            cells = [cell for row in first[2:] for head, cell in zip(first[0], row) if head.startswith(name) or row[0].startswith(name)]
+            assert any(cell.startswith(value) for cell in cells), (what, name, value)
+
+
+def test_the_manual_stays_short() -> None:
+    """The guides for developers have names in capitals. They do not count, nor does the generated reference."""
+    assert sum(len(path.read_text().split()) for path in MANUAL if path.stem.islower()) <= WORDS_MOST
+
+
+def test_pages_that_code_and_messages_name_exist() -> None:
+    files = [path for top in ("src", "data", "tools", "debian", "image") for path in (ROOT / top).rglob("*") if path.is_file() and path.suffix != ".pyc"]
+    named = {name.decode() for path in files for name in re.findall(rb"docs/[\w/-]+\.md", path.read_bytes())}
+    assert [name for name in named if not (ROOT / name).exists()] == []
 
 
 def links(path: Path) -> list[tuple[Path, str]]:
@@ -96,8 +118,11 @@ def test_links_resolve_also_in_the_package() -> None:
     assert "dh_compress -X.md" in (ROOT / "debian/rules").read_text()
 
 
-def test_the_readme_leads_to_each_page() -> None:
-    assert set(MANUAL[1:]) - {target for target, _ in links(MANUAL[0])} == set()
+def test_the_readme_the_overview_and_the_site_lead_to_each_page() -> None:
+    readme, overview = MANUAL[0], ROOT / "docs/index.md"
+    for start in (readme, overview):
+        assert set(MANUAL) - {target for target, _ in links(start)} == {readme, overview}
+    assert [page.name for page in MANUAL[1:] if f" {page.name}\n" not in (ROOT / "mkdocs.yml").read_text()] == []
 
 
 def test_each_chapter_with_commands_is_followed_by_a_test() -> None:

@@ -243,7 +243,7 @@ def test_logins_reach_ssh_in_its_own_words(shell: list[str], tmp_path: Path) -> 
 def test_faering_setup_is_the_same_script() -> None:
     texts = [subprocess.check_output([*command, "--help"], text=True) for command in ([ROOT / "setup"], [BUILD / "src/cli/faering", "setup"])]
     assert texts[0].replace("./setup", "faering setup") == texts[1] != texts[0]
-    manual = (ROOT / "docs/commands.md").read_text().partition("\n## faering setup\n")[2].partition("\n## ")[0]
+    manual = (ROOT / "docs/commands/setup.md").read_text()
     assert [word for word in texts[0].split() if word.startswith("--") and word != "--help" and word not in manual] == []
 
 

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * What fleet keeps in the store, as JSON: docs/formats/fleet-registry.md. Reading takes what other versions may have
+ * What fleet keeps in the store, as JSON. Reading takes what other versions may have
  * added, and refuses what it cannot understand.
  */
 #include "base/buffer.h"
