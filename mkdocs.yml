@@ -3,9 +3,8 @@ site_name: Faering
 site_dir: build-site
 strict: true # a link to a missing page fails the build
 theme:
-  name: readthedocs
+  name: mkdocs # Debian 12's other theme lacks its scripts
   highlightjs: false # it would be loaded from another site
-extra_css: [site.css]
 plugins: [search]
 markdown_extensions:
   - toc: {permalink: true}
@@ -18,24 +17,25 @@ nav:
   - Explanation:
       - concepts.md
       - security.md
-  - "How-to: machines":
-      - install.md
-      - maintain.md
-      - laptop.md
-      - host.md
-  - "How-to: applications":
-      - applications.md
-      - push.md
-      - entrance.md
-      - secrets.md
-      - coming-from.md
-  - "How-to: data":
-      - data.md
-      - recovery.md
-      - postgres.md
-  - "How-to: problems":
-      - monitoring.md
-      - troubleshooting.md
+  - How-to:
+      - Machines:
+          - install.md
+          - maintain.md
+          - laptop.md
+          - host.md
+      - Applications:
+          - applications.md
+          - push.md
+          - entrance.md
+          - secrets.md
+          - coming-from.md
+      - Data:
+          - data.md
+          - recovery.md
+          - postgres.md
+      - Problems:
+          - monitoring.md
+          - troubleshooting.md
   - Reference:
       - commands/README.md
       - compose.md
@@ -48,7 +48,7 @@ nav:
       - limits.md
       - performance.md
       - upgrade.md
-  - For developers:
+  - Developers:
       - ARCHITECTURE.md
       - HACKING.md
       - RELEASING.md
