@@ -32,7 +32,7 @@ class Build:
         return BUILDS / self.name
 
 
-RELEASE = Build("release", "gcc", RELEASE_OPTIONS, "bfd")
+RELEASE = Build("release", str(ROOT / "tools/checks/gcc"), RELEASE_OPTIONS, "bfd")
 # Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
 SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
                    "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))

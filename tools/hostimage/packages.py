@@ -42,6 +42,7 @@ class Apt:
 #clear APT::Default-Release;
 APT::Install-Recommends "false";
 APT::Install-Suggests "false";
+Acquire::GzipIndexes "false";
 Acquire::Languages "none";
 Dir::State "{folder}";
 Dir::State::status "{folder}/status";
