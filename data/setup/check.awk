@@ -48,6 +48,7 @@ function is_worker(m) { return has[m, "certificate"] && (!has[m, "authority"] ||
 function is_member(m) { return has[m, "certificate"] && fact[m, "unfinished"] == "" }
 function is_small(m) { return has[m, "certificate"] ? has[m, "vote-only"] : fact[m, "wish"] == "vote-only" }
 function is_same_machine(a, b) { return fact[a, "boot"] == fact[b, "boot"] && fact[a, "id"] == fact[b, "id"] }
+function only_installs() { return fact[0, "install-only"] != "" }
 function is_address(text) { return text ~ /^[0-9a-fA-F.:]+$/ }
 
 # ---- each machine by itself ----
@@ -94,6 +95,8 @@ function check_membership(m,    verb) {
     else if (!has[m, "certificate"] && verb == "" && has[m, "store-data"])
         problem(login(m) " has a store's data in /var/lib/faering/store, which \"faering cluster\" did not make. " \
             "If nobody needs it, stop that store and move the folder away.")
+    if (only_installs() && (has[m, "certificate"] || fact[m, "unfinished"] != ""))
+        problem(login(m) " belongs to a cluster or has begun to, and --install-only is for new machines. Leave out the machine or the option.")
     if (fact[m, "wish"] == "vote-only" && has[m, "certificate"] && !has[m, "vote-only"])
         problem(login(m) " has joined as a machine that runs services, and --vote-only is for new ones. Name it without the option.")
 }
@@ -265,6 +268,8 @@ function check_all(    m, other) {
             check_pair(other, m)
     }
     check_clocks()
+    if (only_installs())
+        return !problems
     if (!problems)
         find_cluster()
     for (m = 1; m <= count && voter; m++) {

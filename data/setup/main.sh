@@ -51,7 +51,7 @@ trap 'echo >&2; fail "interrupted. The same command goes on from here"' INT TERM
 read_arguments "$@"
 check_arguments
 {
-    printf '0 network %s\n0 reboot %s\n0 accept %s\n' "$NETWORK" "$REBOOT" "$ACCEPT"
+    printf '0 network %s\n0 reboot %s\n0 accept %s\n0 install-only %s\n' "$NETWORK" "$REBOOT" "$ACCEPT" "$INSTALL_ONLY"
     printf '0 boot %s\n0 id %s\n' "$(cat /proc/sys/kernel/random/boot_id 2>/dev/null)" "$(cat /etc/machine-id 2>/dev/null)"
     if [ -n "$PACKAGES$REPOSITORY" ]; then printf '0 folder %s\n' "$PACKAGES$REPOSITORY"; else find_source; fi
 } >>"$WORK/facts"
@@ -59,4 +59,8 @@ probe_all
 make_plan
 show_plan
 take_steps
-say_how_to_deploy
+if [ -n "$INSTALL_ONLY" ]; then
+    echo 'Faering is installed. On one machine, "faering restore" now brings a cluster back, or "faering cluster init" creates one.'
+else
+    say_how_to_deploy
+fi

@@ -14,6 +14,7 @@ Options:
       --repository-key FILE  the public key that must have signed that repository
       --network NETWORK      the machines reach each other in this range, or by this interface
       --vote-only LOGIN      add a small machine that votes and runs no services; can be repeated
+      --install-only         install Faering on new machines and make no cluster, as for a restore
       --reboot               reboot the cluster's machines, one after the other
       --wait TIME            how long a machine and its services may take to be back (default: 10m)
       --accept-problems      go on although the last run has stopped at a new problem
@@ -58,7 +59,7 @@ set_option() {
 }
 
 read_arguments() {
-    COUNT=0 PACKAGES='' REPOSITORY='' REPOSITORY_KEY='' NETWORK='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
+    COUNT=0 PACKAGES='' REPOSITORY='' REPOSITORY_KEY='' NETWORK='' INSTALL_ONLY='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
     while [ $# -gt 0 ]; do
         case $1 in
             --packages=* | --repository=* | --repository-key=* | --network=* | --vote-only=* | --wait=* | --context=*) set_option "${1%%=*}" "${1#*=}" ;;
@@ -66,6 +67,7 @@ read_arguments() {
                 set_option "$1" "${2:-}"
                 shift
                 ;;
+            --install-only) INSTALL_ONLY=yes ;;
             --reboot) REBOOT=yes ;;
             --accept-problems) ACCEPT=yes ;;
             --dry-run) DRY_RUN=yes ;;
@@ -95,6 +97,9 @@ check_arguments() {
     [ "$COUNT" -gt 0 ] || refuse "name the machines as ssh reaches them, such as: $PROGRAM root@m1 root@m2 root@m3"
     case $NETWORK in -* | *[!A-Za-z0-9._:/-]*) refuse "--network needs a range such as 10.0.0.0/24, or an interface such as wg0, not \"$NETWORK\"" ;; esac
     case $CONTEXT in default | [!A-Za-z0-9]* | *[!A-Za-z0-9._-]*) refuse "\"$CONTEXT\" cannot be the name of a context" ;; esac
+    if [ -n "$INSTALL_ONLY" ] && { [ -n "$REBOOT$CONTEXT$NETWORK$ACCEPT" ] || grep -q ' wish vote-only$' "$WORK/facts"; }; then
+        refuse "--install-only makes no cluster, so it takes no --network, --vote-only, --reboot, --accept-problems or --context"
+    fi
     [ -z "$CONTEXT" ] || command -v "$FAERING" >/dev/null || refuse "--context needs the command faering, which this computer does not have"
     [ -z "$PACKAGES" ] || [ -d "$PACKAGES" ] || refuse "--packages needs a folder with .deb files, and \"$PACKAGES\" is no folder"
     [ -z "$REPOSITORY$REPOSITORY_KEY" ] || check_repository

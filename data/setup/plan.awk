@@ -250,7 +250,7 @@ function plan_arrivals(    m) {
         step("create " founder " " address[founder])
     }
     for (m = 1; m <= count; m++)
-        if (!is_member(m) && m != founder) {
+        if (!is_member(m) && m != founder && !only_installs()) {
             plan(m, is_small(m) ? "join to vote only" : "join")
             announce("Adding " name(m) ".")
             step("join " m " " voter " --address " address[m] (is_small(m) ? " --vote-only" : ""))
@@ -298,7 +298,7 @@ function note_cluster(    m, i, row, members, is_named, others, rebooted) {
         note("These machines of the cluster are not named, and stay as they are: " others ".")
     if (founder)
         note("This makes a new cluster. To add machines to one that you have, name one of its machines, too.")
-    if (members == 2 && changes && !turns)
+    if (members == 2 && changes && !turns && !only_installs())
         note("Two machines do not survive the loss of the one that votes. A small third one changes that: add it with --vote-only.")
 }
 
@@ -314,7 +314,7 @@ function print_table(    m, c, cell, width, line, heads) {
     for (m = 1; m <= count; m++) {
         cell[m, 1] = name(m)
         cell[m, 2] = login(m)
-        cell[m, 3] = address[m]
+        cell[m, 3] = only_installs() ? "-" : address[m]
         cell[m, 4] = kind(m)
         cell[m, 5] = show_version(m)
         cell[m, 6] = action[m] == "" ? "none" : action[m]
@@ -374,7 +374,8 @@ END {
         if (is_same_machine(0, m))
             print "here " m
     }
-    step("show " voter names)
+    if (voter)
+        step("show " voter names)
     if (!problems)
         print_plan()
 }

@@ -82,6 +82,13 @@ def test_a_further_machine_gets_the_packages_that_a_member_keeps() -> None:
     assert Plan(member(1, "kept 0.4.0 33 0123456"), fresh(4)).only("build") == ["build 2"]
 
 
+def test_only_installing_makes_no_cluster_and_touches_none() -> None:
+    here = [*CLONE, "install-only yes"]
+    assert Plan(fresh(1), fresh(2), here=here).steps == ["build 1", "prepare 1", "copy 2 1", "prepare 2", "install 1", "install 2"]
+    for other in (member(2, packages=OLD), fresh(2, "unfinished init")):
+        assert "is for new machines" in Plan(fresh(1), other, here=here).problems
+
+
 def test_a_worker_gives_its_packages_to_nobody() -> None:
     worker = member(2, "kept 0.4.0 11 abcdef12", "memory 64000", is_worker=True)
     assert Plan(member(1, "architecture arm64"), worker, fresh(4)).only("build", "copy") == ["build 3"]
@@ -216,6 +223,7 @@ MISTAKES = [([], "name the machines"), (["-i", "key", "a"], "~/.ssh/config"), ([
             (["a b"], "not a login"), (["root@"], "not a login"), (["root@-x"], "not a login"), (["a:"], "not a login"), (["a:x"], "not a login"),
             (["a", "--network"], "needs a value"), (["a", "--network=a b"], "a range such as"), (["a", "--wait", "soon"], "such as 90s"),
             (["a", "--packages", "nowhere"], "no folder"), (["a", "--context", "../x"], "name of a context"), (["--vote-only=a b"], "not a login"),
+            (["a", "--install-only", "--reboot"], "makes no cluster"), (["--vote-only=a", "--install-only"], "makes no cluster"),
             (["a", "--repository=http://r"], "go together"), (["a", "--repository-key=k"], "go together"), (["a", "--repository=r", "--packages=."], "either"),
             *((["a", "--repository", url, "--repository-key", key], text) for url, key, text in (
                 ("out/apt", "k", "use --packages"), ("http://r ./\ndeb x", "k", "special characters"), ("https://u:p@r", "k", "auth.conf.d"),
