@@ -33,7 +33,8 @@ add_context() {
     [ -n "$(find_context "$cluster")" ] || "$FAERING" context add "${CONTEXT:-$cluster}" "$(login_of "$1")" </dev/null || return 1
     context=$(find_context "$cluster")
     if ! "$FAERING" --context "${context#\* }" fleet list-units >/dev/null 2>&1 </dev/null; then
-        echo "This computer does not reach the cluster's ports 2379 and 49154, so its context \"${context#\* }\" does not work from here."
+        echo "The context \"${context#\* }\" does not work from here. Check that this computer reaches the cluster's ports 2379 and 49154."
+        echo "If the cluster was restored on other machines, run \"faering context remove ${context#\* }\", and then setup again."
         return 1
     fi
     case $context in

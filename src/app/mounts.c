@@ -466,7 +466,9 @@ static int add_secret(Drafting *service, const char *kind, const json_t *use, js
                                       "external %s belong to Docker Swarm. Give \"file\" or \"environment\"", kind);
         if (*variable && !text)
                 return compose_refuse(service->project, declared, "environment", error,
-                                      "the variable %s is not set. Set it in .env or in the shell", variable);
+                                      "the variable %s is not set. Store it with \"faering app env set\", or set it in "
+                                      ".env or in the shell",
+                                      variable);
         if (text ? json_object_set(file, "text", text) || json_object_set_new(file, "mode", json_integer(SECRET_MODE))
                  : json_object_set_new(file, "source", json_string(json_text(declared, "file"))))
                 return -ENOMEM;

@@ -166,7 +166,8 @@ static int open_gate(System *system, Error *error) {
         if (r < 0)
                 return r;
         if (!gate_sshd_runs())
-                return error_set(error, -ESRCH, "its sshd does not run. Run \"systemctl enable --now ssh\" there");
+                return error_set(error, -ESRCH,
+                                 "its sshd does not run as ssh.service. Run \"systemctl enable --now ssh\" there");
         return 0;
 }
 

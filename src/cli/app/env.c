@@ -108,7 +108,7 @@ static int change(App *app, json_t *changes) {
                 return CLI_FAILED;
         if (app_variables_store(app->fleet, app->name, &variables, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        printf("The %s deploy of %s takes the change of %s.\n", application_latest(&app->state) ? "next" : "first",
+        printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
                app->name, text_of(&names));
         return CLI_OK;
 }
