@@ -129,6 +129,19 @@ def test_what_others_have_done_is_reported(two, fault, remedy, text):
     wait_for("all works", lambda: not broken(two) and not problems(two))
 
 
+def test_a_service_that_has_lost_the_network_of_another_is_reported(two):
+    vpn = service("trap 'exit 1' USR1", restart="always", **{"x-faering": {"machines": ["m2"]}})
+    with Application(two, "joined", {"vpn": vpn, "guest": service(network_mode="service:vpn")}) as app:
+        app.deploy()
+        assert not problems(two)
+        two.sh("m2", "kill -USR1 $(docker inspect -f '{{.State.Pid}}' joined.vpn.1)")
+        (found,) = wait_for("status reports it", lambda: [one for one in problems(two) if one["kind"] == "links"])
+        assert "joined.guest.1 lost its network when joined.vpn.1 restarted" in found["text"] and "eth0" not in app.sh("guest", "ip link")
+        two.sh("m2", found["text"].split('"')[1])
+        wait_for("status is green", lambda: not problems(two))
+        assert "eth0" in app.sh("guest", "ip link")
+
+
 @pytest.mark.full
 def test_a_fault_without_an_event_heals_without_status(two):
     two.sh("m1", NAMES + "wg set $wg peer $(wg show $wg peers) remove; inside near.client nft flush ruleset")

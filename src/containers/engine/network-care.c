@@ -2,6 +2,7 @@
 #include "containers/engine/network-care.h"
 
 #include <linux/capability.h>
+#include <sys/stat.h>
 
 #include "base/text.h"
 #include "containers/engine/endpoints.h"
@@ -61,6 +62,31 @@ static void mend_container(Container *container, Mending *mending) {
                 mending_add(mending, r, &error, "the container %s could not reach its name server", container->name);
 }
 
+/* Returns 0 if the container has no process any more. */
+static ino_t find_namespace(const Container *container) {
+        _cleanup_free_ char *path = str_printf("/proc/%d/ns/net", (int)container->pid);
+        struct stat status;
+
+        return path && stat(path, &status) == 0 ? status.st_ino : 0;
+}
+
+/* Each run of a container gets a new network namespace. Those who have joined the old one stay in it, without links. */
+static void check_joined(const Container *container, Mending *mending) {
+        const Container *owner = container_network_owner(container);
+        ino_t ours, theirs;
+
+        if (!container_is_running(owner) || owner->started <= container->started)
+                return;
+        ours = find_namespace(container);
+        theirs = find_namespace(owner);
+        if (ours == 0 || theirs == 0 || ours == theirs)
+                return;
+        (void)string_list_take(&mending->faults,
+                               str_printf("the container %s lost its network when %s restarted, and needs "
+                                          "\"faering containers restart %s\"",
+                                          container->name, owner->name, container->name));
+}
+
 /* The bridges come before their ports. */
 static void look(void *userdata, Mending *mending) {
         Engine *engine = userdata;
@@ -72,8 +98,12 @@ static void look(void *userdata, Mending *mending) {
         map_foreach (&engine->by_id, entry) {
                 Container *container = entry->value;
 
-                if (container->has_network && container_is_running(container))
+                if (!container_is_running(container))
+                        continue;
+                if (container->has_network)
                         mend_container(container, mending);
+                else if (container->spec.network == NETWORK_CONTAINER)
+                        check_joined(container, mending);
         }
 }
 
