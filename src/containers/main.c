@@ -38,7 +38,6 @@ static void on_stop(void *userdata, bool interrupted) {
         Program *program = userdata;
 
         log_info("%s: stopping; containers keep running", interrupted ? "interrupted" : "asked to stop");
-        program->executes_again = false;
         service_manager_stopping();
         program->kept = containers_server_stop(program->server);
         if (program->kept >= 0)
@@ -127,7 +126,7 @@ static int run(const ContainersSettings *settings, char **argv) {
         uv_close((uv_handle_t *)&program.trim, NULL);
         containers_server_free(server);
         (void)uv_loop_close(&loop);
-        if (!program.executes_again)
+        if (!program.executes_again || !stop_signals_prepare_exec())
                 return EXIT_OK;
         (void)signal(SIGHUP, SIG_IGN); /* until the next life listens to it */
         if (api_sockets_hand_over(&program.sockets, program.kept) < 0)

@@ -4,4 +4,4 @@ libdaemon = static_library('daemon', 'activation.c', 'group-socket.c', 'resident
                                dependencies: daemon_dependencies)
 daemon_dep = declare_dependency(link_with: libdaemon, dependencies: daemon_dependencies)
 
-unit_tests += [{'folder': 'daemon', 'dependencies': [daemon_dep], 'names': ['activation', 'service-manager']}]
+unit_tests += [{'folder': 'daemon', 'dependencies': [daemon_dep], 'names': ['activation', 'service-manager', 'stop-signals']}]

@@ -15,3 +15,7 @@ void stop_signals_init(StopSignals *signals, uv_loop_t *loop, void (*stop)(void 
 
 /* The loop must run once more before `signals` may go. May follow the stop. */
 void stop_signals_close(StopSignals *signals);
+
+/* Returns false if a stop has come, which the next program would not know of. A loop that goes on still delivers it.
+ * Any later signal ends the process. It is not blocked instead, because an earlier release would never unblock it. */
+bool stop_signals_prepare_exec(void);

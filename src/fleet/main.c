@@ -45,6 +45,8 @@ static void on_ready_to_execute(void *userdata) {
         Program *program = userdata;
         Error error = ERROR_NONE;
 
+        if (!stop_signals_prepare_exec())
+                return; /* on_stop() follows */
         if (fleet_server_hand_over(program->server, &error) < 0) {
                 log_error("%s", error.text);
                 _exit(EXIT_FAILED); /* what watches over it starts it again */

@@ -1,5 +1,7 @@
 """An engine that executes itself again, as an upgrade lets it: its clients notice nothing."""
+import ctypes
 import json
+import os
 import signal
 import socket
 from pathlib import Path
@@ -103,3 +105,15 @@ def test_a_reload_replaces_a_socket_that_was_removed_and_a_stop_removes_it(tmp_p
         assert engine.request("GET", "/_ping") == (200, b"OK")
         engine.stop()
         assert not engine.socket.exists()
+
+
+@pytest.mark.variant
+def test_a_reload_does_not_cancel_a_stop(tmp_path: Path) -> None:
+    with Engine(tmp_path, "--no-bridge") as engine:
+        pid = engine.process.pid
+        os.kill(pid, signal.SIGSTOP)
+        os.waitpid(pid, os.WUNTRACED)
+        assert ctypes.CDLL(None).tgkill(pid, pid, signal.SIGTERM) == 0  # a thread gets its own signals first
+        os.kill(pid, signal.SIGHUP)
+        os.kill(pid, signal.SIGCONT)
+        assert engine.process.wait(WAIT_SECONDS) == 0
