@@ -136,6 +136,24 @@ def test_data_stays_while_the_engine_is_stopped_and_a_stopped_unit_has_no_contai
         shop.faering(f"volume discard {copy['id']} --yes")
 
 
+@pytest.mark.variant
+def test_a_machine_is_not_drained_while_data_moves_to_it(shop: Shop) -> None:
+    shop.machines.sh("m1", "touch /srv/gate/hold")
+    with shop.begin("volume move shop_rows m2 --yes") as move:
+        try:
+            shop.wait_step("stopping")
+            said = shop.faering("machine drain m2", 1)
+            assert "is on its way to m2" in said and "is drained" not in said
+            assert "Machine m3 is drained" in shop.faering("machine drain m3")
+        finally:
+            shop.faering("volume cancel shop_rows")
+            shop.machines.sh("m1", "rm /srv/gate/hold")
+        move.communicate(timeout=RUN_SECONDS)
+    assert "Machine m2 is drained" in shop.faering("machine drain m2")
+    shop.faering("machine uncordon m2 m3")
+    shop.check_rows("m1")
+
+
 def test_a_move_under_writes_loses_no_row(shop: Shop) -> None:
     shop.machines.sh("m2", f"docker volume create shop_files; echo mine >{VOLUMES}/shop_files/_data/earlier")
     wait_for("m2 reports its files", lambda: len(shop.volume("shop_files")["dataOn"]) == 2)

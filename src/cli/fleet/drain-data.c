@@ -2,6 +2,7 @@
 #include "cli/fleet/drain-data.h"
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "cli/fleet/drain-order.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
@@ -209,6 +210,32 @@ int drain_copy_volumes(FleetGroup *group, const StringList *machines) {
 }
 
 /* ---- what is left ---- */
+
+int drain_check_moves(FleetGroup *group, const char *machine) {
+        json_auto_t *all = NULL;
+        const int r = fleet_client_get_volumes(&group->client, &all, &group->error);
+        const json_t *volume;
+        size_t i;
+
+        if (r == FLEET_TOO_OLD)
+                return 0;
+        if (r < 0)
+                return fleet_check(group, r);
+        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                const json_t *transfer = fleet_transfer_of(volume, "move") ?: fleet_transfer_of(volume, "recover");
+                const char *name = json_text(volume, "name"), *target = json_text(transfer, "to");
+
+                if (!transfer || str_equals(json_text(volume, "machine"), target))
+                        continue;
+                if (str_equals(target, machine) || str_equals(json_text(transfer, "from"), machine))
+                        return fleet_fail(group,
+                                          "%s is still needed, because volume %s is on its way to %s. Wait for that, "
+                                          "or run \"faering volume cancel %s\". Then drain again",
+                                          fleet_machine_label(machine).text, name, fleet_machine_label(target).text,
+                                          shell_word(name).text);
+        }
+        return 0;
+}
 
 static void print_list(const char *what, const json_t *names) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;

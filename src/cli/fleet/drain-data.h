@@ -1,5 +1,5 @@
 #pragma once
-/* The part of "drain --with-data" that deals with volumes. `machines` are IDs. Functions return 0 or the exit code, told. */
+/* The part of "drain" that deals with volumes. `machines` are IDs. Functions return 0 or the exit code, told. */
 #include "cli/fleet/fleet.h"
 
 /* Appends {"id":…} of the machines that take data without being named, the one with the most free space first. */
@@ -11,6 +11,9 @@ int drain_move_volumes(FleetGroup *group, const StringList *machines, const char
 
 /* Makes a copy elsewhere of each volume that would have none without those machines. */
 int drain_copy_volumes(FleetGroup *group, const StringList *machines);
+
+/* Fails if a move or a recovery has yet to bring data to the machine or from it. */
+int drain_check_moves(FleetGroup *group, const char *machine);
 
 /* Prints what each of them still has. */
 int drain_print_left(FleetGroup *group, const StringList *machines);

@@ -203,6 +203,8 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units, bool f
                 }
         }
         json_decref(before);
+        if (code == 0 && !for_reboot) /* a move goes on after a reboot */
+                code = drain_check_moves(group, id);
         if (code == 0)
                 printf(for_reboot ? "Machine %s is ready for its reboot\n" : "Machine %s is drained\n", fleet_machine_label(id).text);
         return code;
