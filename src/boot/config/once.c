@@ -87,6 +87,8 @@ int once_claim_steps(Planner *planner, size_t first, bool all) {
                 /* The late script's copy of a file is written whenever that script needs it. */
                 if (all ? step->path && str_starts_with(step->path, LATE_FOLDER "/") : step->kind != STEP_APPEND)
                         continue;
+                if (step->kind == STEP_KEYS && step->record) /* see once_track_keys() */
+                        continue;
                 subject = subject_of(step);
                 if (!subject || once_claim(planner, subject, is_harmless(step), &step->record) < 0)
                         return -ENOMEM;
@@ -94,6 +96,32 @@ int once_claim_steps(Planner *planner, size_t first, bool all) {
                         step->record = strdup("");
                 if (!step->record)
                         return -ENOMEM;
+        }
+        return 0;
+}
+
+int once_track_keys(Planner *planner, Step *step) {
+        const StepRecord *before = planner->facts->record;
+        _cleanup_free_ char *some = NULL, *all = NULL;
+        char *due = NULL;
+
+        if (!planner->once || !once_is_open(planner, planner->section))
+                return 0;
+        some = str_printf("%s some keys of %s", planner->section, step->user);
+        all = str_printf("all keys of %s", step->user);
+        if (!some || !all)
+                return -ENOMEM;
+        if (planner->lacks_key)
+                return names_add(&planner->plan->record.done, slice_from(some)) < 0 ? -ENOMEM : 0;
+        if (!before || !names_contain(&before->done, some) || (step->record && !once_is_done(step)))
+                return 0;
+        if (names_add(&planner->named, slice_from(some)) != 1) /* a user can get keys from several lists */
+                return 0;
+        if (once_claim(planner, all, true, &due) < 0)
+                return -ENOMEM;
+        if (due) {
+                free(step->record);
+                step->record = due;
         }
         return 0;
 }

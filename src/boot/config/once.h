@@ -20,6 +20,9 @@ int once_claim_text(Planner *planner, Slice text, char **ret);
 /* Names the steps from `first` on that are done once: all of them if `all`, and else those that append to a file. */
 int once_claim_steps(Planner *planner, size_t first, bool all);
 
+/* Records it if the step gives a user only some of the SSH keys. The step is then due once more when all can be read. */
+int once_track_keys(Planner *planner, Step *step);
+
 /* Whether an earlier boot has done the step, which stays in the plan until once_finish(). */
 bool once_is_done(const Step *step);
 

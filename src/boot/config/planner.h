@@ -12,6 +12,7 @@ typedef struct Planner {
         unsigned scripts;    /* so far */
         bool has_network;    /* the meta-data's network is in the plan */
         bool has_cloud_keys; /* those of the meta-data are in the plan */
+        bool lacks_key;      /* one of the SSH keys that are being planned could not be read */
         bool reload;         /* something was written that the unit manager has to read */
         bool network;        /* a unit of the network is among the units: its daemon reads it when it starts */
         bool cloud_init;     /* the part follows cloud-init's rules, and not those of coreos-cloudinit */

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "boot/config/keys.h"
+#include "boot/config/once.h"
 #include "boot/config/user-list.h"
 #include "boot/config/values.h"
 
@@ -120,9 +121,12 @@ static int append_keys(Step *step, char *more) {
 
 static int add_to_user(Planner *planner, unsigned line, const char *user, const StringList *keys) {
         Step *other = find_keys(planner, user, key_name(planner));
+        const int r = other ? append_keys(other, join_keys(keys))
+                            : add_keys(planner, line, user, strdup(key_name(planner)), join_keys(keys), NULL);
 
-        return other ? append_keys(other, join_keys(keys))
-                     : add_keys(planner, line, user, strdup(key_name(planner)), join_keys(keys), NULL);
+        if (r < 0)
+                return r;
+        return once_track_keys(planner, find_keys(planner, user, key_name(planner)));
 }
 
 /* One key, a list of keys, or a mapping whose values are keys. An odd one is left out, and the others count. */
@@ -141,6 +145,7 @@ static int read_keys(Planner *planner, const ConfigNode *node, StringList *keys)
                         r = read_keys(planner, one, keys);
                         continue;
                 }
+                planner->lacks_key = true;
                 r = error_set(planner->error, -EINVAL,
                               "line %u: an element of ssh_authorized_keys is not a text; put the key in quotes",
                               one->line);
@@ -222,6 +227,7 @@ static int add_redirect(Planner *planner, const UserList *list, const ListedUser
 }
 
 int planner_add_user_keys(Planner *planner, const UserList *list, const ListedUser *user) {
+        planner->lacks_key = false;
         for (size_t i = 0; i < user->n_maps; i++) {
                 const ConfigNode *map = user->maps[i], *node = config_child(map, "ssh_authorized_keys");
                 _cleanup_string_list_ StringList keys = {0};
@@ -289,6 +295,7 @@ int plan_core_keys(Planner *planner) {
         unsigned line = entry ? entry->line : 0;
         int r;
 
+        planner->lacks_key = false;
         r = read_keys(planner, entry ? entry->value : NULL, &keys);
         if (r < 0)
                 return r;

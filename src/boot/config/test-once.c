@@ -75,6 +75,32 @@ static void test_part_that_was_left_out_counts_once_it_is_mended(void **state) {
         plan_has(facts, "#cloud-config-archive\n- 'runcmd: [a]'\n- 'runcmd: [b]'\n", "#!/bin/sh\nb\n", "runcmd (1)");
 }
 
+static void test_corrected_ssh_key_is_added(void **state) {
+        static const char *const cases[][2] = {
+                {"users: [{name: anna, ssh_authorized_keys: ", "}]"},
+                {"users: [anna]\nssh_authorized_keys: ", ""},
+                {"users: [{name: anna, ssh_authorized_keys: own}]\nssh_authorized_keys: ", ""},
+                {"users: [default]\nssh_authorized_keys: ", ""}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *odd =
+                        str_printf("#cloud-config\nlocale: C\n%s[key1, key2: x]%s\n", cases[i][0], cases[i][1]);
+                _cleanup_free_ char *good =
+                        str_printf("#cloud-config\nlocale: C\n%s[key1, key2]%s\n", cases[i][0], cases[i][1]);
+                _cleanup_record_ StepRecord record = {0};
+                BootFacts facts = FIRST_BOOT;
+
+                facts.default_user_missing = true;
+                boot(&facts, odd, "problem", &record);
+                plan_has(facts, odd, "put the key in quotes", "!key1");
+                boot(&facts, odd, "problem", &record);
+                plan_has(facts, good, "key1\nkey2\n");
+                boot(&facts, good, "problem", &record);
+                plan_has(facts, good, "!key1");
+        }
+}
+
 static void test_file_for_every_boot_keeps_its_rule(void **state) {
         _cleanup_record_ StepRecord record = {0};
         BootFacts facts = FIRST_BOOT;
@@ -123,6 +149,7 @@ int main(void) {
                 cmocka_unit_test(test_only_the_failed_step_comes_again),
                 cmocka_unit_test(test_edit_counts_only_where_there_was_a_problem),
                 cmocka_unit_test(test_part_that_was_left_out_counts_once_it_is_mended),
+                cmocka_unit_test(test_corrected_ssh_key_is_added),
                 cmocka_unit_test(test_file_for_every_boot_keeps_its_rule),
                 cmocka_unit_test(test_scripts_run_once_unless_they_are_for_every_boot),
                 cmocka_unit_test(test_machine_of_an_earlier_version_keeps_its_files),
