@@ -92,7 +92,8 @@ def test_applications_of_both_kinds_reach_each_other(three: Machines, order: tup
     shared = {"networks": {"square": {"external": True}}}
     with Application(three, "bound", {"stall": server("stall", networks=["square"], **ON_BRIDGES)}, **shared) as bound, \
             Application(three, "free", {"guest": server("guest", networks=["square", "default"]), "back": server("back")}, **shared) as free:
-        output = [{"bound": bound, "free": free}[name].deploy() for name in order][-1]
+        first, output = [{"bound": bound, "free": free}[name].deploy() for name in order]
+        assert first.count("warning: no other application is in the external network square") == 1, first
         assert f"the application {order[0]}" in output and "warning" not in output, output
         assert fetch(bound, "stall", "guest", "back") == ["guest", "none"] and fetch(free, "guest", "stall", "back") == ["stall", "back"]
 

@@ -149,7 +149,10 @@ int app_settle_claims(App *app, Project *project) {
                                            .shares = &app->paths.shares,
                                            .empty = &app->paths.empty,
                                            .has_old_machine = app->paths.has_old_machine});
-        code = code ?: number_networks(app, project->draft.version, shared);
+        if (code != 0)
+                return code;
+        neighbours_warn_of_new(app, &project->compose, project->draft.version);
+        code = number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)
                         code = check_external(app, json_item(json_object_get(value, "external"), i));

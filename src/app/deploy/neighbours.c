@@ -124,6 +124,31 @@ int neighbours_add_project(App *app, const ComposeProject *project) {
         return note_foreign_bridges(app, external);
 }
 
+static bool is_in_network(const Version *version, const char *network) {
+        version_foreach (version, service)
+                if (service_membership(service, network) || string_list_contains(&service->bridges, network))
+                        return true;
+        return false;
+}
+
+void neighbours_warn_of_new(const App *app, const ComposeProject *project, const Version *version) {
+        const json_t *declared;
+        const char *key;
+
+        json_object_foreach (json_object_get(project->model, "networks"), key, declared) {
+                const char *name = json_text(declared, "name");
+
+                if (!json_flag(declared, "external") || !is_in_network(version, name) ||
+                    is_in_network(app->state.current, name))
+                        continue;
+                if (!json_object_get(app->on_bridge, name) && !json_object_get(app->off_bridge, name))
+                        ui_complain(app->ui,
+                                    "warning: no other application is in the external network %s yet. If you expect "
+                                    "one there, check the network's name",
+                                    name);
+        }
+}
+
 static void describe_network(const App *app, const Service *service, const char *network, json_t *told) {
         const bool has_bridge = string_list_contains(&service->bridges, network);
         const bool has_cluster = service_membership(service, network);
