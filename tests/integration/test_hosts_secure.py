@@ -63,6 +63,8 @@ def test_running_cluster_gets_certificates_without_a_stop(tmp_path: Path) -> Non
         one.ok("fleetctl", "start", "/root/everywhere.service")
         wait_until("the unit runs everywhere", lambda: "0" not in pids(hosts))
         before = pids(hosts)
+        refused = one.run("faering", "machine", "remove", three.address)
+        assert refused.returncode == 1 and '"faering cluster secure" adds them' in refused.stderr, refused.stderr
 
         one.write("/root/writer.py", WRITER)
         with (tmp_path / "written").open("w") as written, subprocess.Popen(one.command("python3", "/root/writer.py"), stdout=written) as writer:

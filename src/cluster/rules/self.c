@@ -24,11 +24,21 @@ static int read_key(System *system, const char *path, char **ret, Error *error) 
         return *ret ? 0 : -ENOMEM;
 }
 
+/* A cloud-config or a person may have set up a cluster without certificates. "init" and "join" would refuse there. */
+static int explain_no_certificate(System *system, Error *error) {
+        if (error && !system_has(system, MACHINE_UNFINISHED) && system_is_active(system, MACHINE_STORE_UNIT))
+                return error_set(error, -ENOENT,
+                                 "this needs the certificates of \"faering cluster\", and this machine's store runs "
+                                 "without them. \"faering cluster secure\" adds them; \"faering status\" and "
+                                 "\"faering store member\" work without");
+        return error_set(error, -ENOENT, "this " NO_CLUSTER_WORDS);
+}
+
 static int read_files(System *system, Self *self, Error *error) {
         int r = system_read(system, MACHINE_CERTIFICATE, &self->certificate, error);
 
         if (r == -ENOENT)
-                return error_set(error, r, "this " NO_CLUSTER_WORDS);
+                return explain_no_certificate(system, error);
         if (r < 0)
                 return r;
         r = system_read(system, MACHINE_AUTHORITY, &self->trusted, error);
