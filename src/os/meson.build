@@ -15,6 +15,7 @@ os_sources = files(
   'file.c',
   'folder.c',
   'freezer.c',
+  'hidden-input.c',
   'libarchive.c',
   'libcurl.c',
   'library.c',

@@ -245,7 +245,6 @@ def test_password_is_asked_for_without_echo(keys: bytes, ended: int, etcdctl: st
     try:
         while not shown.endswith(b"Password: "):
             shown += os.read(terminal, 1000)
-        # the prompt stands there before the echo is off
         wait_until("the echo is off", lambda: not termios.tcgetattr(terminal)[3] & termios.ECHO, step=0.01)
         os.write(terminal, keys)
         while piece := os.read(terminal, 1000):

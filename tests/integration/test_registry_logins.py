@@ -2,7 +2,10 @@
 import base64
 import json
 import os
+import pty
+import signal
 import subprocess
+import termios
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,6 +15,7 @@ from scripted_registry import BASIC, ScriptedRegistry
 from stock import program
 from stores import BUILD
 from test_registry_rules import demand_password, started
+from waiting import wait_until
 
 OURS = pytest.mark.parametrize("docker", ["ours"], indirect=True)
 AUTH = BASIC.removeprefix("Basic ")
@@ -133,3 +137,23 @@ def test_what_cannot_be_read_is_said_and_never_overwritten(docker: Client, regis
     registry.script = lambda request: None
     done = docker.run("pull", f"{registry.host}/public")
     assert done.returncode == 0 and words in done.stderr
+
+
+@pytest.mark.variant
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, None])
+def test_the_terminal_echoes_again_after_the_prompt(tmp_path: Path, number: int | None) -> None:
+    command = [str(BUILD / "src/cli/faering"), "containers", "--host", f"unix://{tmp_path}/none", "login", "-u", "me", "registry.test"]
+    ours, theirs = pty.openpty()
+    with open(ours, "wb", buffering=0) as keys, open(theirs, "rb") as terminal, \
+            subprocess.Popen(command, stdin=terminal, stderr=subprocess.PIPE, text=True, env={"HOME": str(tmp_path)}) as login:
+        try:
+            wait_until("the echo is off", lambda: not termios.tcgetattr(terminal)[3] & termios.ECHO)
+            if number:
+                login.send_signal(number)
+            else:
+                keys.write(b"hush\n")
+            said = login.communicate(timeout=60)[1]
+        finally:
+            login.kill()
+        assert login.returncode == -number if number else "Cannot connect" in said
+        assert termios.tcgetattr(terminal)[3] & termios.ECHO

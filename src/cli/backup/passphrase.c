@@ -1,18 +1,16 @@
 /* Passphrases: from the terminal without echo, or from a file. */
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
-#include <termios.h>
+#include <unistd.h>
 
 #include "base/encode.h"
 #include "base/text-file.h"
 #include "cli/backup/backup.h"
 #include "os/file.h"
+#include "os/hidden-input.h"
 
 enum { PASSPHRASE_MAX = 4096 };
-
-static volatile sig_atomic_t interrupted;
 
 void passphrase_deinit(Buffer *passphrase) {
         if (buffer_length(passphrase) > 0)
@@ -69,32 +67,12 @@ static int read_file(const char *path, Buffer *ret, Buffer *ret_bytes, Error *er
 
 /* ---- the terminal ---- */
 
-static void on_interrupt(int number) {
-        interrupted = number;
-}
-
-/* A line without its end. */
-static int read_line(int terminal, Buffer *ret) {
-        char byte = '\0';
-        ssize_t got = 0;
-
-        buffer_clear(ret);
-        while (!interrupted && (got = file_read_byte_unless(terminal, &interrupted, &byte)) != 0) {
-                if (got < 0 && errno != EINTR)
-                        return -errno;
-                if (got > 0 && byte == '\n')
-                        return 0;
-                if (got > 0 && buffer_append_byte(ret, byte) < 0)
-                        return -ENOMEM;
-        }
-        return interrupted ? -EINTR : -ENODATA;
-}
-
 static int ask(int terminal, const char *prompt, Buffer *ret, Error *error) {
         int r = file_write_all(terminal, slice_from(prompt));
 
+        buffer_clear(ret);
         if (r >= 0)
-                r = read_line(terminal, ret);
+                r = hidden_input_read(ret);
         (void)file_write_all(terminal, slice_from("\n"));
         return r < 0 ? error_set_errno(error, r, "no passphrase was entered") : 0;
 }
@@ -111,28 +89,17 @@ static int ask_twice(int terminal, Buffer *ret, Error *error) {
         return r;
 }
 
-/* Signals wait until the terminal echoes again. */
 static int ask_terminal(bool new, Buffer *ret, Error *error) {
         _cleanup_close_ int terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
-        struct sigaction catch = {.sa_handler = on_interrupt}, on_int, on_term;
-        struct termios before, quiet;
         int r;
 
-        if (terminal < 0 || tcgetattr(terminal, &before) < 0)
+        if (terminal < 0 || !isatty(terminal))
                 return error_set(error, -ENOTTY,
                                  "there is no terminal to ask for the passphrase: use --passphrase-file");
         ret->limit = PASSPHRASE_MAX;
-        (void)sigaction(SIGINT, &catch, &on_int);
-        (void)sigaction(SIGTERM, &catch, &on_term);
-        quiet = before;
-        quiet.c_lflag &= ~(tcflag_t)ECHO;
-        (void)tcsetattr(terminal, TCSAFLUSH, &quiet);
+        hidden_input_begin(terminal);
         r = new ? ask_twice(terminal, ret, error) : ask(terminal, "Passphrase of the backup: ", ret, error);
-        (void)tcsetattr(terminal, TCSAFLUSH, &before);
-        (void)sigaction(SIGINT, &on_int, NULL);
-        (void)sigaction(SIGTERM, &on_term, NULL);
-        if (interrupted)
-                (void)raise(interrupted);
+        hidden_input_end();
         return r >= 0 && buffer_length(ret) == 0 ? error_set(error, -EINVAL, "the passphrase is empty") : r;
 }
 

@@ -2,7 +2,6 @@
 #include "cli/containers/login.h"
 
 #include <errno.h>
-#include <termios.h>
 #include <unistd.h>
 
 #include "base/json.h"
@@ -11,6 +10,7 @@
 #include "cli/containers/containers.h"
 #include "dockerclient/credentials.h"
 #include "dockerclient/docker-config.h"
+#include "os/hidden-input.h"
 
 enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */
 
@@ -31,30 +31,24 @@ static int read_password(const char *program, char **ret) {
         return CLI_OK;
 }
 
-/* Without its end; NULL at the end of the input. The caller frees. */
-static char *read_line(FILE *from) {
+/* These two return a heap string, or NULL at the end of the input. */
+static char *ask_name(void) {
         char line[LINE_MAX_BYTES];
 
-        if (!fgets(line, sizeof(line), from))
-                return NULL;
-        line[strcspn(line, "\r\n")] = '\0';
-        return strdup(line);
+        (void)fputs("Username: ", stderr);
+        return fgets(line, sizeof(line), stdin) ? strndup(line, strcspn(line, "\r\n")) : NULL;
 }
 
-static char *ask(const char *question, bool hidden) {
-        struct termios usual, quiet;
-        char *answer;
+static char *ask_password(void) {
+        _cleanup_secret_ Buffer line = BUFFER_INIT_LIMIT(PASSWORD_MAX);
+        const char *text;
 
-        (void)fprintf(stderr, "%s", question);
-        if (!hidden || tcgetattr(STDIN_FILENO, &usual) < 0)
-                return read_line(stdin);
-        quiet = usual;
-        quiet.c_lflag &= ~(tcflag_t)ECHO;
-        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
-        answer = read_line(stdin);
-        (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &usual);
+        hidden_input_begin(STDIN_FILENO);
+        (void)fputs("Password: ", stderr);
+        text = hidden_input_read(&line) == 0 ? buffer_string(&line) : NULL;
         (void)fputc('\n', stderr);
-        return answer;
+        hidden_input_end();
+        return text ? strndup(text, strcspn(text, "\r")) : NULL;
 }
 
 int login_complete(const char *program, bool from_stdin, int usage, char **user, char **password) {
@@ -70,9 +64,9 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
                                          "--password-stdin");
         }
         if (!*user)
-                *user = ask("Username: ", false);
+                *user = ask_name();
         if (*user && !*password)
-                *password = ask("Password: ", true);
+                *password = ask_password();
         if (*user && **user && *password && **password)
                 return CLI_OK;
         return cli_fail(program, "a name and a password are needed");

@@ -1,20 +1,13 @@
 /* Passwords from the terminal, or a line of standard input. */
 #include <errno.h>
-#include <signal.h>
-#include <termios.h>
+#include <unistd.h>
 
+#include "base/secret.h"
 #include "base/text-file.h"
 #include "cli/store/store.h"
-#include "os/file.h"
+#include "os/hidden-input.h"
 
 enum { PASSWORD_MAX = 4096 };
-
-static volatile sig_atomic_t interrupted;
-
-static void on_interrupt(int number) {
-        (void)number;
-        interrupted = 1;
-}
 
 /* In big-endian UTF-16, the line has the first half of its end. NULL: it is refused, and standard error says why. */
 static char *decode(Slice line) {
@@ -30,53 +23,27 @@ static char *decode(Slice line) {
         return password;
 }
 
-/* A line without its end; NULL at the end of the input, or after Ctrl-C. Byte by byte: what is behind the line is not ours. */
-static char *read_line(bool is_typed) {
-        char line[PASSWORD_MAX], byte, *copy;
-        size_t length = 0;
-        ssize_t got;
-
-        while ((got = file_read_byte_unless(STDIN_FILENO, &interrupted, &byte)) != 0) {
-                if (got < 0 && errno == EINTR && !interrupted)
-                        continue;
-                if (got < 0 || byte == '\n' || length + 1 == sizeof(line))
-                        break;
-                line[length++] = byte;
-        }
-        if (interrupted || (got <= 0 && length == 0))
-                return NULL;
-        if (is_typed && length > 0 && line[length - 1] == '\r')
-                length--;
-        line[length] = '\0';
-        copy = is_typed ? strdup(line) : decode((Slice){line, length});
-        explicit_bzero(line, sizeof(line));
-        return copy;
-}
-
-/* Ctrl-C waits until the terminal echoes again. */
 char *store_ask_password(const char *prompt) {
-        struct sigaction catch = {.sa_handler = on_interrupt}, old;
-        struct termios before, quiet;
-        bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
-        char *password;
+        _cleanup_secret_ Buffer line = BUFFER_INIT_LIMIT(PASSWORD_MAX);
+        Slice text;
+        int r;
 
+        hidden_input_begin(STDIN_FILENO);
         printf("%s", prompt);
         (void)fflush(stdout);
-        (void)sigaction(SIGINT, &catch, &old);
-        if (terminal) {
-                quiet = before;
-                quiet.c_lflag &= ~(tcflag_t)ECHO;
-                (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
-        }
-        password = read_line(terminal);
-        if (terminal)
-                (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
-        (void)sigaction(SIGINT, &old, NULL);
+        r = hidden_input_read(&line);
         printf("\n");
         (void)fflush(stdout);
-        if (interrupted)
-                (void)raise(SIGINT);
-        return password;
+        hidden_input_end();
+        text = buffer_text(&line);
+        if (r == -EINTR || r == -ENOMEM || (r < 0 && text.length == 0))
+                return NULL;
+        text.length = min_of(text.length, (size_t)PASSWORD_MAX - 1); /* longer passwords were set in this form */
+        if (!isatty(STDIN_FILENO))
+                return decode(text);
+        if (text.length > 0 && text.data[text.length - 1] == '\r')
+                text.length--;
+        return slice_dup(text);
 }
 
 char *store_credentials(const char *name) {
