@@ -138,7 +138,7 @@ static void on_reachable(void *userdata, int r, const Error *error) {
         if (r < 0)
                 log_warning("cannot reach the store; units keep running: %s", error->text);
         else
-                log_info("the store responds again");
+                log_info("a member of the store responds again");
 }
 
 static const RegistryEvents registry_events = {.changed = on_changed, .reachable = on_reachable};

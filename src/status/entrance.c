@@ -83,7 +83,7 @@ static void judge_dates(Judge *judge, const char *host, const json_t *certificat
                 judge_add_problem(
                         judge, "certificate", host, str_printf("%s: %s.", host, problem),
                         strdup(json_flag(certificate, "unsigned")
-                                       ? "It is signed anew. If this lasts, check the voters' clocks."
+                                       ? "It is signed again. If this lasts, check the voters' clocks."
                                        : "Add a newer one with \"faering entrance add-cert\", or remove it."));
 }
 

@@ -81,14 +81,15 @@ void judge_next_backup(Judge *judge) {
         size_t i;
 
         if (json_object_get(judge->facts, "backupTrouble"))
-                judge_add_problem(judge, "backup", "",
-                                  str_printf("The state of the regular backups is not known: %s.",
-                                             json_text(judge->facts, "backupTrouble")),
-                                  strdup(json_flag(judge->facts, "backupDamaged")
-                                                 ? "The next backup writes it anew. \"systemctl start faering-backup\" "
-                                                   "makes one now."
-                                                 : "If a later release has written the note, use that release. "
-                                                   "Otherwise try again."));
+                judge_add_problem(
+                        judge, "backup", "",
+                        str_printf("The state of the regular backups is not known: %s.",
+                                   json_text(judge->facts, "backupTrouble")),
+                        strdup(json_flag(judge->facts, "backupDamaged")
+                                       ? "The next backup writes it again. \"systemctl start faering-backup\" "
+                                         "makes one now."
+                                       : "If a later release has written the note, use that release. "
+                                         "Otherwise try again."));
         if (!backup) /* nobody has asked for them, or the note was removed to end them */
                 return;
         /* A clock that was ahead would hide for that long that backups have stopped. */
