@@ -62,6 +62,14 @@ def test_global_units_tell_from_all_machines_or_one(fleet, tmp_path):
     assert one.fleet("journal", "--machine", "zz", "glob").returncode == 1
 
 
+@pytest.mark.variant
+def test_a_machine_that_is_away_is_not_called_unknown(fleet):
+    one, two = fleet.machines
+    assert two.stop() == 0
+    _, body = wait_for("it has left", lambda: one.api("GET", f"/faering/v1/usage?machine={two.id}"), lambda answer: answer[0] == 404)
+    assert body["error"]["message"].endswith(", which is away") and body["error"]["cause"] == "no-machine"
+
+
 def start_talker(fleet, folder, number: int, name: str) -> None:
     """Writes "NAME 1", "NAME 2" …, each once a file such as "NAME-1" is there."""
     path = folder / f"{name}.service"

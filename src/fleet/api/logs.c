@@ -5,6 +5,7 @@
 #include "fleet/agent/former-units.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/log-answer.h"
+#include "fleet/registry/volumes.h"
 #include "net/url.h"
 
 enum { LINES_DEFAULT = 10 };
@@ -39,6 +40,17 @@ static bool read_query(HttpRequest *request, LogQuery *query) {
         return true;
 }
 
+/* Release 0.3.0 recognises this refusal by its first words. */
+static void fail_without_machine(FleetApi *api, HttpRequest *request, const char *id) {
+        const RegistryMachine *away = registry_machine(api->registry, id);
+        Error error = {"no machine has an ID that starts with this"};
+
+        if (away)
+                (void)error_set(&error, 0, "no machine has an ID that starts with this, except %s, which is away",
+                                *registry_hostname(api->registry, away) ? registry_hostname(api->registry, away) : id);
+        fleet_fail_for(request, 404, FLEET_CAUSE_NO_MACHINE, error.text);
+}
+
 bool fleet_named_machine(FleetApi *api, HttpRequest *request, const RegistryMachine **ret) {
         _cleanup_buffer_ Buffer prefix = BUFFER_INIT;
         size_t count = 0;
@@ -56,8 +68,10 @@ bool fleet_named_machine(FleetApi *api, HttpRequest *request, const RegistryMach
         }
         if (count == 1)
                 return true;
-        fleet_fail_for(request, 404, count ? NULL : FLEET_CAUSE_NO_MACHINE,
-                       count ? "several machines have IDs that start with this" : "no machine has an ID that starts with this");
+        if (count > 1)
+                fleet_fail(request, 404, "several machines have IDs that start with this");
+        else
+                fail_without_machine(api, request, buffer_string(&prefix) ?: "");
         return false;
 }
 
