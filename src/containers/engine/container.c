@@ -14,8 +14,12 @@
 #include "containers/network/store-port.h"
 #include "containers/runtime/json-fields.h"
 
+const char *container_application(const Container *container) {
+        return json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
+}
+
 bool container_is_of_application(const Container *container) {
-        return *json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
+        return *container_application(container);
 }
 
 const char *container_second_name(const Container *container) {

@@ -164,6 +164,9 @@ static inline bool container_is_alive(const Container *container) {
 
 bool container_is_of_application(const Container *container);
 
+/* The name of that application, or "". */
+const char *container_application(const Container *container);
+
 /* The container_name of an application's service, or "". */
 const char *container_second_name(const Container *container);
 

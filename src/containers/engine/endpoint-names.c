@@ -1,13 +1,11 @@
 /* Looks names and addresses up among the engine's containers, for the name server of one of them. */
 #include "containers/engine/endpoint-names.h"
 
-#include "base/app-labels.h"
 #include "base/json.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
-
-#define TASKS "tasks."
+#include "containers/network/cluster-names.h"
 
 enum { SHORT_ID_LENGTH = 12 };
 
@@ -43,18 +41,14 @@ static bool is_called(const Container *container, const Endpoint *endpoint, cons
         return false;
 }
 
-static const char *application_of(const Container *container) {
-        return json_text(json_object_get(container->config, "Labels"), APPLICATION_LABEL);
-}
-
 static bool is_own_in(const Container *asker, const Endpoint *endpoint, const char *name) {
-        if (!*application_of(asker))
+        if (!container_is_of_application(asker))
                 return false;
         map_foreach (&asker->engine->by_id, entry) {
                 const Endpoint *there = endpoint_find(entry->value, endpoint->network);
 
                 if (there && is_called(entry->value, there, name) &&
-                    str_equals(application_of(entry->value), application_of(asker)))
+                    str_equals(container_application(entry->value), container_application(asker)))
                         return true;
         }
         return false;
@@ -88,7 +82,7 @@ static void add_called(const Container *asker, const Endpoint *endpoint, const c
                 const Endpoint *there = endpoint_find(entry->value, endpoint->network);
 
                 if (there && is_called(entry->value, there, name) &&
-                    (!only_own || str_equals(application_of(entry->value), application_of(asker))))
+                    (!only_own || str_equals(container_application(entry->value), container_application(asker))))
                         add_addresses(there, addresses);
         }
 }
@@ -147,8 +141,8 @@ static bool find_container(const Container *asker, const char *name, StringList 
 bool endpoint_names_find(const Container *asker, const char *name, StringList *addresses) {
         if (find_in_first_network(asker, find_link, name, addresses) || find_container(asker, name, addresses))
                 return true;
-        return *application_of(asker) && str_starts_with(name, TASKS) &&
-               find_container(asker, name + strlen(TASKS), addresses);
+        return container_is_of_application(asker) && str_starts_with(name, TASKS_PREFIX) &&
+               find_container(asker, name + strlen(TASKS_PREFIX), addresses);
 }
 
 char *endpoint_names_find_by_address(const Container *asker, const char *address) {

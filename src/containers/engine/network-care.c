@@ -22,14 +22,11 @@ static bool may_change_links(const Container *container) {
 static bool minds_its_links(Container *container) {
         map_foreach (&container->engine->by_id, entry) {
                 const Container *other = entry->value;
-                Container *joined;
 
-                if (other->spec.network == NETWORK_CONTAINER && may_change_links(other) &&
-                    engine_find(container->engine, other->spec.network_container, &joined, NULL) >= 0 &&
-                    joined == container)
+                if (container_network_owner(other) == container && may_change_links(other))
                         return true;
         }
-        return may_change_links(container);
+        return false;
 }
 
 static void mend_container(Container *container, Mending *mending) {

@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <sys/xattr.h>
 
-#include "base/app-labels.h"
 #include "base/json.h"
 #include "base/path.h"
 #include "base/volume-files.h"
@@ -23,14 +22,10 @@ static const char *label_of(const Container *container, const char *label) {
         return json_text(json_object_get(container->config, "Labels"), label);
 }
 
-static const char *application_of(const Container *container) {
-        return label_of(container, APPLICATION_LABEL);
-}
-
 /* The labels for project and service prove nothing: an image that Compose has built passes them on to any container. */
 bool container_is_of_compose(const Container *container) {
-        return !*application_of(container) && (*label_of(container, "com.docker.compose.config-hash") ||
-                                               *label_of(container, "com.docker.compose.oneoff"));
+        return !container_is_of_application(container) && (*label_of(container, "com.docker.compose.config-hash") ||
+                                                           *label_of(container, "com.docker.compose.oneoff"));
 }
 
 /* Where the files of a mount lie, without a slash at the end. Returns NULL without memory. */
@@ -101,24 +96,24 @@ static int refuse_compose(const char *volume, const Container *owner, Error *err
                          "volume %.100s belongs to the container %.80s of a Faering application, and a second writer "
                          "could destroy its data. Use \"faering deploy\" instead of Compose, or mount the volume "
                          "read-only. To go back to Compose, run \"faering app remove %.63s\" first",
-                         volume, owner->name, application_of(owner));
+                         volume, owner->name, container_application(owner));
 }
 
 static int refuse_service(const char *volume, const Container *service, const Container *writer, Error *error) {
         return error_set(error, -EBUSY,
                          "a container of Docker Compose writes to volume %.100s, and a second writer could destroy "
                          "its data. Run \"docker stop %.80s\" on this machine, and then \"faering app start %.63s\"",
-                         volume, writer->name, application_of(service));
+                         volume, writer->name, container_application(service));
 }
 
 int container_refuse_second_writer(const Container *container, Error *error) {
         const bool is_compose = container_is_of_compose(container);
 
-        if (!is_compose && !*application_of(container))
+        if (!is_compose && !container_is_of_application(container))
                 return 0;
         map_foreach (&container->engine->by_id, entry) {
                 const Container *other = entry->value;
-                const bool is_rival = is_compose ? *application_of(other) != '\0'
+                const bool is_rival = is_compose ? container_is_of_application(other)
                                                  : container_is_of_compose(other) && container_is_alive(other);
                 const char *volume = NULL;
                 const int r = is_rival ? find_common_volume(container, other, &volume) : 0;

@@ -8,8 +8,6 @@
 
 #include "base/json.h"
 
-#define TASKS "tasks."
-
 enum { NAME_SIZE = 256 };
 
 typedef struct Search {
@@ -135,7 +133,7 @@ static ClusterAnswer answer(const Search *search, const char *name) {
         }
         if (service)
                 return answer_service(search, service, false);
-        service = str_starts_with(name, TASKS) ? choose_service(search, name + strlen(TASKS)) : NULL;
+        service = str_starts_with(name, TASKS_PREFIX) ? choose_service(search, name + strlen(TASKS_PREFIX)) : NULL;
         return service ? answer_service(search, service, true) : answer_member(search, name);
 }
 

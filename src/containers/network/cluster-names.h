@@ -2,6 +2,9 @@
 /* The names that a member of the cluster network knows, and their addresses (docs/units.md). Pure. */
 #include "containers/network/cluster-document.h"
 
+/* Before a service's name, this asks for the addresses of all its containers. */
+#define TASKS_PREFIX "tasks."
+
 typedef enum ClusterAnswer {
         CLUSTER_UNKNOWN, /* the name is none of ours */
         CLUSTER_FOREIGN, /* only other applications or units have it */

@@ -50,14 +50,15 @@ struct Custodian {
         unsigned open; /* handles and the job, while it closes */
 };
 
-static void forget_wants(Map *wants) {
-        map_foreach (wants, entry) {
-                Want *want = entry->value;
+static void want_free(Want *want) {
+        free(want->tag);
+        free(want->problem);
+        free(want);
+}
 
-                free(want->tag);
-                free(want->problem);
-                free(want);
-        }
+static void forget_wants(Map *wants) {
+        map_foreach (wants, entry)
+                want_free(entry->value);
         map_deinit(wants);
 }
 
@@ -138,9 +139,7 @@ static Want *keep_wanting(Custodian *custodian, const char *tag, Map *wants) {
         }
         if (want->tag && map_put(wants, slice_from(want->tag), want, NULL) >= 0)
                 return want;
-        free(want->tag);
-        free(want->problem);
-        free(want);
+        want_free(want);
         return NULL;
 }
 
