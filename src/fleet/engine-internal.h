@@ -80,6 +80,11 @@ struct Engine {
 /* What is written of a step or beside them: one of engine->writing. */
 void engine_step_done(void *userdata, const StoreReply *reply);
 
+/* Makes the engine run again by that time. */
+static inline void engine_look_again_at(Engine *engine, Usec at) {
+        engine->trials_next = min_of(engine->trials_next ?: at, at);
+}
+
 /* `r` is that of sending a write whose reply goes to engine_step_done(). Returns it. */
 static inline int engine_count_write(Engine *engine, int r) {
         engine->writing += r >= 0;

@@ -26,10 +26,6 @@ static uint64_t wall_msec_at(const Engine *engine, Usec at) {
         return ((Usec)recorder_time(engine->registry) + at - engine->now) / USEC_PER_MSEC;
 }
 
-static void look_again_at(Engine *engine, Usec at) {
-        engine->trials_next = min_of(engine->trials_next ?: at, at);
-}
-
 /* NULL: the home has a registration, or the volume has no home. */
 static const Absence *find_absence(const Engine *engine, const char *name) {
         const RegistryVolume *volume = registry_volume(engine->registry, name);
@@ -115,7 +111,7 @@ static int check_last_attempt(Engine *engine, const Absence *absence, const char
                 failed->failed_since = engine->now;
         if (engine->now >= failed->failed_since + RETRY)
                 return 0;
-        look_again_at(engine, failed->failed_since + RETRY);
+        engine_look_again_at(engine, failed->failed_since + RETRY);
         return error_set(&wait->why, -EAGAIN, "the last attempt has failed, and is repeated each minute: %s",
                          failed->record.problem);
 }
@@ -163,7 +159,7 @@ static int note_wait(Engine *engine, const CopyGroup *group, const char *home, c
         const RegistryNote *told = name ? registry_note(registry_jobs(engine->registry), home, name) : NULL;
 
         if (wait->until > 0)
-                look_again_at(engine, wait->until);
+                engine_look_again_at(engine, wait->until);
         if (!name || !note) /* the API then goes by its own mirror */
                 return 0;
         if (told && str_equals(json_text(told->json, "why"), wait->why.text) &&

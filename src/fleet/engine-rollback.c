@@ -80,7 +80,7 @@ static UnitVerdict look_at(const Engine *engine, const Picture *picture, const P
 /* Whether the time has come; if not, the engine will run then. */
 static bool is_due(Engine *engine, Usec at) {
         if (at > engine->now)
-                engine->trials_next = min_of(engine->trials_next ?: at, at);
+                engine_look_again_at(engine, at);
         return at <= engine->now;
 }
 

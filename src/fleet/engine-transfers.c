@@ -17,7 +17,7 @@ static int prove(Engine *engine, const Picture *picture, RegistryTransfer *known
         known->well_since = *ret == PROOF_PASSED ? known->well_since ?: engine->now : 0;
         steady = known->well_since + STEADY_SEC * USEC_PER_SEC;
         if (*ret == PROOF_PASSED && engine->now < steady) {
-                engine->trials_next = min_of(engine->trials_next ?: steady, steady);
+                engine_look_again_at(engine, steady);
                 *ret = PROOF_PENDING;
         }
         return 0;

@@ -55,3 +55,9 @@ int engine_files_connect(int folder, int flags) {
                 return -errno;
         return take_fd(fd);
 }
+
+bool engine_files_is_running(int folder) {
+        _cleanup_close_ int shim = engine_files_connect(folder, SOCK_NONBLOCK);
+
+        return shim != -ENOENT && shim != -ECONNREFUSED;
+}

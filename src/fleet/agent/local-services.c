@@ -89,13 +89,9 @@ static int read_answer(const json_t *answer, Found *found) {
         return 0;
 }
 
-/* A container runs for as long as its shim listens. */
 static int read_files(void *userdata, const char *id, int folder, json_t *record) {
-        _cleanup_close_ int shim = engine_files_connect(folder, SOCK_NONBLOCK);
-
         return add_found(userdata, id, json_text(record, "Name"),
-                         json_object_get(json_object_get(record, "Config"), "Labels"),
-                         shim != -ENOENT && shim != -ECONNREFUSED);
+                         json_object_get(json_object_get(record, "Config"), "Labels"), engine_files_is_running(folder));
 }
 
 static void on_list(HttpCall *call, int r, const Error *error) {

@@ -56,11 +56,8 @@ static void on_answer(HttpCall *call, int r, _unused_ const Error *error) {
                 finish(inquiry, http_call_status(call) == 200 ? http_call_body(call).data ?: "{}" : "{}");
 }
 
-/* A container runs for as long as its shim listens. */
 static int is_running(_unused_ void *userdata, _unused_ const char *id, int folder, _unused_ json_t *record) {
-        _cleanup_close_ int shim = engine_files_connect(folder, SOCK_NONBLOCK);
-
-        return shim != -ENOENT && shim != -ECONNREFUSED;
+        return engine_files_is_running(folder);
 }
 
 void fleet_links_handle(FleetApi *api, HttpRequest *request, _unused_ const char *path) {

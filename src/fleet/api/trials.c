@@ -39,11 +39,6 @@ static TrialWrite *write_new(FleetApi *api, HttpRequest *request, const char *na
         return write;
 }
 
-static void check_sent(TrialWrite *write, int r) {
-        if (r < 0)
-                fleet_write_refuse(&write->base, 500, "out of memory");
-}
-
 /* False after it was answered. */
 static bool was_taken(TrialWrite *write, const StoreReply *reply) {
         fleet_write_note(&write->base, reply);
@@ -123,7 +118,8 @@ static void on_text(void *userdata, const StoreReply *reply) {
         write->revised = unit->revised;
         (void)snprintf(write->record.from, sizeof(write->record.from), "%s", unit->hash);
         (void)snprintf(write->record.to, sizeof(write->record.to), "%s", write->hash);
-        check_sent(write, registry_put_trial(api->registry, write->base.name, &write->record, on_recorded, write));
+        fleet_write_check_sent(&write->base,
+                               registry_put_trial(api->registry, write->base.name, &write->record, on_recorded, write));
 }
 
 static int read_time(const json_t *body, const char *key, json_int_t otherwise, Usec *ret, Error *error) {
@@ -194,7 +190,8 @@ static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
         if (r < 0)
                 refuse(write, r, &error);
         else
-                check_sent(write, registry_put_text(api->registry, write->hash, write->text, on_text, write));
+                fleet_write_check_sent(&write->base,
+                                       registry_put_text(api->registry, write->hash, write->text, on_text, write));
 }
 
 /* ---- PATCH: other times, which count from now on ---- */
@@ -224,7 +221,8 @@ static void renew_trial(FleetApi *api, HttpRequest *request, const char *name) {
         if (r < 0)
                 refuse(write, r, &error);
         else
-                check_sent(write, registry_put_trial(api->registry, name, &write->record, on_recorded, write));
+                fleet_write_check_sent(&write->base,
+                                       registry_put_trial(api->registry, name, &write->record, on_recorded, write));
 }
 
 /* ---- GET ---- */
@@ -289,7 +287,8 @@ static void begin_round(FleetApi *api, HttpRequest *request, const RegistryUnit 
         if (!write)
                 return;
         fleet_write_describe(&write->base, (Event){.action = "restarted", .phrase = phrase}, NULL);
-        check_sent(write, registry_undo_done(api->registry, unit->name, unit->hash, on_undone, write));
+        fleet_write_check_sent(&write->base,
+                               registry_undo_done(api->registry, unit->name, unit->hash, on_undone, write));
 }
 
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {

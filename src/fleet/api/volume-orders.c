@@ -12,11 +12,6 @@
 
 enum { STATUS_TOO_EARLY = 425 };
 
-static void check_sent(FleetWrite *write, int r) {
-        if (r < 0)
-                fleet_write_refuse(write, 500, "out of memory");
-}
-
 static void on_written(void *userdata, const StoreReply *reply) {
         FleetWrite *write = userdata;
 
@@ -38,7 +33,7 @@ static void strike_from_census(void *userdata, int r) {
         FleetWrite *write = userdata;
 
         if (r < 0 || registry_take_census(write->api->registry, &census) < 0) {
-                check_sent(write, -ENOMEM);
+                fleet_write_check_sent(write, -ENOMEM);
                 return;
         }
         if (*write->name ? !census_find(&census, write->name) : !census.incomplete) {
@@ -47,7 +42,7 @@ static void strike_from_census(void *userdata, int r) {
         }
         census_remove(&census, write->name);
         census.incomplete = census.incomplete && *write->name;
-        check_sent(write, registry_put_census(write->api->registry, &census, on_written, write));
+        fleet_write_check_sent(write, registry_put_census(write->api->registry, &census, on_written, write));
 }
 
 static void on_unlisted(void *userdata, const StoreReply *reply) {
@@ -57,7 +52,8 @@ static void on_unlisted(void *userdata, const StoreReply *reply) {
         if (reply->r < 0)
                 on_written(write, reply);
         else
-                check_sent(write, registry_reach(write->api->registry, write->index, strike_from_census, write));
+                fleet_write_check_sent(write,
+                                       registry_reach(write->api->registry, write->index, strike_from_census, write));
 }
 
 static void forget(FleetApi *api, HttpRequest *request, const char *id) {
@@ -72,7 +68,7 @@ static void forget(FleetApi *api, HttpRequest *request, const char *id) {
         if (!write)
                 return;
         if (machine && machine->listed)
-                check_sent(write, registry_forget_machine(api->registry, machine->id, on_unlisted, write));
+                fleet_write_check_sent(write, registry_forget_machine(api->registry, machine->id, on_unlisted, write));
         else
                 strike_from_census(write, 0);
 }
@@ -160,7 +156,7 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
         if (!write)
                 return;
         describe_order(write, order, order == VOLUME_ORDER_ADOPT ? next.machine : known->record.machine);
-        check_sent(write, registry_put_volume(api->registry, known->name, &next, on_written, write));
+        fleet_write_check_sent(write, registry_put_volume(api->registry, known->name, &next, on_written, write));
 }
 
 void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {

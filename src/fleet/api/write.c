@@ -112,3 +112,8 @@ void fleet_by_method(const FleetMethods *methods, FleetApi *api, HttpRequest *re
         else
                 fleet_fail(request, 405, "only GET, PUT and DELETE supported against this resource");
 }
+
+void fleet_write_check_sent(FleetWrite *write, int r) {
+        if (r < 0)
+                fleet_write_refuse(write, 500, "out of memory");
+}
