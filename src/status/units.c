@@ -1,7 +1,7 @@
 /* The report's problems about units. A unit comes after those that it needs, since their trouble may be its cause. */
 #include "app/model/instance.h"
-#include "base/encode.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "fleet/unit/state.h"
 #include "status/judge.h"
@@ -67,15 +67,13 @@ static bool advise_on_service(const json_t *trouble, Buffer *next) {
 
         if (!*app || !str_starts_with(json_text(trouble, "unit"), app))
                 return false;
-        (void)shell_quote_if_needed(app, &words);
-        (void)buffer_append_byte(&words, ' ');
-        (void)shell_quote_if_needed(service.text, &words);
-        if (str_equals(json_text(trouble, "why"), STOPPED_BY_HAND)) {
-                (void)buffer_printf(next, "\"faering app start %s\" starts it again, and so does \"docker start ",
-                                    text_of(&words));
-                (void)shell_quote_if_needed(app_container_name(app, service.text, number).text, next);
-                (void)buffer_append_string(next, "\" on that machine.");
-        } else if (str_equals(json_text(trouble, "why"), REMOVED_BY_HAND))
+        (void)buffer_printf(&words, "%s %s", shell_word(app).text, shell_word(service.text).text);
+        if (str_equals(json_text(trouble, "why"), STOPPED_BY_HAND))
+                (void)buffer_printf(
+                        next,
+                        "\"faering app start %s\" starts it again, and so does \"docker start %s\" on that machine.",
+                        text_of(&words), shell_word(app_container_name(app, service.text, number).text).text);
+        else if (str_equals(json_text(trouble, "why"), REMOVED_BY_HAND))
                 (void)buffer_printf(next, "\"faering app start %s\" makes a new one.", text_of(&words));
         else if (str_equals(condition, "ended"))
                 (void)buffer_printf(next,
@@ -91,11 +89,9 @@ static char *advise(const json_t *trouble) {
         const Words *words = words_of(trouble);
         _cleanup_buffer_ Buffer next = BUFFER_INIT;
 
-        if (!advise_on_service(trouble, &next)) {
-                (void)buffer_printf(&next, "\"faering fleet %s ", words->verb);
-                (void)shell_quote_if_needed(json_text(trouble, "unit"), &next);
-                (void)buffer_printf(&next, "\" %s", words->purpose);
-        }
+        if (!advise_on_service(trouble, &next))
+                (void)buffer_printf(&next, "\"faering fleet %s %s\" %s", words->verb,
+                                    shell_word(json_text(trouble, "unit")).text, words->purpose);
         if (json_int(trouble, "crashes") > 0)
                 (void)buffer_append_string(&next, " This problem ends when it has run steadily.");
         else if (*json_text(trouble, "trigger"))
