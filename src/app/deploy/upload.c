@@ -100,8 +100,12 @@ static int send_packed(DockerClient *engine, const char *target, const char *sou
         return code ?: status == 0 ? 0 : UI_FAILED;
 }
 
-int app_copy_to_volume(App *app, DockerClient *engine, const ServiceImage *image, const char *volume,
-                       const char *source, const char *name) {
+/*
+ * Copies `source` into a volume of that engine, as `name`; NULL: what is in the folder goes to the top of the volume.
+ * `image` is one of a version, and is needed for a container that never runs. 0 or UI_FAILED.
+ */
+static int app_copy_to_volume(App *app, DockerClient *engine, const ServiceImage *image, const char *volume,
+                              const char *source, const char *name) {
         json_auto_t *body =
                 json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image", image->use,
                           "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig", "NetworkMode", "none",

@@ -8,10 +8,3 @@ int app_name_upload(const char *app, json_t *upload, Error *error);
 
 /* Sends those uploads of a service whose volumes are not in the array `sent`, and adds them. 0 or UI_FAILED. */
 int app_upload(App *app, const char *machine, const Service *service, const json_t *work, json_t *sent);
-
-/*
- * Copies `source` into a volume of that engine, as `name`; NULL: what is in the folder goes to the top of the volume.
- * `image` is one of a version, and is needed for a container that never runs. 0 or UI_FAILED.
- */
-int app_copy_to_volume(App *app, DockerClient *engine, const ServiceImage *image, const char *volume,
-                       const char *source, const char *name);

@@ -84,8 +84,6 @@ typedef struct Rollout Rollout;
 /* It changes the head and the two versions of `app`, and reads its instances. NULL without memory. */
 Rollout *rollout_new(Application *app, const RolloutRequest *request);
 Rollout *rollout_free(Rollout *rollout);
-CLEANUP_DEFINE(Rollout, rollout_free)
-#define _cleanup_rollout_ _cleanup_(rollout_freep)
 
 /* `now` is monotonic, and never 0. -ENOMEM. With `error`: -EINVAL for a unit that cannot be read, and -ETIMEDOUT if a
  * container engine has not answered, or a volume has not been ready, for too long. The change stays unfinished then. */

@@ -13,7 +13,6 @@
 #define NO_OUTPUT "Faering prints no keys: leave it out"
 #define ONLY_CLOUD_INIT "it sets cloud-init itself up, which does not run here: leave it out"
 #define DISKS "partition and format the disk in bootcmd, with sfdisk and mkfs, and list it under mounts"
-#define SERVICE_SETTINGS "write the program's own settings with write_files"
 
 const ConfigKey cloud_init_keys[] = {
         DONE("allow_public_ssh_keys"),

@@ -171,9 +171,6 @@ int app_add_dependencies(const App *app, const Version *version, StringList *ser
 /* Fails if one of the services needs data on a machine that is away. */
 int app_check_present(const App *app, const Version *version, const StringList *services);
 
-/* Starts, restarts or stops the request's services, and records that. `named` are those that the user has named. */
-int app_control(App *app, AppChange *change, const StringList *named);
-
 /* ---- env.c ---- */
 
 /* After the application's removal: removes its variables, or says that they stay. */

@@ -103,7 +103,8 @@ int app_check_present(const App *app, const Version *version, const StringList *
         return 0;
 }
 
-int app_control(App *app, AppChange *change, const StringList *named) {
+/* Starts, restarts or stops the request's services, and records that. `named` are those that the user has named. */
+static int app_control(App *app, AppChange *change, const StringList *named) {
         const ChangeVerb verb = change->request.verb;
         const char *action = verb == CHANGE_STOP ? "stopped" : verb == CHANGE_START ? "started" : "restarted";
         _cleanup_buffer_ Buffer only = BUFFER_INIT;

@@ -2,7 +2,7 @@
 /* Health checks: a command is executed in a container again and again, and what it says is kept. */
 #include "containers/engine/container.h"
 
-enum { HEALTH_RESULTS_MAX = 5, HEALTH_OUTPUT_MAX = 4096 };
+enum { HEALTH_RESULTS_MAX = 5 };
 
 typedef enum HealthStatus {
         HEALTH_NONE, /* there is no check */

@@ -2,8 +2,6 @@
 /* What a container uses of the machine, read from its control groups (version 1 or 2) and its network. */
 #include "containers/engine/container.h"
 
-enum { USAGE_CPUS_MAX = 1024 };
-
 typedef struct UsageNetwork {
         char name[16];
         uint64_t received[4], sent[4]; /* bytes, packets, errors, dropped */

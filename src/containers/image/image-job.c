@@ -13,7 +13,7 @@
 #include "containers/image/parallel.h"
 #include "os/file.h"
 
-enum { SAYINGS_MAX = 4096, ID_MAX = 32, SIZE_TEXT_MAX = 32 };
+enum { SAYINGS_MAX = 4096, ID_MAX = 32 };
 
 /* One line of progress on its way to the loop. */
 typedef struct Saying {

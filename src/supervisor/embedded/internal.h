@@ -292,7 +292,6 @@ Unit *embedded_load_unit(Embedded *e, const char *name, Slice text, const char *
 
 /* end.c */
 void embedded_close(Supervisor *supervisor, void (*closed)(void *userdata), void *userdata);
-void embedded_leave(Supervisor *supervisor, void (*closed)(void *userdata), void *userdata);
 void embedded_close_step(Embedded *e);   /* while it closes, in each turn */
 void embedded_close_handles(Embedded *e); /* the last step, also of a birth that fails */
 void embedded_handle_closed(Embedded *e); /* one of e->open; with the last it is freed */
