@@ -141,6 +141,11 @@ def test_each_block_is_typed_or_has_a_reason() -> None:
         assert sum(len(block.commands()) for block in all_blocks(page)) == len(re.findall(r"^ *(?:m\d|pc)# ", text, re.M)), page
 
 
+def test_no_block_follows_a_list() -> None:
+    """Markdown would show it as a paragraph of the last item."""
+    assert [(page, block.section) for page in PAGES for block in all_blocks(page) if re.match(r"- |\d\. ", block.before)] == []
+
+
 def test_output_that_differs_is_noticed() -> None:
     assert compare(["ID  NAME", "8d1f5ea4 m2"], "ID NAME\n0123abcd   m2\n") == {"8d1f5ea4": "0123abcd"}
     assert compare(["a … c", "…"], "x\na b c\n") == {}
