@@ -16,8 +16,8 @@ from releasing.debs import add_to_repository
 from releasing.source import check_steps, check_version, git, read_source
 
 
-def commit(clone: Path, version: str = "1.2.3", heading: str = "1.2.3 (2027-01-01)") -> None:
-    put(clone / "debian/changelog", f"faering ({version}) unstable; urgency=medium\n")
+def commit(clone: Path, version: str = "1.2.3", heading: str = "1.2.3 (2027-01-01)", year: int = 2020) -> None:
+    put(clone / "debian/changelog", f"faering ({version}) unstable; urgency=medium\n\n -- test <test@example.org>  01 Jan {year} 00:00:00 +0000\n")
     put(clone / "CHANGELOG.md", f"# Changes\n\n## {heading}\n")
     git(clone, "init", "--quiet")
     git(clone, "add", ".")
@@ -38,6 +38,12 @@ def test_files_that_are_not_committed(tmp_path, name):
 def test_version_that_is_not_ready(tmp_path, version, heading, said):
     commit(tmp_path, version, heading)
     with pytest.raises(Failure, match=said):
+        check_version(read_source(tmp_path))
+
+
+def test_date_in_the_future(tmp_path):
+    commit(tmp_path, year=2999)
+    with pytest.raises(Failure, match="a date in the past"):
         check_version(read_source(tmp_path))
 
 

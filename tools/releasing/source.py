@@ -1,6 +1,7 @@
 """Says what is released: the last commit and its version. Refuses a commit that is not ready."""
 import os
 import re
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -45,6 +46,9 @@ def check_version(source: Source) -> None:
         raise Failure(f"debian/changelog has the version {source.version}. A release needs three numbers below 100 there, such as 1.2.3")
     if not re.search(rf"^## {re.escape(source.version)} \(\d{{4}}-\d\d-\d\d\)$", (source.root / "CHANGELOG.md").read_text(encoding="utf-8"), re.M):
         raise Failure(f'CHANGELOG.md needs the heading "## {source.version} (YYYY-MM-DD)", with what users gain and must do')
+    date = re.search(r"^ -- .*>  (.*)", (source.root / "debian/changelog").read_text(encoding="utf-8"), re.M)
+    if not date or int(run("date", "+%s", f"--date={date[1]}")) > time.time():
+        raise Failure("debian/changelog needs a date in the past. Otherwise the packaged files get the time of the build, and no second build is the same")
     tags = git(source.root, "tag", "--points-at", source.commit, "--list", "v[0-9]*").split()
     if tags and f"v{source.version}" not in tags:
         raise Failure(f"the commit has the tag {tags[0]}, but debian/changelog has the version {source.version}. Correct one of them")
