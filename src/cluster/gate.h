@@ -1,5 +1,6 @@
 #pragma once
 /* How a voter begins and ceases to admit deploy keys (docs/formats/deploy-gate.md). src/gate has the program that serves them. */
+#include "cluster/rules/gate-report.h"
 #include "cluster/rules/system.h"
 
 /* Of several Match blocks that fit, the first counts, so this file comes before the others. */
@@ -7,10 +8,6 @@
 
 #define GATE_SOCKET_UNIT "faering-gate.socket"
 #define GATE_OPEN_UNIT "faering-gate-open.service"
-
-/* Each voter writes under its name whether it admits the keys. */
-#define GATE_REPORTS "/_faering/deploy-gates"
-enum { GATE_REPORT_FORMAT = 1 };
 
 /* Whether this machine is a voter of a cluster. */
 bool gate_belongs_here(void);

@@ -4,8 +4,10 @@
 #include <errno.h>
 
 #include "app/deploy/app.h"
+#include "base/deploy-keys.h"
 #include "base/json.h"
 #include "cluster/rules/commands.h"
+#include "cluster/rules/gate-report.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
 #include "context/context.h"
@@ -114,6 +116,19 @@ static void add_notify(System *system, json_t *facts) {
 
         if (system_get(system, STORE_HERE, NOTIFY_KEYS, READ_LOCAL, &keys, NULL) == 0 && keys.paths.length > 0)
                 (void)json_object_set_new(facts, "notify", notify_records_parse(&keys.paths, &keys.values));
+}
+
+/* The fact "gates" has each voter's report by its name. The reports outlast the last deploy key, and no longer matter then. */
+static void add_gates(System *system, json_t *facts) {
+        _cleanup_keys_ Keys keys = {0}, reports = {0};
+        json_auto_t *gates = json_object();
+
+        if (system_get(system, STORE_HERE, DEPLOY_KEY_RECORDS, READ_LOCAL, &keys, NULL) < 0 || keys.paths.length == 0 ||
+            system_get(system, STORE_HERE, GATE_REPORTS, READ_LOCAL, &reports, NULL) < 0)
+                return;
+        for (size_t i = 0; i < reports.paths.length; i++)
+                (void)json_object_set_new(gates, keys_name(&reports, i), json_loads(reports.values.items[i], 0, NULL));
+        (void)json_object_set(facts, "gates", gates);
 }
 
 static json_int_t find_figure(const char *metrics, const char *line_start) {
@@ -384,6 +399,7 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
                 (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, is_expected_to_answer(facts)));
         if (report_has_majority(facts)) {
                 add_notify(system, facts);
+                add_gates(system, facts);
                 add_quota(system, facts);
         }
         *ret = take_ptr(facts);

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/release.h"
 #include "base/text.h"
+#include "cluster/rules/gate-report.h"
 #include "notify/records.h"
 #include "offsite/notes.h"
 #include "status/amounts.h"
@@ -247,6 +248,24 @@ static void judge_vote_only(Judge *judge) {
         }
 }
 
+/* A report stays in the store when its machine is off, or has ceased to vote. */
+static void judge_gates(Judge *judge) {
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (json_object_get(judge->cluster, "machines"), i, machine) {
+                const char *name = json_text(machine, "name");
+                const json_t *report = json_object_get(json_object_get(judge->facts, "gates"), name);
+
+                if (!json_flag(machine, "votes") || !json_flag(machine, "answers") ||
+                    json_int(report, "format") != GATE_REPORT_FORMAT || !*json_text(report, "problem"))
+                        continue;
+                judge_add_problem(judge, "deploy-keys", name,
+                                  str_printf("%s admits no deploy keys: %s.", name, json_text(report, "problem")),
+                                  strdup("Correct that. The machine tries again each minute."));
+        }
+}
+
 /* ---- backups ---- */
 
 /* The timer adds up to an hour at random, and a backup takes its time. */
@@ -315,6 +334,7 @@ static void judge_all(Judge *judge) {
         judge_unfinished(judge);
         judge_versions(judge);
         judge_vote_only(judge);
+        judge_gates(judge);
         judge_quota(judge);
         judge_backup(judge);
         judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),

@@ -114,6 +114,20 @@ static void test_nothing_stale_is_said_of_a_machine_that_is_off(void **state) {
         assert_non_null(strstr(json_text(item(report, "problems", 0), "next"), "\"faering machine remove m1\""));
 }
 
+static void test_a_running_voter_that_admits_no_deploy_keys_is_a_problem(void **state) {
+        json_auto_t *facts = healthy(5), *report = NULL;
+
+        (void)state;
+        set(facts, "gates",
+            json_pack("{s:{s:i, s:s}, s:{s:i, s:s}, s:{s:i, s:s}}", "m1", "format", 1, "problem", "", "m2", "format", 1,
+                      "problem", "it has no sshd", "removed", "format", 1, "problem", "it has no sshd"));
+        report = expect(facts, "deploy-keys(m2)");
+        assert_string_equal(json_text(item(report, "problems", 0), "text"),
+                            "m2 admits no deploy keys: it has no sshd.");
+        unplug(facts, 1);
+        expect_only(facts, "machine-down(m2)");
+}
+
 static void test_five_voters_have_a_margin_after_one_failure(void **state) {
         json_auto_t *facts = healthy(5);
 
@@ -499,6 +513,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
                 cmocka_unit_test(test_nothing_stale_is_said_of_a_machine_that_is_off),
+                cmocka_unit_test(test_a_running_voter_that_admits_no_deploy_keys_is_a_problem),
                 cmocka_unit_test(test_five_voters_have_a_margin_after_one_failure),
                 cmocka_unit_test(test_without_a_majority_nobody_is_told_to_remove_a_machine),
                 cmocka_unit_test(test_one_daemon_that_is_down_is_not_a_machine_that_is_off),

@@ -159,6 +159,20 @@ def test_settings_that_are_in_the_way_are_named_and_left_alone(site):
 
 
 @variant
+def test_status_names_a_voter_that_admits_no_keys(site, one):
+    def status() -> str:
+        return one.run("m1", "faering", "status").stdout
+
+    with sshd_settings(site.host, "AllowUsers root core\n{}"):
+        assert site.key.try_allow("site").returncode == 1
+        assert "m1 admits no deploy keys" in status()
+        site.key.disallow("site")
+        assert "deploy keys" not in status()
+    site.key.allow("site")
+    assert "deploy keys" not in status()
+
+
+@variant
 def test_a_user_that_somebody_has_changed_is_refused(site):
     shell = site.host.ok("getent", "passwd", USER).split(":")[-1].strip()
     for change, back, said in (("--shell /bin/sh", f"--shell {shell}", "has another shell"), ("--groups faering", "--groups ''", "is in the group faering")):
