@@ -71,6 +71,13 @@ def test_an_empty_directory_will_do_unless_a_disk_belongs_there(pair: Machines) 
         assert runs_on(app) == ["m2"] and pair.run("m1", "test", "-e", "/srv/plugins").returncode == 1
 
 
+def test_a_one_off_container_runs_where_the_path_of_its_service_is(pair: Machines) -> None:
+    pair.write("m2", "/srv/maps/north", "ice")
+    with Application(pair, "atlas", {"web": service(volumes=["/srv/maps:/maps:ro"])}) as app:
+        app.deploy()
+        assert app.app("run", "web", "--", "cat", "/maps/north").strip() == "ice"  # m1 has fewer units
+
+
 def test_a_reader_follows_what_another_application_writes(pair: Machines) -> None:
     writer = service("echo new >/out/page", volumes=["/srv/pages:/out"], **{"x-faering": {"machines": "m2"}})
     with Application(pair, "author", {"writer": writer}) as author, Application(pair, "reader", {"web": service(volumes=["/srv/pages:/in:ro"])}) as app:

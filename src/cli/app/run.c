@@ -39,7 +39,7 @@ static void one_off_deinit(OneOff *run) {
 /* The length of what a one-off unit keeps of a line of the service's. It joins the networks without names, so it gets no traffic. */
 static size_t kept_of(const Service *service, Slice line) {
         static const char *const whole[] = {
-                "Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata=", "Store="};
+                "Together=", "Files=", "Volume=", "NeedsPath=", "MachineName=", "MachineMetadata=", "Store="};
 
         if (str_starts_with(line.data, "Network=") || str_starts_with(line.data, "InternalNetwork="))
                 return strcspn(line.data, " \n");
@@ -52,7 +52,7 @@ static size_t kept_of(const Service *service, Slice line) {
         return 0;
 }
 
-/* It keeps the service's group, fence, files and shared data, but takes no port and waits for nobody. */
+/* It keeps the service's group, fence, files, paths and shared data, but takes no port and waits for nobody. */
 static char *write_unit(const OneOff *run) {
         _cleanup_free_ char *unit =
                 service_text(&run->command.app.state.head.options, run->version, run->record, false);
