@@ -187,3 +187,15 @@ def test_paths_over_an_upgrade_from_0_3_0_and_a_fall_back(tmp_path_factory: pyte
             assert "new.web" not in pair.sh("m1", "docker ps") + pair.sh("m2", "docker ps")
         boot_fleet(pair, "m1", release=False)
         wait_for("it runs again", lambda: runs_on(new) == ["m1"], seconds=60)
+
+
+def test_a_relative_path_that_has_changed_since_a_removal_gets_a_warning(pair: Machines) -> None:
+    with Application(pair, "notes", {"web": service(volumes=["./data:/data"], **{"x-faering": {"machines": "m2"}})}) as app:
+        assert "earlier deploy" not in app.deploy()
+        app.sh("web", "echo kept >/data/note")
+        app.app("remove", "--yes")
+        app.services["web"]["volumes"] = ["../data:/data"]
+        assert "notes.folder has data of an earlier deploy, but none for ../data" in app.deploy("--dry-run")
+        app.services["web"]["volumes"] = ["./data:/data"]
+        assert "earlier deploy" not in app.deploy()
+        assert app.sh("web", "cat /data/note") == "kept"

@@ -126,6 +126,26 @@ int app_ask_paths(App *app, const AppDraft *draft) {
         return 0;
 }
 
+bool app_machine_lacks_path(const App *app, const char *machine, const char *path) {
+        const Usec end = clock_monotonic() + ASK_SEC * USEC_PER_SEC;
+        json_auto_t *question = json_pack("{s:[s]}", "paths", path);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        while (clock_monotonic() < end) {
+                PathContent content;
+
+                if (fleet_client_call(app->fleet, "POST", question, &answer, &(Error){0},
+                                      "/faering/v1/paths?machine=%s", machine) < 0 ||
+                    answer.status != 200)
+                        return false;
+                content = finding_of(answer.json, path).content;
+                if (content != PATH_UNASKED)
+                        return content == PATH_MISSING;
+                (void)usleep(AGAIN_MSEC * USEC_PER_MSEC);
+        }
+        return false;
+}
+
 /* ---- saying ---- */
 
 /* Appends the names of the machines that have said this of the path. */

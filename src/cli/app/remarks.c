@@ -1,5 +1,6 @@
 /* The sentences below a plan's table: what visitors will notice, what becomes of data and files, and whose work is undone. */
 #include "app/deploy/engine.h"
+#include "app/deploy/paths.h"
 #include "app/diff.h"
 #include "base/human.h"
 #include "base/json.h"
@@ -94,6 +95,38 @@ static void describe_gaps(const App *app, const Version *version) {
 
 /* ---- data and files ---- */
 
+/*
+ * "app remove" keeps the folder volume, but no version that says which folders were in use. So this asks the volume's home,
+ * whose engine has its files in `root`. A deploy key must not ask, because the machine follows the links in the volume.
+ */
+static void warn_of_new_folders(const App *app, const AppPlan *plan, const char *root) {
+        const AppName volume = app_folder_volume(app->name);
+        const char *home = json_text(fleet_find_volume(plan->volumes, volume.text), "machine");
+        _cleanup_string_list_ StringList folders = {0};
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        if (!app->state.head.is_removed || app->key || !*home || !*root)
+                return;
+        version_foreach (plan->version, service)
+                for (size_t i = 0; service->writes_data && i < service->data.values.length; i++) {
+                        const char *source = service->data.values.items[i];
+                        _cleanup_buffer_ Buffer name = BUFFER_INIT, path = BUFFER_INIT;
+
+                        if (!app_describe_place(app->name, source, &name))
+                                continue;
+                        (void)buffer_printf(&path, "%s/volumes/%s/_data%s", root, volume.text,
+                                            source + strlen(volume.text));
+                        if (app_machine_lacks_path(app, home, text_of(&path)))
+                                (void)list_add_once(&folders, text_of(&name));
+                }
+        list_some(&folders, &names);
+        if (folders.length > 0)
+                ui_complain(app->ui,
+                            "warning: the volume %s has data of an earlier deploy, but none for %s. If a relative path "
+                            "has changed, its service does not get the old data. That data is kept",
+                            volume.text, text_of(&names));
+}
+
 static void describe_folder(const App *app, const AppPlan *plan) {
         const AppName volume = app_folder_volume(app->name);
         _cleanup_string_list_ StringList folders = {0};
@@ -121,6 +154,7 @@ static void describe_folder(const App *app, const AppPlan *plan) {
                 printf(" on %s, below %s/volumes/%s/_data", fleet_machine_label(machine).text,
                        json_text(info.json, "DockerRootDir"), volume.text);
         printf(".\n");
+        warn_of_new_folders(app, plan, json_text(info.json, "DockerRootDir"));
 }
 
 static void describe_deleted(const AppPlan *plan) {
