@@ -66,8 +66,7 @@ int app_list_image_servers(const App *app, StringList *ids) {
         json_array_foreach (json_object_get(answer.json, "records"), i, record) {
                 const char *id = json_text(record, "name");
 
-                if (string_list_contains(&present, id) && !string_list_contains(ids, id) &&
-                    string_list_add(ids, id) < 0)
+                if (string_list_contains(&present, id) && list_add_once(ids, id) < 0)
                         return UI_FAILED;
         }
         return 0;
@@ -87,16 +86,6 @@ int app_list_builders(const App *app, StringList *ids) {
                        fleet_machine_label(servers.items[0]).text);
 }
 
-static bool is_announced(const json_t *servers, const char *machine) {
-        const json_t *record;
-        size_t i;
-
-        json_array_foreach (json_object_get(servers, "records"), i, record)
-                if (str_equals(json_text(record, "name"), machine))
-                        return true;
-        return false;
-}
-
 int app_await_image_server(const App *app, const char *machine) {
         const Usec end = clock_monotonic() + ANNOUNCING;
 
@@ -104,7 +93,7 @@ int app_await_image_server(const App *app, const char *machine) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 const int code = get_image_servers(app, &answer);
 
-                if (code != 0 || is_announced(answer.json, machine))
+                if (code != 0 || json_find(json_object_get(answer.json, "records"), "name", machine))
                         return code;
                 if (is_first) {
                         ui_say(app->ui, "Waiting for %s to offer its images\n", fleet_machine_label(machine).text);

@@ -78,8 +78,7 @@ static int connect_first(Resolver *resolver) {
         for (size_t i = 0; i < ARRAY_SIZE(preferred) + serving.length; i++) {
                 const char *id = i < ARRAY_SIZE(preferred) ? preferred[i] : serving.items[i - ARRAY_SIZE(preferred)];
 
-                if (string_list_contains(&serving, id) && !string_list_contains(&resolver->servers, id) &&
-                    string_list_add(&resolver->servers, id) < 0)
+                if (string_list_contains(&serving, id) && list_add_once(&resolver->servers, id) < 0)
                         return app_out_of_memory(app);
         }
         assert(resolver->servers.items);

@@ -39,19 +39,10 @@ void key_voters_begin(KeyVoters *voters, const App *app) {
                 voters->system = system_free(voters->system);
 }
 
-static const char *find_release(const Survey *survey, const Machine *voter) {
-        const json_t *machine;
-        size_t i;
-
-        json_array_foreach (json_object_get(survey->overview.json, "machines"), i, machine)
-                if (str_equals(json_text(machine, "id"), voter->id))
-                        return json_text(machine, "version");
-        return "";
-}
-
 static VoterState judge(const Survey *survey, const Machine *voter, Error *why) {
         json_auto_t *report = json_loads(keys_value(&survey->reports, GATE_REPORTS, voter->name), 0, NULL);
-        const char *release = find_release(survey, voter);
+        const json_t *machines = json_object_get(survey->overview.json, "machines");
+        const char *release = json_text(json_find(machines, "id", voter->id), "version");
 
         if (report && json_int(report, "format") != GATE_REPORT_FORMAT)
                 return error_set(why, VOTER_REFUSES, "its report has the format of a later release");
