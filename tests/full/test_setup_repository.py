@@ -1,0 +1,71 @@
+"""Setup with a signed apt repository, which the user's computer serves to new servers."""
+from collections.abc import Iterator
+
+import pytest
+from debian_hosts import DebianHosts
+from debs import RELEASED, packages_of, release
+from hosts import needs_hosts, wait_until
+from releasing.debs import SYSTEMS
+from servers import new_servers
+from setups import CLONE, Terminal, prepare_computer
+from test_setup_packages import installed
+
+pytestmark = needs_hosts
+SYSTEM = next(name for name, code_name in SYSTEMS.items() if code_name == release())
+# How each repository differs from the good one, and what setup says about it.
+FAULTS = {
+    "missing": ("rm ./*", "finds no repository"),
+    "unsigned": ("rm InRelease", "is not signed"),
+    "other-key": ("rm ./*; cp /old/* .", "that is signed with this key"),
+    "changed-list": ("sed -i s/admin/games/ Packages", "Hash Sum mismatch"),
+    "changed-package": ("printf changed | dd of=$(ls faering_*.deb) bs=1 seek=5000 conv=notrunc", "cannot download intact packages"),
+}
+
+
+@pytest.fixture(scope="module", name="hosts")
+def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
+    """m1 has a cluster of the last release, and m2 is empty. The last host is the computer."""
+    with new_servers(tmp_path_factory.mktemp("repository"), 3, {"/old": packages_of(RELEASED), "/new": packages_of("HEAD")}) as hosts:
+        hosts.power_on()
+        first, _, computer = hosts
+        prepare_computer(computer, hosts.hosts[:2], has_sshd=True)
+        for host, packages in ((first, "/old/faering_*.deb"), (computer, "python3")):
+            host.apt("update")
+            host.apt(f"install --no-install-recommends {packages}")
+        first.ok("faering", "cluster", "init")
+        for name, (change, _) in {"good": ("true", ""), **FAULTS}.items():
+            computer.sh(f"mkdir -p /srv/www/{name}/{SYSTEM}; cd /srv/www/{name}/{SYSTEM}; cp /new/* .; {change}")
+        computer.sh("systemd-run python3 -m http.server --directory /srv/www 80")
+        wait_until("the repositories are served", lambda: first.run("curl", "-sf", computer.address).returncode == 0)
+        # The key is saved as Windows PowerShell does it.
+        computer.path(f"{CLONE}/my key.txt").write_text(computer.read("/new/faering.asc"), encoding="utf-16", newline="\r\n")
+        yield hosts
+
+
+def command(hosts: DebianHosts, repository: str) -> str:
+    return f"./setup --yes --repository http://{hosts[2].address}/{repository}/ --repository-key 'my key.txt' root@m1 root@m2"
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_repository_that_cannot_be_trusted_changes_nothing(hosts: DebianHosts, fault: str) -> None:
+    """Also where apt has been told to trust more."""
+    hosts[0].write("/etc/apt/apt.conf.d/lax", 'Acquire::AllowInsecureRepositories "true";\nAPT::Get::AllowUnauthenticated "true";\n')
+    hosts[0].sh("cp /old/faering.asc /etc/apt/trusted.gpg.d/")
+    said = Terminal(hosts[2]).ends_with(1, command(hosts, fault))
+    assert FAULTS[fault][1] in said and "Nothing was changed" in said, said
+    assert installed(hosts[0]) == {"faering": "0.2.0"} and installed(hosts[1]) == {}
+    assert hosts[0].sh("find /tmp /var/cache -name 'faering*'") == ""
+
+
+def test_one_machine_is_upgraded_and_another_added(hosts: DebianHosts) -> None:
+    first, second, computer = hosts
+    terminal = Terminal(computer)
+    for text in ("Installing Faering on m2", "Nothing is left to do"):
+        assert text in terminal.ok(command(hosts, "good").replace("root@m1", "--install-only"))
+    assert not second.path("/etc/faering/cluster").exists()
+    said = terminal.ok(command(hosts, "good"))
+    assert "Upgrading m1" in said and "Adding m2" in said and "is all right" in said, said
+    assert installed(first)["faering"] == installed(second)["faering-docker"] != "0.2.0"
+    assert second.path("/var/cache/faering/setup/packages/faering-cli.deb").exists() and not second.path("/usr/bin/gcc").is_symlink()
+    assert computer.address not in second.ok("apt-cache", "policy")
+    assert "Nothing is left to do" in terminal.ok(command(hosts, "good"))
