@@ -38,7 +38,7 @@ class Authority:
                 "-out", str(self.cert), "-days", "2", "-subj", f"/CN={name}", "-addext", "keyUsage=critical,keyCertSign,cRLSign")
 
     def issue(self, name: str, hosts: str = "IP:127.0.0.1,DNS:localhost", usage: str = "serverAuth,clientAuth",
-              file: str | None = None) -> Pair:
+              file: str | None = None, days: int = 2) -> Pair:
         base = self.folder / (file or name)
         pair = Pair(base.with_suffix(".pem"), base.with_name(base.name + "-key.pem"))
         request, extensions = base.with_suffix(".csr"), base.with_suffix(".ext")
@@ -46,7 +46,7 @@ class Authority:
                 "-subj", f"/CN={name}")
         extensions.write_text("basicConstraints=critical,CA:FALSE\nsubjectKeyIdentifier=hash\nauthorityKeyIdentifier=keyid\n"
                               f"keyUsage=critical,digitalSignature\nsubjectAltName={hosts}\nextendedKeyUsage={usage}\n")
-        openssl("x509", "-req", "-in", str(request), "-CA", str(self.cert), "-CAkey", str(self.key), "-CAcreateserial", "-days", "2",
+        openssl("x509", "-req", "-in", str(request), "-CA", str(self.cert), "-CAkey", str(self.key), "-CAcreateserial", "-days", str(days),
                 "-extfile", str(extensions), "-out", str(pair.cert))
         return pair
 
