@@ -8,6 +8,7 @@
 #include "fleet/schedule/move.h"
 #include "fleet/schedule/outage.h"
 #include "fleet/schedule/paths.h"
+#include "fleet/schedule/picture-internal.h"
 #include "fleet/schedule/teams.h"
 
 void forecast_deinit(Forecast *forecast) {
@@ -305,13 +306,7 @@ int schedule_forecast_fate(const Picture *settled, const StringList *machines, M
 }
 
 static int undo_loss(const Picture *settled, Picture *scratch, const PictureMachine *lost, const Plan *plan) {
-        if (picture_put_machine(scratch, lost->id, lost->address, lost->metadata, lost->n_metadata) < 0 ||
-            picture_set_capacity(scratch, lost->id, lost->memory, lost->cpu) < 0 ||
-            picture_set_traits(scratch, lost->id, lost->knows_volumes, lost->only_reboots) < 0 ||
-            picture_set_identity(scratch, lost->id, lost->hostname, lost->knows_keys, lost->has_secrets) < 0 ||
-            picture_set_only_votes(scratch, lost->id, lost->only_votes) < 0 ||
-            picture_set_paths(scratch, lost->id, lost->knows_paths ? &lost->paths : NULL) < 0 ||
-            picture_set_disk_full(scratch, lost->id, lost->disk_full) < 0 || picture_set_cordon(scratch, lost->id, lost->cordon) < 0)
+        if (picture_copy_machine(lost, scratch) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < plan->length; i++) {
                 const PictureUnit *unit = picture_unit(settled, plan->steps[i].unit);

@@ -29,6 +29,9 @@ void picture_leave_group(Picture *picture, PictureUnit *unit);
 void picture_group_free(PictureGroup *group);
 void picture_bans_free(PictureBan *bans, size_t count);
 
+/* picture-own.c: puts the machine into another picture with all its traits, but without units. */
+int picture_copy_machine(const PictureMachine *machine, Picture *to);
+
 /* homes.c */
 int picture_copy_homes(const Picture *picture, Picture *to);
 void picture_clear_homes(Picture *picture);

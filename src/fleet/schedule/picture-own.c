@@ -229,7 +229,7 @@ const PictureBan *picture_ban(const PictureUnit *unit, const PictureMachine *mac
 
 /* ---- copies ---- */
 
-static int copy_machine(const PictureMachine *machine, Picture *to) {
+int picture_copy_machine(const PictureMachine *machine, Picture *to) {
         int r = picture_put_machine(to, machine->id, machine->address, machine->metadata, machine->n_metadata);
 
         if (r >= 0)
@@ -272,7 +272,7 @@ int picture_copy(const Picture *picture, Picture *ret) {
 
         for (size_t i = 0; r >= 0 && i < picture->n_slots; i++)
                 if (picture->slots[i] && picture->slots[i]->present)
-                        r = copy_machine(picture->slots[i], &copy);
+                        r = picture_copy_machine(picture->slots[i], &copy);
         for (size_t i = 0; r >= 0 && i < picture->units.length; i++)
                 r = copy_unit(picture->units.items[i], &copy);
         if (r < 0) {

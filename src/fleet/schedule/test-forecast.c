@@ -24,6 +24,7 @@ static void add_machine(Picture *picture, unsigned number) {
         assert_int_equal(picture_set_capacity(picture, id, 2000, 0), 0);
         assert_int_equal(picture_set_traits(picture, id, true, false), 0);
         assert_int_equal(picture_set_identity(picture, id, id, true, true), 0);
+        assert_int_equal(picture_set_lacks_fence(picture, id, number == 0), 0);
         assert_int_equal(picture_set_home(picture, volume, id), 0);
 }
 
@@ -34,6 +35,7 @@ static void add_unit(Random *random, Picture *picture, unsigned number) {
                                                {"Avoids=u", "*"},
                                                {"Memory=70", ""},
                                                {"Overlap=no\n#", ""},
+                                               {"Store=true\n#", ""},
                                                {"Spread=zone g", ""},
                                                {"Together=g", ""},
                                                {"Port=8", ""},
