@@ -241,10 +241,11 @@ static void add_ports(Loader *l, const json_t *service, json_t *body, json_t *ho
 
         json_array_foreach (json_object_get(service, "ports"), i, item) {
                 (void)snprintf(port, sizeof(port), "%u/%.4s", (uint16_t)json_integer_value(model_at(item, "target")),
-                               text_at(item, "protocol"));
+                               json_text(item, "protocol"));
                 set(l, member(l, body, "ExposedPorts", json_object), port, json_object());
                 add(l, member(l, host, "PortBindings", json_object), port,
-                    json_pack("{ssss}", "HostIp", text_at(item, "host_ip"), "HostPort", text_at(item, "published")));
+                    json_pack("{ssss}", "HostIp", json_text(item, "host_ip"), "HostPort",
+                              json_text(item, "published")));
         }
         json_array_foreach (json_object_get(service, "expose"), i, item) {
                 Slice rest = slice_from(json_as_text(item)), range;
@@ -266,10 +267,11 @@ static void add_ports(Loader *l, const json_t *service, json_t *body, json_t *ho
 
 /* Compose uses the older field Binds wherever that can express the mount. */
 static void add_mount(Loader *l, const json_t *mount, json_t *host) {
-        const char *type = text_at(mount, "type"), *source = text_at(mount, "source"),
-                   *target = text_at(mount, "target");
+        const char *type = json_text(mount, "type"), *source = json_text(mount, "source"),
+                   *target = json_text(mount, "target");
         const json_t *options = json_object_get(mount, type);
-        const char *recursive = text_at(options, "recursive"), *selinux = json_as_text(model_at(mount, "bind.selinux"));
+        const char *recursive = json_text(options, "recursive"),
+                   *selinux = json_as_text(model_at(mount, "bind.selinux"));
         const bool creates = !json_is_false(json_object_get(options, "create_host_path")),
                    bind = str_equals(type, "bind");
         const bool simple =
@@ -322,7 +324,7 @@ static void add_sharing(Loader *l, const json_t *service, json_t *host) {
         size_t i;
 
         for (i = 0; i < ARRAY_SIZE(modes); i++) {
-                const char *mode = text_at(service, modes[i][0]);
+                const char *mode = json_text(service, modes[i][0]);
 
                 if (text_after(mode, "service:") || text_after(mode, "container:"))
                         set(l, host, modes[i][1], json_sprintf("container:%s", container_of_reference(l, mode)));
@@ -345,7 +347,7 @@ static json_t *make_endpoint(Loader *l, const char *name, const json_t *service,
 
         set(l, names, name, json_true());
         if (json_object_get(service, "container_name"))
-                set(l, names, text_at(service, "container_name"), json_true());
+                set(l, names, json_text(service, "container_name"), json_true());
         json_array_foreach (json_object_get(settings, "aliases"), i, item)
                 set(l, names, json_as_text(item), json_true());
         json_object_foreach (json_object_get(l->project->link_aliases, name), alias, item)
@@ -371,7 +373,7 @@ static void add_networks(Loader *l, const char *name, const json_t *service, jso
         set(l, host, "NetworkMode", json_string(declared ? "default" : "none"));
         endpoints = member(l, member(l, body, "NetworkingConfig", json_object), "EndpointsConfig", json_object);
         json_object_foreach (used, key, settings) {
-                const char *network = text_at(json_object_get(declared, key), "name");
+                const char *network = json_text(json_object_get(declared, key), "name");
                 const json_int_t priority = json_int(settings, "priority");
                 json_t *endpoint =
                         make_endpoint(l, name, service, settings, member(l, endpoints, network, json_object));
@@ -456,9 +458,9 @@ static void add_logging(Loader *l, const json_t *logging, json_t *host) {
 
         if (!logging || !support_has_log_driver(l, json_object_get(logging, "driver")))
                 return;
-        config = set(l, host, "LogConfig", json_pack("{ss}", "Type", text_at(logging, "driver")));
+        config = set(l, host, "LogConfig", json_pack("{ss}", "Type", json_text(logging, "driver")));
         json_object_foreach (json_object_get(logging, "options"), key, value)
-                if (support_has_log_option(l, text_at(logging, "driver"), key, value))
+                if (support_has_log_option(l, json_text(logging, "driver"), key, value))
                         set(l, member(l, config, "Config", json_object), key, json_incref(value));
 }
 
@@ -527,7 +529,7 @@ int compose_container(ComposeProject *project, const char *name, const json_t *m
         support_check_limits(l, service, host);
         if (model_at(service, "healthcheck.disable"))
                 set(l, member(l, body, "Healthcheck", json_object), "Test", json_pack("[s]", "NONE"));
-        if (str_equals(text_at(service, "network_mode"), "disabled"))
+        if (str_equals(json_text(service, "network_mode"), "disabled"))
                 set(l, body, "NetworkDisabled", json_true());
         add_labels(l, body, LABEL "service", name);
         add_labels(l, body, LABEL "oneoff", "False");
@@ -559,7 +561,7 @@ int compose_network(ComposeProject *project, const char *key, json_t **ret_body,
                             !(json_is_object(value) && json_object_size(value) == 0))
                                 loader_warn(l, model_of_key(project, network, option),
                                             "%s has no effect on an external network", option);
-                set(l, body, "Name", json_string(text_at(network, "name")));
+                set(l, body, "Name", json_string(json_text(network, "name")));
                 return finish(l, body, ret_body);
         }
         support_check_network(l, network);

@@ -24,7 +24,7 @@ static bool is_drive(const char *text) {
 }
 
 json_t *form_path(Loader *l, json_t *value) {
-        const char *path = json_as_text(value), *home = text_at(l->variables, "HOME");
+        const char *path = json_as_text(value), *home = json_text(l->variables, "HOME");
         const bool in_home = path[0] == '~';
         _cleanup_free_ char *whole = NULL;
 
@@ -180,7 +180,7 @@ json_t *form_resource(Loader *l, json_t *value) {
                 return value;
         if (json_object_size(external) > (name != NULL))
                 return loader_fail(l, external, "external must be true or false");
-        if (name && json_object_get(value, "name") && !str_equals(text_at(value, "name"), json_as_text(name)))
+        if (name && json_object_get(value, "name") && !str_equals(json_text(value, "name"), json_as_text(name)))
                 return loader_fail(l, name, "name and external.name differ: write only name, and \"external: true\"");
         if (name)
                 model_put(l, value, "name", name);
@@ -302,7 +302,7 @@ json_t *form_volume(Loader *l, json_t *value) {
                 loader_check(l, clean ? 0 : -ENOMEM);
                 model_put(l, volume, "target", model_text(l, target, slice_from(clean ?: "")));
         }
-        if (!str_equals(text_at(volume, "type"), "bind"))
+        if (!str_equals(json_text(volume, "type"), "bind"))
                 return volume;
         if (!json_as_text(source)[0])
                 return loader_fail(l, volume, "a volume of type bind needs a source");
@@ -323,7 +323,7 @@ void identify_path(const json_t *item, Buffer *identity) {
 
 void identify_port(const json_t *item, Buffer *identity) {
         (void)buffer_printf(identity, "%s %s %s %s", json_string_value(json_object_get(item, "host_ip")) ?: "0.0.0.0",
-                            text_at(item, "published"), text_at(item, "target"),
+                            json_text(item, "published"), json_text(item, "target"),
                             json_string_value(json_object_get(item, "protocol")) ?: "tcp");
 }
 

@@ -164,7 +164,7 @@ static void add_variables(Loader *l, const json_t *paths, const json_t *from) {
 
 static json_t *load_included(Loader *l, const json_t *include, const Chain *chain) {
         const json_t *paths = json_object_get(include, "path"), *first = json_array_get(paths, 0);
-        const char *directory = l->directory, *own = text_at(include, "project_directory");
+        const char *directory = l->directory, *own = json_text(include, "project_directory");
         json_t *variables = l->variables, *model;
 
         if (json_as_text(first)[0] != '/')
@@ -235,7 +235,7 @@ static json_t *merge_document(Loader *l, json_t *model, const Source *source, si
 
 static void set_name(Loader *l, const Source *sources, size_t n) {
         const char *given = l->request->name && l->request->name[0] ? l->request->name
-                                                                    : text_at(l->variables, "COMPOSE_PROJECT_NAME");
+                                                                    : json_text(l->variables, "COMPOSE_PROJECT_NAME");
         const char *text = given[0] ? given : strrchr(l->directory, '/') + 1;
         const json_t *where = NULL;
         char *name;
@@ -310,7 +310,7 @@ static json_t *list_paths(Loader *l, const StringList *given, const char *variab
 
         for (size_t i = 0; i < given->length; i++)
                 add_path(l, paths, slice_from(given->items[i]));
-        for (const char *at = text_at(l->variables, variable); given->length == 0 && *at;) {
+        for (const char *at = json_text(l->variables, variable); given->length == 0 && *at;) {
                 const char *end = strstr(at, separator) ?: at + strlen(at);
 
                 if (end > at)
@@ -386,13 +386,13 @@ static json_t *find_files(Loader *l) {
                                                            json_string_nocheck(equals + 1)) < 0)
                         loader_check(l, -ENOMEM);
         }
-        (void)str_parse_bool(slice_from(text_at(l->variables, "COMPOSE_DISABLE_ENV_FILE")), &disabled);
+        (void)str_parse_bool(slice_from(json_text(l->variables, "COMPOSE_DISABLE_ENV_FILE")), &disabled);
         env_files = list_paths(l, &l->request->env_files, "COMPOSE_ENV_FILES", ",");
         enter_directory(l, list_paths(l, &l->request->files, "", ""), env_files, !disabled);
 
         paths = list_paths(l, &l->request->files, "COMPOSE_FILE",
-                           text_at(l->variables, "COMPOSE_PATH_SEPARATOR")[0]
-                                   ? text_at(l->variables, "COMPOSE_PATH_SEPARATOR")
+                           json_text(l->variables, "COMPOSE_PATH_SEPARATOR")[0]
+                                   ? json_text(l->variables, "COMPOSE_PATH_SEPARATOR")
                                    : ":");
         if (json_array_size(paths) == 0)
                 search_files(l, paths);

@@ -91,10 +91,6 @@ json_t *model_member(Loader *l, json_t *object, const char *key);
 /* The text of a node for a message, unless it came from a variable. */
 const char *model_shown(const ComposeProject *project, const json_t *node);
 
-static inline const char *text_at(const json_t *object, const char *key) {
-        return json_as_text(json_object_get(object, key));
-}
-
 /* The text behind `prefix`, or NULL. */
 static inline const char *text_after(const char *text, const char *prefix) {
         return str_starts_with(text, prefix) ? text + strlen(prefix) : NULL;

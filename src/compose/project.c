@@ -29,10 +29,11 @@ static void settle_service(Loader *l, json_t *service) {
                 json_object_foreach (environment, key, item)
                         if (model_is_null(l, item) && json_object_get(l->variables, key))
                                 model_put(l, environment, key,
-                                          model_text(l, item, slice_from(text_at(l->variables, key))));
+                                          model_text(l, item, slice_from(json_text(l->variables, key))));
         json_array_foreach (json_object_get(service, "secrets"), i, item)
                 if (!json_object_get(item, "target"))
-                        model_put(l, item, "target", model_printf(l, item, "/run/secrets/%s", text_at(item, "source")));
+                        model_put(l, item, "target",
+                                  model_printf(l, item, "/run/secrets/%s", json_text(item, "source")));
         for (size_t k = 0; k < ARRAY_SIZE(requests); k++)
                 json_array_foreach (requests[k], i, item) {
                         if (json_object_get(item, "count") && json_object_get(item, "device_ids"))
@@ -46,7 +47,7 @@ static void settle_volume(Loader *l, json_t *volume) {
         json_t *options = json_object_get(volume, "driver_opts"), *value;
         const char *key;
 
-        if (str_equals(text_at(volume, "driver"), "local") && str_equals(text_at(options, "o"), "bind") &&
+        if (str_equals(json_text(volume, "driver"), "local") && str_equals(json_text(options, "o"), "bind") &&
             json_object_get(options, "device"))
                 model_put(l, options, "device", form_path(l, json_object_get(options, "device")));
         if (value_is_true(json_object_get(volume, "external")))
@@ -56,7 +57,7 @@ static void settle_volume(Loader *l, json_t *volume) {
 }
 
 static void settle_file(Loader *l, const char *name, const json_t *file, const char *sources) {
-        const char *variable = text_at(file, "environment");
+        const char *variable = json_text(file, "environment");
         const int n = !!json_object_get(file, "file") + !!json_object_get(file, "environment") +
                       !!json_object_get(file, "content");
 
@@ -86,7 +87,7 @@ void project_settle(Loader *l, json_t *model) {
 
 static bool has_profile(Loader *l, const char *profile) {
         const StringList *given = &l->request->profiles;
-        Slice rest = slice_from(text_at(l->variables, "COMPOSE_PROFILES")), part;
+        Slice rest = slice_from(json_text(l->variables, "COMPOSE_PROFILES")), part;
 
         while (given->length == 0 && slice_split(&rest, ',', &part))
                 if (slice_equals(slice_trim(part), slice_from(profile)))
@@ -146,7 +147,7 @@ static void imply_dependencies(Loader *l, const char *name, json_t *service) {
         item = json_object_get(service, "container_name");
         if (item && json_object_get(project->container_names, json_as_text(item)))
                 loader_fail(l, item, "the service %s has the same container_name",
-                            text_at(project->container_names, json_as_text(item)));
+                            json_text(project->container_names, json_as_text(item)));
         if (item)
                 model_put(l, project->container_names, json_as_text(item), model_text(l, item, slice_from(name)));
 }
@@ -163,7 +164,7 @@ static void inherit(Loader *l, json_t *pairs, bool drop_unset) {
                 if (json_object_get(l->variables, key))
                         model_put(l, pairs, key,
                                   model_text(l, model_of_key(l->project, pairs, key),
-                                             slice_from(text_at(l->variables, key))));
+                                             slice_from(json_text(l->variables, key))));
                 else if (drop_unset)
                         (void)json_object_del(pairs, key);
         }
@@ -221,7 +222,7 @@ static void complete_service(Loader *l, json_t *model, const char *name, json_t 
                 model_put(l, model_member(l, service, "networks"), "default", json_null());
         if (model_at(service, "networks.default"))
                 (void)model_member(l, model_member(l, model_member(l, model, "networks"), "default"), "ipam");
-        if (!text_at(service, "network_mode")[0])
+        if (!json_text(service, "network_mode")[0])
                 (void)json_object_del(service, "network_mode");
         if (str_equals(json_as_text(policy), "if_not_present"))
                 model_put(l, service, "pull_policy", model_printf(l, policy, "missing"));
@@ -270,8 +271,8 @@ static void check_references(Loader *l, const json_t *model, json_t *used, const
                 const json_t *list = model_at(service, lists[k][0]);
 
                 json_array_foreach (list, i, item)
-                        if (k > 0 || (str_equals(text_at(item, "type"), "volume") && json_object_get(item, "source")))
-                                use(l, model, used, lists[k][1], text_at(item, "source"),
+                        if (k > 0 || (str_equals(json_text(item, "type"), "volume") && json_object_get(item, "source")))
+                                use(l, model, used, lists[k][1], json_text(item, "source"),
                                     model_of_key(l->project, item, "source"));
         }
         for (size_t k = 0; k < ARRAY_SIZE(mappings); k++) {
@@ -296,7 +297,7 @@ static void check_mounts(Loader *l, const json_t *service) {
         for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
                 json_array_foreach (json_object_get(service, lists[k]), i, item) {
                         const char *target =
-                                k > 0 ? text_at(item, "target")
+                                k > 0 ? json_text(item, "target")
                                       : json_as_text(model_text(
                                                 l, item,
                                                 (Slice){json_as_text(item), strcspn(json_as_text(item), ":")}));
@@ -359,10 +360,10 @@ static void check_service(Loader *l, const char *name, const json_t *service) {
                                     twins[i][2]);
         }
         json_array_foreach (json_object_get(service, "ports"), i, item)
-                if (json_object_get(item, "host_ip") && !value_is_address(text_at(item, "host_ip")))
+                if (json_object_get(item, "host_ip") && !value_is_address(json_text(item, "host_ip")))
                         loader_fail(l, item, "the address of this port is not an IP address");
         json_array_foreach (model_at(service, "develop.watch"), i, item)
-                if (!json_object_get(item, "target") && !is_one_of(text_at(item, "action"), "rebuild restart"))
+                if (!json_object_get(item, "target") && !is_one_of(json_text(item, "action"), "rebuild restart"))
                         loader_fail(l, item, "this action needs the key \"target\"");
         check_mounts(l, service);
 }

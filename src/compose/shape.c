@@ -249,11 +249,11 @@ json_t *shape_merge_subnets(Loader *l, const Field *field, json_t *base, json_t 
         size_t i;
 
         json_array_foreach (base, i, pool)
-                model_put(l, earlier, text_at(pool, "subnet"), pool);
+                model_put(l, earlier, json_text(pool, "subnet"), pool);
         json_array_foreach (over, i, pool) {
-                json_t *same = json_object_get(earlier, text_at(pool, "subnet"));
+                json_t *same = json_object_get(earlier, json_text(pool, "subnet"));
 
-                (void)json_object_del(earlier, text_at(pool, "subnet"));
+                (void)json_object_del(earlier, json_text(pool, "subnet"));
                 if (same)
                         (void)json_array_set(over, i, merge_members(l, field->below, same, pool));
         }

@@ -149,7 +149,7 @@ static void check_ports(Loader *l, const json_t *service) {
                 require(l, !published || value_parse_ports(slice_from(json_as_text(published)), &first, &last) >= 0,
                         published, "published must be a port or a range of ports, up to 65535");
         }
-        if (model_at(service, "ports") && is_one_of(text_at(service, "network_mode"), "host none"))
+        if (model_at(service, "ports") && is_one_of(json_text(service, "network_mode"), "host none"))
                 loader_warn(l, model_at(service, "ports"), "ports has no effect with this network_mode");
 }
 
@@ -159,8 +159,8 @@ static void check_mounts(Loader *l, const json_t *service) {
         size_t i;
 
         json_array_foreach (json_object_get(service, "volumes"), i, mount) {
-                const char *type = text_at(mount, "type"), *target = text_at(mount, "target"),
-                           *source = text_at(mount, "source");
+                const char *type = json_text(mount, "type"), *target = json_text(mount, "target"),
+                           *source = json_text(mount, "source");
 
                 apply(l, mount, of_mount);
                 require(l, target[0] == '/' && target[1], mount,
@@ -184,7 +184,7 @@ static void check_mounts(Loader *l, const json_t *service) {
         json_array_foreach (json_object_get(service, "tmpfs"), i, mount)
                 require(l, json_as_text(mount)[0] == '/', mount, "a tmpfs must be at an absolute path");
         json_array_foreach (json_object_get(service, "devices"), i, mount)
-                require(l, text_at(mount, "source")[0] == '/', mount,
+                require(l, json_text(mount, "source")[0] == '/', mount,
                         "a device must be an absolute path: CDI names are not supported");
 }
 
@@ -192,7 +192,7 @@ static void check_networking(Loader *l, const json_t *service) {
         static const char *const own[] = {"hostname", "dns",   "extra_hosts",   "ports",
                                           "expose",   "links", "external_links"};
         static const char *const namespaces[][2] = {{"ipc", "host private shareable none"}, {"pid", "host"}};
-        const char *mode = text_at(service, "network_mode"), *key, *option;
+        const char *mode = json_text(service, "network_mode"), *key, *option;
         json_t *item, *value;
         size_t i;
 
@@ -201,7 +201,7 @@ static void check_networking(Loader *l, const json_t *service) {
                         loader_fail(l, json_object_get(service, own[i]),
                                     "%s belongs in the service whose network this one shares", own[i]);
         for (i = 0; i < ARRAY_SIZE(namespaces); i++) {
-                const char *text = text_at(service, namespaces[i][0]);
+                const char *text = json_text(service, namespaces[i][0]);
 
                 if (text[0] && !is_one_of(text, namespaces[i][1]) && !text_after(text, "service:") &&
                     !text_after(text, "container:"))
@@ -388,7 +388,7 @@ void support_check_network(Loader *l, const json_t *network) {
         require(l, !json_is_false(model_at(network, "enable_ipv4")), model_of_key(l->project, network, "enable_ipv4"),
                 "a network without IPv4 is not supported");
         json_array_foreach (model_at(network, "ipam.config"), i, pool) {
-                const bool ipv6 = strchr(text_at(pool, "subnet"), ':') != NULL;
+                const bool ipv6 = strchr(json_text(pool, "subnet"), ':') != NULL;
 
                 check_subnet(l, json_object_get(pool, "subnet"));
                 check_subnet(l, json_object_get(pool, "ip_range"));
@@ -409,7 +409,7 @@ void support_check_volume(Loader *l, const json_t *volume) {
         apply(l, volume, of_volume);
         json_object_foreach (options, key, value)
                 require(l, is_one_of(key, "type device o"), value, "the options of a volume are type, device and o");
-        require(l, !options || (text_at(options, "type")[0] && text_at(options, "device")[0]), options,
+        require(l, !options || (json_text(options, "type")[0] && json_text(options, "device")[0]), options,
                 "driver_opts needs type and device");
         if (model_place(l, json_object_get(options, "device"))->relative)
                 loader_warn(l, json_object_get(options, "device"),

@@ -88,7 +88,7 @@ static void test_a_bind_knows_whether_it_was_relative(void **state) {
                      "  {type: bind, source: a, target: /y6}, '/project/a:/n1', '$HOME/a:/n2', '${PWDX:-/a}:/n3']}}"),
              &project);
         json_array_foreach (model_at(project.model, "services.a.volumes"), i, volume)
-                assert_int_equal(compose_bind_is_relative(&project, volume), text_at(volume, "target")[1] == 'y');
+                assert_int_equal(compose_bind_is_relative(&project, volume), json_text(volume, "target")[1] == 'y');
 }
 
 static void test_x_keys_are_interpolated_and_merged(void **state) {

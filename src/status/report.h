@@ -20,6 +20,11 @@
  *     applicationsUnknown  true if that or the changes could not be read
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
+ *     links       the answers of /faering/v1/links, by the machine's ID
+ *     losses      the answer of /faering/v1/whatif/any-1
+ *     drills      a row for each drill; drillsUnknown is true if they could not be read
+ *     quota       the store's quota in "bytes", and how much is "used"
+ *     gates       each voter's report on deploy keys, by its name
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
  *     backupDamaged  true if that is because the value is damaged
  *     offsite     the notes of offsite/notes.h

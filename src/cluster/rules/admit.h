@@ -2,7 +2,7 @@
 /* Admits a machine that asks with a token: signs its certificate, and makes it a member of the store or a worker. */
 #include "cluster/rules/join.h"
 
-/* The "cause" of a refusal. Older voters send none, and older newcomers read none: so its first words must not change. */
+/* The "cause" of a refusal. Older voters send none, and older newcomers read none, so the message's first words must not change. */
 #define ADMIT_CAUSE_NAME_TAKEN "name-taken"
 #define ADMIT_NAME_TAKEN "another machine of the cluster is called"
 

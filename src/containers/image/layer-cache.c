@@ -67,8 +67,8 @@ static bool read_digest(const json_t *entry, const char *name, char ret[static D
 }
 
 static int read_entry(const json_t *entry, LayerCache *cache) {
-        CachedLayer layer = {.size = (uint64_t)(int64_t)json_amount(entry, "size"),
-                             .uses = (uint64_t)(int64_t)json_amount(entry, "uses"),
+        CachedLayer layer = {.size = json_amount(entry, "size"),
+                             .uses = json_amount(entry, "uses"),
                              .created = (int64_t)json_amount(entry, "created"),
                              .used = (int64_t)json_amount(entry, "used")};
 
@@ -84,11 +84,11 @@ int layer_cache_parse(Slice text, LayerCache *cache, Error *error) {
         json_auto_t *root = json_loadb(text.data ?: "", text.length, 0, NULL);
         const json_t *steps = json_object_get(root, "steps");
 
-        if ((int64_t)json_amount(root, "version") > VERSION)
+        if (json_amount(root, "version") > VERSION)
                 return error_set(error, -EPROTONOSUPPORT,
                                  FILE_NAME " has version %lld, and this release knows only version %d: install the "
                                            "newer release again",
-                                 (long long)(int64_t)json_amount(root, "version"), VERSION);
+                                 (long long)json_amount(root, "version"), VERSION);
         for (size_t i = 0; i < json_array_size(steps); i++)
                 if (read_entry(json_array_get(steps, i), cache) < 0)
                         return -ENOMEM;

@@ -89,6 +89,10 @@ typedef struct AgentUnit {
         AgentNetwork network;
 } AgentUnit;
 
+static inline bool agent_unit_is_at_rest(const AgentUnit *unit) {
+        return str_equals(unit->state.active, "inactive") || str_equals(unit->state.active, "failed");
+}
+
 typedef struct AgentVolumes {
         VolumeDisk *disk; /* NULL: the agent takes no part */
         const char *instance;

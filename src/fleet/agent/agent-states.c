@@ -41,10 +41,6 @@ static const char *unit_text(const AgentUnit *unit) {
         return unit->failure && *unit->failure ? unit->failure : unit->state.text ?: "";
 }
 
-static bool is_at_rest(const AgentUnit *unit) {
-        return str_equals(unit->state.active, "failed") || str_equals(unit->state.active, "inactive");
-}
-
 static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SIZE]) {
         StateRecord record = {
                 .load = unit->state.load,
@@ -53,7 +49,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
                 .hash = hash,
                 .text = unit_text(unit),
                 .launched = unit->start_asked,
-                .interrupted = unit->interrupted && unit->start_asked && is_at_rest(unit),
+                .interrupted = unit->interrupted && unit->start_asked && agent_unit_is_at_rest(unit),
                 .health = health_state_to_string(unit->health),
                 .health_text = unit->health_text,
                 .failures = unit->failures.length,
@@ -74,7 +70,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
 
 /* The state that is known is from before the start which is under way: with it, the store would say that this one had failed. */
 static bool has_yet_to_begin(const AgentUnit *unit) {
-        return unit->in_flight == TASK_START && is_at_rest(unit);
+        return unit->in_flight == TASK_START && agent_unit_is_at_rest(unit);
 }
 
 void agent_write_state(AgentUnit *unit) {

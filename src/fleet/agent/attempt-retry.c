@@ -27,10 +27,6 @@ void attempt_plan(Attempt *attempt, Usec *at, Usec delay) {
         agent->events->wake(agent->userdata);
 }
 
-static bool is_at_rest(const AgentUnit *unit) {
-        return str_equals(unit->state.active, "inactive") || str_equals(unit->state.active, "failed");
-}
-
 /* ---- an attempt's life ---- */
 
 /* NULL if the unit does not use containers, unless `in_any_case`. */
@@ -99,7 +95,7 @@ static bool went_down_with(const AgentUnit *unit, const StringList *names) {
         _cleanup_unitfile_ UnitFile file = {0};
         const char *text = agent_unit_text(unit);
 
-        if (!unit->start_asked || unit->in_flight != TASK_NONE || !is_at_rest(unit) || !text ||
+        if (!unit->start_asked || unit->in_flight != TASK_NONE || !agent_unit_is_at_rest(unit) || !text ||
             unitfile_parse(&file, slice_from(text), NULL, NULL) < 0)
                 return false;
         if (unit_is_oneshot(&file) && unit->has_begun && !unitfile_next(&file, "Service", "RemainAfterExit", NULL))
@@ -372,7 +368,7 @@ void agent_attempt_started(AgentUnit *unit, int r) {
         Attempt *attempt = unit->attempt;
         AgentMachine *host = unit->agent->host;
 
-        if (!host || !unit->start_asked || unit->has_begun || !is_at_rest(unit) || unit->ended)
+        if (!host || !unit->start_asked || unit->has_begun || !agent_unit_is_at_rest(unit) || unit->ended)
                 return;
         if (r >= 0) {
                 unit->ended = unit->state.exit_code == 0 ? strdup(ENDED_BY_CONDITION) : NULL;

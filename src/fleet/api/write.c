@@ -81,8 +81,7 @@ static void on_mirrored(void *userdata, int r) {
 }
 
 void fleet_write_finish(FleetWrite *write) {
-        if (registry_reach(write->api->registry, write->index, on_mirrored, write) < 0)
-                fleet_write_refuse(write, 500, "out of memory");
+        fleet_write_check_sent(write, registry_reach(write->api->registry, write->index, on_mirrored, write));
 }
 
 void fleet_write_fail(FleetWrite *write, FleetApiFailure failure) {

@@ -32,7 +32,7 @@ EntranceTask *entrance_task_cancel(EntranceTask *task);
 /* The main function of the task's process. */
 int entrance_task_main(const char *name);
 
-/* "load" gets "state" and "routes". It reloads HAProxy unless that runs what they lead to, or can take it at run time.
+/* "load" gets "state", "routes" and "reservedPorts". It reloads HAProxy unless that runs what they lead to, or can take it at run time.
  * It gives the TCP ports that it serves as "ports", and those that it had to leave out as "takenPorts". */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
 

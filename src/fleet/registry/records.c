@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 #include "fleet/registry/text-guard.h"
 
 void machine_record_deinit(MachineRecord *record) {
@@ -243,13 +244,6 @@ static int read_metadata(json_t *object, MachineRecord *record) {
         return 0;
 }
 
-/* 0 when it is absent or below. */
-static uint64_t read_amount(json_t *object, const char *key) {
-        json_int_t value = json_integer_value(json_object_get(object, key));
-
-        return value > 0 ? (uint64_t)value : 0;
-}
-
 int machine_record_read(const char *text, MachineRecord *ret) {
         json_t *object = json_loads(text, 0, NULL);
         MachineRecord record = {0};
@@ -271,10 +265,10 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_NEWEST);
+        record.applications = (unsigned)min_of(json_amount(object, "Applications"), (uint64_t)APPLICATIONS_NEWEST);
         record.only_votes = json_is_true(json_object_get(object, "VoteOnly"));
-        record.memory = read_amount(object, "Memory");
-        record.cpu = read_amount(object, "MilliCPU");
+        record.memory = json_amount(object, "Memory");
+        record.cpu = json_amount(object, "MilliCPU");
         json_decref(object);
         if (r >= 0 && !*record.id)
                 r = -EBADMSG;
@@ -329,19 +323,19 @@ int state_record_read(const char *text, StateRecord *ret) {
         int r = json_is_object(object) ? read_state_strings(object, &record) : -EBADMSG;
 
         if (r >= 0) {
-                record.failures = read_amount(object, "failures");
-                record.retries = read_amount(object, "retries");
-                record.restarts = read_amount(object, "restarts");
+                record.failures = json_amount(object, "failures");
+                record.retries = json_amount(object, "retries");
+                record.restarts = json_amount(object, "restarts");
                 record.is_crashing = json_is_true(json_object_get(object, "crashing"));
                 record.is_slow = json_is_true(json_object_get(object, "slow"));
                 record.was_cut_off = json_is_true(json_object_get(object, "cutOff"));
-                record.triggered = read_amount(object, "triggered");
-                record.since = read_amount(object, "since");
-                record.finished = read_amount(object, "finished");
-                record.round = read_amount(object, "round");
+                record.triggered = json_amount(object, "triggered");
+                record.since = json_amount(object, "since");
+                record.finished = json_amount(object, "finished");
+                record.round = json_amount(object, "round");
                 record.young = json_is_true(json_object_get(object, "young"));
-                record.role_weight = (unsigned)read_amount(object, "roleWeight");
-                record.closed_port = (uint16_t)read_amount(object, "closedPort");
+                record.role_weight = (unsigned)json_amount(object, "roleWeight");
+                record.closed_port = (uint16_t)json_amount(object, "closedPort");
                 record.interrupted = json_is_true(json_object_get(object, "interrupted"));
                 record.leaving = json_is_true(json_object_get(object, "leaving"));
                 record.launched = json_is_true(json_object_get(object, "launched"));

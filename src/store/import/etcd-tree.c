@@ -109,7 +109,7 @@ static int load_event(const json_t *object, History *history) {
 /* A ring: "Size" events from "Front" on. */
 static int load_history(json_t *queue, Tree *tree) {
         json_t *events = json_object_get(queue, "Events");
-        size_t size = (size_t)(uint64_t)json_int(queue, "Size"), front = (size_t)(uint64_t)json_int(queue, "Front"),
+        size_t size = (size_t)json_int(queue, "Size"), front = (size_t)json_int(queue, "Front"),
                room = json_array_size(events);
         int r = 0;
 
