@@ -15,7 +15,7 @@ import reference
 
 PAGES = {path.stem: path.read_text() for path in MANUAL if path.stem not in FOR_DEVELOPERS}
 EVERY_FILE = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
-OLDER_SPELLINGS = ("faering up", "faering fleet drain", "faering cluster remove")  # they work, but --help leaves them out
+OLDER_SPELLINGS = ("faering up", "faering fleet drain", "faering fleet list-machines", "faering cluster remove")  # they work, but --help leaves them out
 WORDS_MOST = 68_500  # as `wc -w` counts them
 
 
