@@ -115,9 +115,22 @@ def make_groups(name: str) -> list[Path]:
     return made
 
 
+def end_frozen(name: str) -> None:
+    """With version 1 of control groups, a frozen process does not die until it is thawed."""
+    for path, _, _ in os.walk(Path("/sys/fs/cgroup/freezer", name), topdown=False):
+        with contextlib.suppress(OSError):  # the group or a process has just gone
+            if Path(path, "freezer.state").read_text() == "THAWED\n":
+                continue
+            for pid in Path(path, "cgroup.procs").read_text().split():
+                os.kill(int(pid), signal.SIGKILL)
+            Path(path, "freezer.state").write_text("THAWED")
+
+
 def remove_group(folder: Path) -> None:
     """The last process of a group ends a moment after its namespace."""
     def gone() -> bool:
+        if folder.name.startswith(GROUP_PREFIX):
+            end_frozen(folder.name)
         for path, _, _ in os.walk(folder, topdown=False):
             with contextlib.suppress(OSError):
                 os.rmdir(path)
@@ -338,6 +351,7 @@ class Host:
         """All its processes end at once. What was not synced stays in this machine's memory: the disk forgets nothing."""
         assert self.leader, f"{self.name} is off"  # the number 0 would mean the test's own process group
         os.kill(self.leader, signal.SIGKILL)
+        wait_until(f"{self.name} has ended", lambda: end_frozen(self.group) or self.process.poll() is not None, step=0.01)
         self.ended()
 
     def power_off(self) -> None:
