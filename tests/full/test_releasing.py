@@ -102,6 +102,15 @@ def test_the_components_name_programs_libraries_and_compilers(out: Path):
     assert {("host", "contains", "systemd"), ("debian-13/arm64", "built-with", "gcc-aarch64-linux-gnu")} <= known
 
 
+def test_a_repository_keeps_its_signature_if_signing_fails(work: Path) -> None:
+    (work / "signed").mkdir()
+    succeed(work, ROOT / "tools/sign-repository", "first", "signed")
+    before = {path.name: path.read_bytes() for path in (work / "signed").iterdir()}
+    assert b" Packages\n" in before["InRelease"]
+    assert maintainer(work, ROOT / "tools/sign-repository", "nobody", "signed").returncode
+    assert {path.name: path.read_bytes() for path in (work / "signed").iterdir()} == before
+
+
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_apt_of_each_system_takes_its_repository(work: Path, out: Path, system: str):
     """The packages for arm64 are only resolved here. test_arm64.py runs such packages."""
