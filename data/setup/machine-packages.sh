@@ -61,8 +61,17 @@ step_send() {
     tar -c -f - -C "$CACHE/packages" .
 }
 
+# Somebody may have published other packages since the plan was made for those with the digest $1.
+check_incoming() {
+    keep_newest "$incoming"
+    [ "$(describe_packages "$incoming" | cut -d ' ' -f 2)" = "$1" ] ||
+        fail "The packages have changed since the plan was made, so $(uname -n) has not taken them. Run the command again for a new plan."
+}
+
+# Packages from a folder come with their digest in $1.
 step_receive() {
     unpack "$CACHE"
+    [ $# = 0 ] || check_incoming "$1"
     lock
     keep_packages "$incoming"
 }

@@ -44,9 +44,11 @@ step_inspect_repository() {
     offer_incoming
 }
 
+# $3 is the digest of the packages in the plan.
 step_download() {
     make_incoming "$CACHE"
     download "$1/$2"
+    check_incoming "$3"
     lock
     keep_packages "$incoming"
 }

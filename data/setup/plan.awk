@@ -54,7 +54,8 @@ function find_offer(m,    first) {
             return problem(fact[0, "folder"] " has no file faering_*_" fact[m, "architecture"] ".deb for " name(m) ", " \
                 "neither by itself nor in a folder " fact[m, "system"] ".")
         offer[m] = word(fact[first, "offer"], 1)
-        is_current[m] = (fact[m, "digest"] "") == word(fact[first, "offer"], 2)
+        offered_digest[m] = word(fact[first, "offer"], 2)
+        is_current[m] = (fact[m, "digest"] "") == offered_digest[m]
     } else if (fact[0, "version"] != "") {
         offer[m] = fact[0, "version"]
         is_current[m] = fact[m, "digest"] != "" && offer[m] == fact[m, "version"] &&
@@ -131,7 +132,7 @@ function plan_delivery(m,    giver) {
         giver = plan_build(m)
     announce("Bringing the packages to " name(m) ".")
     if (giver != m)
-        step(giver ? "copy " m " " giver : "upload " m " " kind(m))
+        step(giver ? "copy " m " " giver : "upload " m " " kind(m) " " offered_digest[m])
     step("prepare " m)
 }
 

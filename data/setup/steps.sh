@@ -33,12 +33,12 @@ reboot_machine() {
     return 1
 }
 
-# Usage: bring_packages MACHINE SYSTEM ARCHITECTURE
+# Usage: bring_packages MACHINE SYSTEM ARCHITECTURE DIGEST
 bring_packages() {
     if [ -n "$REPOSITORY" ]; then
-        repository_key | feed "$1" download "$REPOSITORY" "$2"
+        repository_key | feed "$1" download "$REPOSITORY" "$2" "$4"
     else
-        pack_packages "$2" "$3" | feed "$1" receive
+        pack_packages "$2" "$3" | feed "$1" receive "$4"
     fi
 }
 

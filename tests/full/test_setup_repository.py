@@ -57,6 +57,21 @@ def test_a_repository_that_cannot_be_trusted_changes_nothing(hosts: DebianHosts,
     assert hosts[0].sh("find /tmp /var/cache -name 'faering*'") == ""
 
 
+@pytest.mark.parametrize("source", ["--packages /srv/www/changing", "--repository http://{}/changing --repository-key both.asc"])
+def test_packages_that_change_after_the_plan_are_not_installed(hosts: DebianHosts, source: str) -> None:
+    _, second, computer = hosts
+    folder = f"/srv/www/changing/{SYSTEM}"
+    computer.sh(f"rm -rf {folder}; mkdir -p {folder}; cp /new/* {folder}; cat /new/faering.asc /old/faering.asc >{CLONE}/both.asc")
+    terminal = Terminal(computer)
+    terminal.begin(f"./setup {source.format(computer.address)} root@m2")
+    terminal.read_until(r"\[y/N\] ")
+    computer.sh(f"rm {folder}/*; cp /old/* {folder}")
+    terminal.send("y\n")
+    done = terminal.finish()
+    assert done.returncode == 1 and "changed since the plan was made" in done.stdout, done.stdout
+    assert installed(second) == {} and second.sh("find /var/cache/faering -name '*.deb'") == ""
+
+
 def test_one_machine_is_upgraded_and_another_added(hosts: DebianHosts) -> None:
     first, second, computer = hosts
     terminal = Terminal(computer)

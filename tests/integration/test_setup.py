@@ -199,6 +199,7 @@ def test_a_folder_is_inspected_once_for_each_system() -> None:
     assert Plan(member(1, "offer 0.4.0 11"), member(2), here=here).only("upload", "install") == []
     assert Plan(member(1, "offer 0.4.0 11"), member(2, "has broken-package"), here=here).only("install") == ["install 2"]
     assert "another build" in Plan(member(1, "offer 0.4.0 12"), here=here).said
+    assert Plan(member(1, "offer 0.4.0 12"), member(2), here=here).only("upload") == [f"upload {m} debian-12 amd64 12" for m in (1, 2)]
 
 
 def test_versions_are_ordered_as_dpkg_orders_them() -> None:
