@@ -17,12 +17,11 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from hostimage.common import ROOT, Failure, link, put, run, run_tool
+from hostimage.common import DEBIAN_RELEASES, ROOT, Failure, link, put, run, run_tool
 from hostimage.kept import keep
 from hostimage.packages import Apt
 
 TRIPLET = "aarch64-linux-gnu"
-RELEASES = {"bookworm": "12", "trixie": "13"}
 CROSS = """[binaries]
 c = ['{triplet}-gcc', '--sysroot={root}']
 ar = '{triplet}-ar'
@@ -101,9 +100,9 @@ def main() -> None:
     folder = options.folder.resolve()
     system = platform.freedesktop_os_release()
     release = system.get("VERSION_CODENAME", "")
-    if release not in RELEASES:
+    if release not in DEBIAN_RELEASES:
         raise Failure(f"compiling for arm64 needs Debian 12 or 13, and this is {system['PRETTY_NAME']}: use one of these, or an arm64 machine")
-    names = [name for name in run(ROOT / "tools/install-packages", "--list", RELEASES[release], "build", "unit").split() if name.endswith("-dev")]
+    names = [name for name in run(ROOT / "tools/install-packages", "--list", DEBIAN_RELEASES[release], "build", "unit").split() if name.endswith("-dev")]
     templates = {"cross.ini": CROSS} | ({"tests.ini": TESTS} if options.tests else {})
     files = {name: text.format(triplet=TRIPLET, root=folder / "root") for name, text in templates.items()}
 

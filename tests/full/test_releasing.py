@@ -12,9 +12,8 @@ from pathlib import Path
 
 import pytest
 from checks.steps import SETTINGS
-from hostimage.common import ROOT, put, regular_files, run
+from hostimage.common import ROOT, git, put, regular_files, run
 from releasing.debs import SYSTEMS, TARGETS
-from releasing.source import git
 from roots import debian_root
 
 VERSION, IMAGE_VERSION = "0.0.7", 7

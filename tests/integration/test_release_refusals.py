@@ -11,9 +11,9 @@ sys.path.append(str(ROOT / "tools"))
 
 from checks.report import Report
 from checks.steps import SETTINGS, Step, run_step
-from hostimage.common import Failure, put
+from hostimage.common import Failure, git, put
 from releasing.debs import add_to_repository
-from releasing.source import check_steps, check_version, git, read_source
+from releasing.source import check_steps, check_version, read_source
 
 
 def commit(clone: Path, version: str = "1.2.3", heading: str = "1.2.3 (2027-01-01)", year: int = 2020) -> None:

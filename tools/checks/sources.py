@@ -1,10 +1,10 @@
 """Says which files a step of ./check full uses. A file counts unless it is known to be unused, because a step that runs once too often
 costs only time."""
-import os
 import re
-import subprocess
 from collections.abc import Iterable
 from pathlib import Path
+
+from hostimage.common import git
 
 from .commands import ROOT
 
@@ -16,15 +16,9 @@ READS_MANUAL = re.compile(r"""/ ["'](docs|README)""")
 DOCSTRING = re.compile(r'\A""".*?"""', re.S)
 
 
-def git(root: Path, *arguments: str) -> list[str]:
-    # With sudo the clone is somebody else's.
-    command = ["git", "-c", f"safe.directory={root}", *arguments]
-    return os.fsdecode(subprocess.run(command, cwd=root, stdout=subprocess.PIPE, check=True).stdout).split("\0")[:-1]
-
-
 def all_files(root: Path) -> list[str]:
     """Also those that are not committed yet, unless git ignores them."""
-    return sorted(set(git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard")))
+    return sorted(set(git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")[:-1]))
 
 
 def is_module(name: str) -> bool:
@@ -57,5 +51,5 @@ def of_tests(tests: Iterable[Path], root: Path = ROOT) -> list[Path | str]:
     if any(READS_MANUAL.search(code) for code in modules.values()):
         used += [root / name for name in all_files(root) if name.startswith(MANUAL)]
     if root / "tests/full/debs.py" in modules:  # packages are made of what is committed
-        used += [line for line in git(root, "ls-tree", "-z", "HEAD") if not line.endswith("\ttests")]
+        used += [line for line in git(root, "ls-tree", "HEAD").splitlines() if not line.endswith("\ttests")]
     return used

@@ -1,20 +1,26 @@
 """What all parts need: the lists in image/, running a program, and ending with a message."""
+import hashlib
 import os
 import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASE_OPTIONS = ("-Doptimization=2", "-Ddebug=false")  # of meson, for the host image, the demo and ./check; the Debian packages also have -O2
 IMAGE = ROOT / "image"
 MIB = 1 << 20
+DEBIAN_RELEASES = {"bookworm": "12", "trixie": "13"}  # those that Faering runs on
 
 
 class Failure(Exception):
     """Its text is for the person who ran the tool."""
+
+
+def absolute(text: str) -> Path:
+    return Path(text).resolve()
 
 
 def read_rows(path: Path) -> list[list[str]]:
@@ -29,6 +35,11 @@ def run(*command: str | Path, env: dict[str, str] | None = None, cwd: Path | Non
     if done.returncode:
         raise Failure(f"{shlex.join(map(str, command))[:600]} ended with {done.returncode}:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
+
+
+def git(root: Path, *arguments: str) -> str:
+    # With sudo the clone is somebody else's, and its index must stay theirs.
+    return run("git", "-c", f"safe.directory={root}", "--no-optional-locks", *arguments, cwd=root)
 
 
 def put(path: Path, data: str | bytes, mode: int = 0o644) -> None:
@@ -47,6 +58,15 @@ def link(path: Path, target: str) -> None:
 
 def regular_files(folder: Path) -> list[Path]:
     return sorted(path for path in folder.rglob("*") if not path.is_symlink() and path.is_file())
+
+
+def checksums(folder: Path, files: Iterable[Path]) -> list[str]:
+    """The lines that `sha256sum --check` reads in `folder`."""
+    lines = []
+    for path in sorted(files):
+        with path.open("rb") as file:
+            lines.append(f"{hashlib.file_digest(file, 'sha256').hexdigest()}  {path.relative_to(folder)}\n")
+    return lines
 
 
 def run_tool(main: Callable[[], None]) -> None:

@@ -1,10 +1,9 @@
 """Downloads Debian's packages into a folder that can be kept: host/*.deb, tools/*.deb and SHA256SUMS."""
-import hashlib
 import re
 import shutil
 from pathlib import Path
 
-from .common import IMAGE, Failure, put, read_rows, run
+from .common import IMAGE, Failure, checksums, put, read_rows, run
 
 SUITE = "trixie"
 KERNEL = "linux-image-amd64"
@@ -68,17 +67,13 @@ Dir::Etc::preferencesparts "{folder}/empty";
         run("apt-get", "-c", self.settings, "-qq", "download", *sorted(names), cwd=folder)
 
 
-def checksums(folder: Path) -> list[str]:
-    return [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.relative_to(folder)}\n" for path in sorted(folder.glob("*/*.deb"))]
-
-
 def download(folder: Path, work: Path) -> None:
     """Replaces `folder`, once everything has arrived."""
     apt, fresh = Apt(work / "apt", components="main non-free-firmware"), work / "packages"
     host = apt.resolve(listed("host")) | set(listed("part", "some")) | apt.kernel(KERNEL)
     apt.download(host, fresh / "host")
     apt.download((apt.resolve(listed("tool")) | set(listed("script")) | apt.kernel(CLOUD_KERNEL)) - host, fresh / "tools")
-    put(fresh / "SHA256SUMS", "".join(checksums(fresh)))
+    put(fresh / "SHA256SUMS", "".join(checksums(fresh, fresh.glob("*/*.deb"))))
     shutil.rmtree(folder, ignore_errors=True)
     fresh.rename(folder)
 
@@ -87,7 +82,8 @@ def verify(folder: Path) -> None:
     sums = folder / "SHA256SUMS"
     if not sums.is_file():
         raise Failure(f"there is no {sums}: --packages takes the folder packages_N of an earlier build")
-    odd = {line.split()[-1] for line in set(sums.read_text(encoding="utf-8").splitlines(True)) ^ set(checksums(folder)) if line.strip()}
+    present = checksums(folder, folder.glob("*/*.deb"))
+    odd = {line.split()[-1] for line in set(sums.read_text(encoding="utf-8").splitlines(True)) ^ set(present) if line.strip()}
     if odd:
         raise Failure(f"changed, added or missing since {sums} was written: {', '.join(sorted(odd))}; restore them, or build without --packages")
     lacking = set(listed("host", "part", "some", "tool", "script")) - {path.name.split("_")[0] for path in folder.glob("*/*.deb")}

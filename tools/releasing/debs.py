@@ -7,12 +7,12 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from hostimage.common import Failure, put
+from hostimage.common import DEBIAN_RELEASES, Failure, put
 from hostimage.roots import make_root
 
 from .source import Source
 
-SYSTEMS = {"debian-12": "bookworm", "debian-13": "trixie"}  # by the names of their folders, as setup looks for them
+SYSTEMS = {f"debian-{number}": name for name, number in DEBIAN_RELEASES.items()}  # by the names of their folders, as setup looks for them
 TARGETS = [f"{system}/{architecture}" for system in SYSTEMS for architecture in ("amd64", "arm64")]
 BUILT_WITH = "built-with.tsv"
 UNPACK = "mkdir -p /build/faering; cd /build/faering; tar -xf /source.tar --strip-components=1"

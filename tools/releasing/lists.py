@@ -1,9 +1,8 @@
-"""Makes the two lists of a release: its components and its checksums."""
-import hashlib
+"""Makes the list of a release's components."""
 from collections.abc import Iterator
 from pathlib import Path
 
-from hostimage.common import regular_files, run
+from hostimage.common import run
 
 from .debs import BUILT_WITH
 
@@ -31,12 +30,3 @@ def components(version: str, built: dict[str, Path], image_packages: Path) -> st
     """`built`: the folder of each target's packages. `image_packages`: Debian's packages, as tools/build-image keeps them."""
     rows = [row for target, folder in built.items() for row in components_of_packages(target, folder)]
     return "\n".join(["part\trelation\tpackage\tversion", *rows, *components_of_image(version, image_packages)]) + "\n"
-
-
-def checksums(folder: Path) -> str:
-    """As `sha256sum --check` reads them."""
-    lines = []
-    for path in regular_files(folder):
-        with path.open("rb") as file:
-            lines.append(f"{hashlib.file_digest(file, 'sha256').hexdigest()}  {path.relative_to(folder)}\n")
-    return "".join(lines)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from checks.steps import SETTINGS, Step, state_of
-from hostimage.common import Failure, run
+from hostimage.common import Failure, git, run
 
 
 @dataclass(frozen=True)
@@ -27,11 +27,6 @@ class Source:
     def archive(self, file: Path) -> None:
         """The programs print the commit as the archive names it. git would shorten that by the size of the clone."""
         git(self.root, "-c", "core.abbrev=8", "-c", "tar.umask=022", "archive", f"--prefix=faering-{self.version}/", f"--output={file}", self.commit)
-
-
-def git(root: Path, *arguments: str) -> str:
-    # With sudo the clone is somebody else's, and its index must stay theirs.
-    return run("git", "-c", f"safe.directory={root}", "--no-optional-locks", *arguments, cwd=root)
 
 
 def read_source(root: Path) -> Source:
