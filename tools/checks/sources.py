@@ -10,6 +10,7 @@ from .commands import ROOT
 
 MANUAL = ("docs/", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "mkdocs.yml")
 PYTEST_FOLDERS = ("tests/integration/", "tests/full/", "tests/image/", "tests/soak/")
+PACKAGES_HEAD = ("tests/full/debs.py", "tests/full/test_releasing.py")  # these make packages of what is committed
 # A module is imported, or its file is named in a string.
 NAMED = re.compile(r"^\s*(?:from|import) (\w+)|^[^#\n]*\b(\w+)\.py\b", re.M)
 READS_MANUAL = re.compile(r"""/ ["'](docs|README)""")
@@ -50,6 +51,6 @@ def of_tests(tests: Iterable[Path], root: Path = ROOT) -> list[Path | str]:
     used: list[Path | str] = [*of_programs(root), *sorted(modules)]
     if any(READS_MANUAL.search(code) for code in modules.values()):
         used += [root / name for name in all_files(root) if name.startswith(MANUAL)]
-    if root / "tests/full/debs.py" in modules:  # packages are made of what is committed
+    if any(root / name in modules for name in PACKAGES_HEAD):
         used += [line for line in git(root, "ls-tree", "HEAD").splitlines() if not line.endswith("\ttests")]
     return used
