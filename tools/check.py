@@ -22,7 +22,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from checks.arm64 import check_arm64
-from checks.builds import QUICK, RELEASE, SANITIZERS, Build, make
+from checks.builds import QUICK, RELEASE, SANITIZERS, Build, make, programs
 from checks.commands import CORES, ROOT, interrupt
 from checks.full import NOTES, all_steps
 from checks.fuzz import check_fuzzers, fuzzer_names
@@ -58,7 +58,7 @@ def run_files(report: Report, what: str, boot_machines: bool) -> None:
 
 
 def check_all(report: Report) -> None:
-    side_by_side(lambda: make(report, RELEASE, unit_tests=False), lambda: prepare_pytest(report) and compile_tests(report))
+    side_by_side(lambda: make(report, RELEASE, programs), lambda: prepare_pytest(report) and compile_tests(report))
     if report.failures:
         return
     built, *_ = side_by_side(lambda: build_and_simulate(report), lambda: run_files(report, "tests of machines", True),
@@ -83,13 +83,13 @@ def with_all_marks(tests: list[str]) -> list[str]:
 
 
 def check_stress(report: Report, build: Build, tests: list[str]) -> None:
-    if make(report, build, unit_tests=False) and prepare_pytest(report):
+    if make(report, build, programs) and prepare_pytest(report):
         stress(report, lambda number: run_pytest(report, f"stress, round {number}", build, *with_all_marks(tests), workers=1))
 
 
 def check_some(report: Report, build: Build, tests: list[str]) -> int:
     """pytest takes the place of this program, and prints the results itself."""
-    if not make(report, build, unit_tests=False):
+    if not make(report, build, programs):
         return report.finish()
     command, env = pytest_command(build)
     os.execve(command[0], [*command, *with_all_marks(tests)], {**os.environ, **env})

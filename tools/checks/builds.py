@@ -4,7 +4,7 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -67,8 +67,8 @@ def programs(build: Build) -> list[str]:
             if not re.match("(test|fuzz)-", target["name"]) or target["name"].endswith(RELEASE_TESTS)]
 
 
-def make(report: Report, build: Build, unit_tests: bool = True, jobs: float = CORES, targets: Sequence[str] = ()) -> bool:
-    """`jobs`: its weight among the things that run at the same time. `targets`: only these."""
+def make(report: Report, build: Build, targets: Callable[[Build], list[str]] | None = None, jobs: float = CORES) -> bool:
+    """`targets` lists what to build, if not everything. `jobs`: its weight among the things that run at the same time."""
     with report.step(f"build {build.name}") as progress, tempfile.TemporaryDirectory(prefix="check-") as precompiled:
         def take(line: str) -> bool:
             found = re.match(r"\[(\d+/\d+)\] ", line)
@@ -79,7 +79,7 @@ def make(report: Report, build: Build, unit_tests: bool = True, jobs: float = CO
         if not configure(report, build):
             return False
         command: list[str | Path] = ["ninja", "-C", build.folder]
-        code, output = run([*command, "-j", str(CORES), *(targets if unit_tests else programs(build))],
+        code, output = run([*command, "-j", str(CORES), *(targets(build) if targets else [])],
                            {"NINJA_STATUS": "[%f/%t] ", "FAERING_PRECOMPILED": precompiled}, take, jobs)
         if code:
             report.fail(f"building {build.name}", output, shown(command))

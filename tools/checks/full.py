@@ -5,7 +5,7 @@ from pathlib import Path
 
 from . import sources
 from .arm64 import check_arm64
-from .builds import BUILDS, GCC_SANITIZERS, RELEASE, SANITIZERS, Build, make
+from .builds import BUILDS, GCC_SANITIZERS, RELEASE, SANITIZERS, Build, make, programs
 from .commands import CORES, ROOT
 from .report import Report
 from .steps import Step
@@ -44,13 +44,13 @@ def unit_tests(build: Build, suites: list[str], report: Report) -> None:
 
 
 def simulations(build: Build, seeds: tuple[int, int, int], report: Report) -> None:
-    if make(report, build, unit_tests=False):
+    if make(report, build, programs):
         simulate(report, build, *seeds)
 
 
 def pytest_step(name: str, build: Build, files: list[Path], *options: str, workers: int = 1) -> Step:
     def run(report: Report) -> None:
-        if make(report, build, unit_tests=False) and prepare_pytest(report):
+        if make(report, build, programs) and prepare_pytest(report):
             run_pytest(report, name, build, *(str(file.relative_to(ROOT)) for file in files), *options, workers=workers)
 
     return Step(name, run, lambda: sources.of_tests(files))

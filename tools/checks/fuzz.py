@@ -26,6 +26,6 @@ def fuzz(report: Report, name: str) -> None:
 
 def check_fuzzers(report: Report, names: list[str]) -> None:
     """An input that fails is kept among the discovered ones, so the fuzzer fails at once until that fault is mended."""
-    if make(report, FUZZ, targets=[f"fuzz-{name}" for name in names]):
+    if make(report, FUZZ, lambda _: [f"fuzz-{name}" for name in names]):
         with ThreadPoolExecutor(CORES) as pool:
             list(pool.map(lambda name: fuzz(report, name), names))
