@@ -62,7 +62,7 @@ def describe(command: Command, level: int, model: Command | None = None) -> Iter
     examples = "".join(f" Example: `{row}`" for row, _ in command.help.rows("Example"))
     yield f"`{command.help.usage.strip()}`<br>\n{as_text(summary(command))}{examples}"
     if model:
-        yield f"It takes all options of [`{model.name}`](#{model.name.replace(' ', '-')})."
+        yield f"It takes the options of [`{model.name}`](#{model.name.replace(' ', '-')})."
     for title, rows in command.help.sections.items():
         if title == "Example":
             continue
