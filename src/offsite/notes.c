@@ -372,6 +372,10 @@ static bool judge_reading(Judging *judging) {
         return format == OFFSITE_FORMAT && !*damaged;
 }
 
+bool offsite_is_paused(const json_t *notes) {
+        return json_object_get(notes, "settings") && !json_object_get(notes, "request");
+}
+
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks) {
         const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
         const json_t *cluster = json_object_get(notes, "cluster");
@@ -381,7 +385,7 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
 
         if (!judge_reading(&judging))
                 return judging.lacks_memory ? -ENOMEM : 0;
-        if (!request) {
+        if (offsite_is_paused(notes)) {
                 add_problem(
                         &judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
                         json_string(

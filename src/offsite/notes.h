@@ -59,5 +59,8 @@ int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, in
 /* When the repository of the present settings has last passed a proof, in seconds since 1970. 0: never. */
 int64_t offsite_proof_time(const json_t *notes, int64_t now);
 
+/* Whether saving is paused because the cluster was restored. Its volumes and images may then still be off-site only. */
+bool offsite_is_paused(const json_t *notes);
+
 /* Appends what needs attention to `problems`, as docs/status.md has them, and other sentences to `remarks`. -ENOMEM. */
 int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks);

@@ -301,7 +301,13 @@ static void judge_backup(Judge *judge) {
 
 /* ---- the report ---- */
 
+static void judge_offsite(Judge *judge) {
+        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
+                                             judge->problems, judge->notes) < 0;
+}
+
 static void judge_all(Judge *judge) {
+        const bool is_restored = offsite_is_paused(json_object_get(judge->facts, "offsite"));
         const json_t *item;
         size_t i;
 
@@ -322,6 +328,8 @@ static void judge_all(Judge *judge) {
         judge_disks(judge, DISKS_WITH_DAEMONS);
         judge_memory(judge);
         judge_network(judge);
+        if (is_restored) /* its advice brings back the data and images that the next problems miss */
+                judge_offsite(judge);
         judge_data(judge);
         judge_writers(judge);
         judge_drills(judge);
@@ -337,8 +345,8 @@ static void judge_all(Judge *judge) {
         judge_gates(judge);
         judge_quota(judge);
         judge_backup(judge);
-        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
-                                             judge->problems, judge->notes) < 0;
+        if (!is_restored)
+                judge_offsite(judge);
         judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
         judge->lacks_memory |= notify_records_note(json_object_get(judge->facts, "notify"),
                                                    json_int(judge->facts, "now"), judge->notes) < 0;

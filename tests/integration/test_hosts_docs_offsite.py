@@ -67,6 +67,8 @@ class Survivor(HostsReader):
                 host.pull_plug()
         if "offsite run --yes" in command.text:
             assert problems(self.hosts[2]) == ["Off-site saving is paused, because this cluster was restored."]
+        if "offsite restore" in command.text and command.machine == "m3":
+            assert "was restored" in problems(self.hosts[2])[0]
         if "volume forget" in command.text:
             again = self.hosts[2].ok("faering", "offsite", "restore")
             assert "was not read" in again and "volume recover" in again and "Restored" not in again
