@@ -24,6 +24,28 @@ json_t *volume_of_lone_copies(const json_t *all, const char *name) {
         return json_array_size(copies) > 0 ? json_pack("{s:s, s:O}", "name", name, "copies", copies) : NULL;
 }
 
+/* The name may be an application's, whose volumes begin with it. */
+static void complain_of_unknown(FleetGroup *group, const json_t *all, const char *name) {
+        _cleanup_buffer_ Buffer similar = BUFFER_INIT;
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                const char *other = json_text(volume, "name");
+
+                if (str_starts_with(other, name) && other[strlen(name)] == '_')
+                        (void)buffer_printf(&similar, "%s%s", buffer_length(&similar) > 0 ? ", " : "", other);
+        }
+        if (buffer_length(&similar) > 0 && buffer_string(&similar))
+                fleet_complain(group, "there is no volume %s. These begin with that name: %s", name,
+                               buffer_string(&similar));
+        else
+                fleet_complain(group,
+                               "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= "
+                               "is started",
+                               name, group->program);
+}
+
 static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
         char *name = command->arguments->items[0];
         int code = fleet_get_volumes(group, &command->all);
@@ -45,10 +67,7 @@ static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
                                "rewind\" makes the volume from one",
                                name, group->program, shell_word(name).text, group->program);
         else
-                fleet_complain(group,
-                               "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= "
-                               "is started",
-                               name, group->program);
+                complain_of_unknown(group, command->all, name);
         return CLI_FAILED;
 }
 
