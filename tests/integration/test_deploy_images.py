@@ -2,6 +2,7 @@
 import json
 import os
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from applications import BUSYBOX, Application, prepare, service
@@ -42,6 +43,14 @@ def edition(app: Application, text: str, base: str = "bb") -> Application:
 
 def engine(machines: Machines, machine: str, verb: str) -> None:
     assert machines.init(machine, "POST", f"units/faering-containers.service/{verb}")[0] == 200
+
+
+def test_one_server_gets_no_advice_that_needs_a_second(tmp_path: Path) -> None:
+    with Machines(tmp_path, 1) as one:
+        said = built(prepare(one), "site", volumes=["rows:/rows"]).deploy()
+        assert "exists only on" not in said and "on another" not in said and "faering offsite set" in said, said
+        refused = one.run("m1", "faering", "volume", "copies", "site")
+        assert refused.returncode == 1 and "These begin with that name: site_rows" in refused.stderr, refused.stderr
 
 
 def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines) -> None:

@@ -120,6 +120,8 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
         for (size_t i = 0; i < servers->length; i++)
                 if (!str_equals(servers->items[i], holder) && copy_to(resolver, holder, servers->items[i], image) == 0)
                         return 0;
+        if (servers->length < 2 && fleet_has_one_machine())
+                return 0;
         if (servers->length < 2) {
                 ui_complain(resolver->app->ui,
                             "warning: the image %s exists only on %s, since no other machine serves images",

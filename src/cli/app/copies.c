@@ -75,6 +75,9 @@ void app_describe_copies(const App *app, const Version *version) {
         else if (*earlier(app, COPY_KEY_EVERY))
                 printf("The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.\n",
                        shell_word(earlier(app, COPY_KEY_EVERY)).text);
+        else if (fleet_has_one_machine())
+                printf("The data has no copy, and is lost with its machine. --copy-every 1h makes copies, and "
+                       "\"faering offsite set\" saves them elsewhere.\n");
         else
                 printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
         if (*every)
