@@ -54,8 +54,10 @@ class LocalCluster(Cluster):
         wait_until(f"{name} is off", lambda: self.state(name)["power"] == "off")
 
     def boot(self, name: str, new_disk: bool) -> None:
-        """`up` also waits for the store, which may need a machine that another fault keeps away. So it is ended once the machine is on."""
-        with subprocess.Popen(self.machines.command("up", name), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as up:
+        """`up` also waits for the store, which may need a machine that another fault keeps away. So it is ended once the machine is on.
+        Before that it copies the programs to the machine's disk, and refuses a full one."""
+        with (self.disks[name].room(),
+              subprocess.Popen(self.machines.command("up", name), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as up):
             wait_until(f"{name} is on", lambda: up.poll() is not None or self.state(name)["power"] == "on")
             up.kill()
             assert self.state(name)["power"] == "on", f"{name} does not boot: {up.stderr.read()}{self.machines.console(name)[-2000:]}"

@@ -1,9 +1,10 @@
 """A machine's disk: an ext4 on a loop device. It can be filled, and at a power cut it loses what was not synced."""
+import contextlib
 import errno
 import fcntl
 import os
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from hosts import run
@@ -55,7 +56,18 @@ class Disk:
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
+        self.sync()
 
     def make_room(self) -> None:
         (self.seen / "filler").unlink(missing_ok=True)
         self.sync()  # or else a power cut brings the file back
+
+    @contextlib.contextmanager
+    def room(self) -> Iterator[None]:
+        """A disk that was filled is full again afterwards."""
+        if not (self.seen / "filler").exists():
+            yield
+            return
+        self.make_room()
+        yield
+        self.fill()

@@ -212,8 +212,8 @@ class Faults:
 
     @contextlib.contextmanager
     def fill(self, name: str) -> Iterator[bool]:
-        self.cluster.disks[name].fill()
-        self.cluster.disks[name].sync()
+        with self.cluster.power[name]:
+            self.cluster.disks[name].fill()
         yield True
         with self.cluster.power[name]:
             self.cluster.disks[name].make_room()
