@@ -171,16 +171,17 @@ def test_an_announcement_excuses_only_the_later_records_of_the_earlier_writers()
 
 
 def test_status_and_the_visitors_are_compared_in_both_directions():
-    def broken(problems=(), failing=(), changes=(), until=100, **more):
+    def broken(problems=(), failing=(), changes=(), until=100, unvisited=(), **more):
         visits = [Visit(second, second, "book", machine, "503" if machine in failing and second < until else "")
-                  for second in range(100) for machine in ("m1", "m2")]
+                  for second in range(100) for machine in ("m1", "m2") if second not in unvisited]
         return [promise for promise, _ in disagreements([Verdict(50, 51, "m1", problems, **more)], visits, changes)]
 
     sick = ("unhealthy book-main@1.service",)
     assert broken() == broken(sick, ["m1", "m2"]) == broken(("copy book_data",)) == []
     assert broken(failing=["m2"]) == broken(failing=["m1", "m2"], changes=[("web", 0, 99), ("book", 0, 29)]) == [Promise.SERVED]
     assert broken(failing=["m1", "m2"], changes=[("book", 0, 31)]) == []
-    assert (broken(failing=["m2"], until=53), broken(failing=["m2"], until=56)) == ([], [Promise.SERVED])
+    assert (broken(failing=["m2"], until=53), broken(failing=["m2"], until=57)) == ([], [Promise.SERVED])
+    assert [broken(failing=["m2"], until=until, unvisited=range(53, 58)) for until in (53, 59)] == [[], [Promise.SERVED]]
     assert broken(sick) == [Promise.NOT_SICK]
     assert broken(sick, crashing=sick) == broken(sick, is_current=False) == []
 

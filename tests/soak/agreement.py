@@ -1,5 +1,5 @@
 """Holds what `faering status` has said against what visitors have seen, in both directions. Pure."""
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 
 from clients import Verdict, Visit
@@ -27,12 +27,19 @@ def fail_throughout(visits: list[Visit]) -> bool:
     return len(visits) >= VISITS_MIN and all(one.failure for one in visits) and visits[-1].begun - visits[0].begun >= LAG_SECONDS * 0.75
 
 
-def find_outages(verdict: Verdict, visits: list[Visit], changes: Sequence[Change]) -> Iterator[str]:
+def still_fails(visits: Sequence[Visit], last: Visit) -> bool:
+    """Each visit takes a random machine, so seconds can pass without one through an entrance that works again."""
+    later = visits[bisect_right(visits, last.begun, key=lambda one: one.begun):]
+    return bool(next((one for one in later if (one.app, one.machine) == (last.app, last.machine)), last).failure)
+
+
+def find_outages(verdict: Verdict, all_visits: Sequence[Visit], changes: Sequence[Change]) -> Iterator[str]:
+    visits = around(all_visits, verdict, RETURN_SECONDS)
     changed = {app for app, begun, ended in changes if begun <= verdict.ended and ended >= verdict.begun - LAG_SECONDS}
     for app in sorted({one.app for one in visits} - changed):
         own = [one for one in visits if one.app == app]
         ways = {"any machine": own} | {machine: [one for one in own if one.machine == machine] for machine in sorted({one.machine for one in own})}
-        way = next((way for way, some in ways.items() if fail_throughout(some)), None)
+        way = next((way for way, some in ways.items() if fail_throughout(some) and still_fails(all_visits, some[-1])), None)
         if way:
             yield f"{app} is not served through {way} ({ways[way][-1].failure})"
 
@@ -49,9 +56,8 @@ def find_slander(verdict: Verdict, visits: list[Visit]) -> Iterator[str]:
 def disagreements(verdicts: Sequence[Verdict], visits: Sequence[Visit], changes: Sequence[Change]) -> Iterator[tuple[Promise, str]]:
     ordered = sorted(visits, key=lambda one: one.begun)
     for verdict in verdicts:
-        near = around(ordered, verdict, 1 if verdict.problems else RETURN_SECONDS)
         who = f"status on {verdict.machine} at {clock(verdict.begun)}"
         if verdict.problems:
-            yield from ((Promise.NOT_SICK, f"{who}: {text}") for text in find_slander(verdict, near))
+            yield from ((Promise.NOT_SICK, f"{who}: {text}") for text in find_slander(verdict, around(ordered, verdict, 1)))
         else:
-            yield from ((Promise.SERVED, f"{who} is green, but {text}") for text in find_outages(verdict, near, changes))
+            yield from ((Promise.SERVED, f"{who} is green, but {text}") for text in find_outages(verdict, ordered, changes))
