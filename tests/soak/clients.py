@@ -16,6 +16,7 @@ from clusters import Cluster, NotYet
 from journal import Journal, Promise
 from records import Receipt, Records
 
+FETCH = "/cgi-bin/fetch?"  # `site` fetches the address that follows
 PATIENCE_SECONDS = 5
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
@@ -63,6 +64,7 @@ class Clients:
         self.verdicts: list[Verdict] = []
         self.last_status: dict = {}  # the last report that had a majority
         self.foreign: list[str] = []  # addresses and names of `web`, which `site` must not reach
+        self.rules_missing_until = 0.0  # a machine without its rules does not keep applications apart
         self.avoided: Counter[str] = Counter()  # machines with a fault, which a load balancer would leave out
         self.numbers = itertools.count(1)
         self.errors: list[BaseException] = []  # of the test's own threads
@@ -81,7 +83,7 @@ class Clients:
             failure = str(trouble).split()[-1]
         self.visits.append(Visit(begun, time.time(), app, machine, failure))
         self.journal.count("requests", f"{app} {'failed' if failure else 'served'}")
-        if words and words[0] != app:
+        if words and words[0] != app and not (path.startswith(FETCH) and self.rules_missing_until > begun):
             self.journal.violate(Promise.APART, f"{app}.test{path} was answered by {words[0]}")
         return words
 
@@ -97,7 +99,7 @@ class Clients:
     def trespass(self) -> None:
         """An address may pass to `site` itself, which then answers with its own name."""
         if self.foreign:
-            self.visit("site", f"/cgi-bin/fetch?{random.choice(self.foreign)}")
+            self.visit("site", FETCH + random.choice(self.foreign))
 
     def ask_status(self, machine: str) -> Verdict:
         begun = time.time()

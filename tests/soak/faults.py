@@ -1,6 +1,7 @@
 """The faults of a soak. Each is a context that heals at its end. Two may hit the same machine, in any order."""
 import contextlib
 import itertools
+import math
 import signal
 import time
 from collections.abc import Iterator
@@ -203,6 +204,8 @@ class Faults:
     def meddle(self, name: str, what: str) -> Iterator[bool]:
         """Nothing undoes it but the machine's engine. The command waits in a thread, since the machine may be paused."""
         script = f"for link in $(ip -o link | grep -o 'faering-[cw][0-9a-z]*'); do {MEDDLINGS[what]} || true; done"
+        if what == "rules":
+            self.clients.rules_missing_until = math.inf  # the next check ends that
         with ThreadPoolExecutor(1) as thread:
             meddling = thread.submit(self.cluster.run, name, script, 120)
             yield True

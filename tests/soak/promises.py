@@ -119,6 +119,7 @@ class Promises:
             raise NotYet("site does not reach its own name")
         if time.time() - int(get(self.cluster, self.first, "site", "/ticked") or 0) > 2 * JOB_SECONDS:
             raise NotYet("the scheduled job of site does not run")
+        self.clients.rules_missing_until = min(self.clients.rules_missing_until, time.time())
         self.clients.foreign = [address for container, name in running if container.startswith("web.")
                                 for address in MEMBER_ADDRESS.findall(self.cluster.ask(name, f"docker inspect {container}"))] + ["web-main-1"]
 
