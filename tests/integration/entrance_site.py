@@ -94,13 +94,16 @@ def visit(address: str, host: str, least: str, until: str) -> None:
 
 
 def hold(address: str, host: str) -> None:
-    """Opens a WebSocket and an idle connection, and uses both again after a line of input."""
+    """Opens a WebSocket and an idle connection, and uses both again after a line of input. After the line "tunnel" it uses only the first."""
     tunnel, idle = connect(address, host).sock.makefile("rwb", 0), connect(address, host)
     tunnel.write(b"GET / HTTP/1.1\r\nHost: %s\r\nConnection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: %s\r\n\r\n" % (host.encode(), KEY))
     head = list(iter(tunnel.readline, b"\r\n"))
     print(head[0].split()[1].decode(), post(idle), flush=True)
-    sys.stdin.readline()
+    line = sys.stdin.readline()
     tunnel.write(b"echo\n")
+    if line == "tunnel\n":
+        print(tunnel.readline().decode().strip())
+        return
     idle.request("POST", "/", b"x")
     print(tunnel.readline().decode().strip(), idle.getresponse().read().decode())
 

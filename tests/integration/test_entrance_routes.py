@@ -239,8 +239,7 @@ def test_a_websocket_outlasts_any_number_of_reloads(entrance: Entrance) -> None:
 s.shutdown(socket.SHUT_WR); s.recv(1)' || true""")
             wait_for("there is a new worker", entrance.worker, lambda now, before=before: now not in ("", before))
         assert "hard-stop" not in entrance.sh(f"kill -0 {worker}; cat /run/faering/entrance/current/haproxy.cfg")
-        print(file=process.stdin, flush=True)
-        assert process.stdout.readline().startswith("echo ")
+        assert process.communicate("tunnel\n")[0] == "echo\n"  # the idle connection may have reached its time limit
     wait_for("the old worker ends", lambda: entrance.machines.run("m1", "kill", "-0", worker).returncode != 0)
 
 
