@@ -44,6 +44,7 @@ FAULTS_OF_CADDY = {
     "an answer before the end of an upload": '"body": "too large"',
     "an answer and a close before the end of an upload": '"body": "too large"',
     "an answer while a large upload is under way": '"body": "too large"',
+    "a service that pauses in an upload, by HTTP/2": '"body": "20971520 bytes, f6db3bba59cb"',
 }
 
 
