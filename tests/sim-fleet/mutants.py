@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """Plants one fault at a time into a copy of the sources and shows that the simulation of fleet finds it.
 
-As tests/sim/mutants.py does it for the store, with the patches of tests/sim-fleet/mutants and seeds 1-200 of sim-fleet. A fault that
-these do not find gets the seeds up to 2000, which ./check runs.
+As tests/sim/mutants.py does it for the store, with the patches of tests/sim-fleet/mutants and seeds 1-2000 of sim-fleet.
 
     tests/sim-fleet/mutants.py [NAME…]     only the patches whose names contain one of these
 """
@@ -14,14 +13,14 @@ import mutants  # noqa: E402
 
 mutants.PATCHES = Path(__file__).resolve().parent / "mutants"
 mutants.PROGRAM = "tests/sim-fleet/sim-fleet"
+BATCH = 8  # sim-fleet runs all seeds that it is given, and the first few find most faults
 simulate_once, try_once = mutants.simulate, mutants.try_mutant
 
 
 def simulate() -> tuple[str, str, float]:
     took = 0.0
-    batch = 40 if mutants.OPTIONS else 200
-    for first in range(1, 2000, batch):
-        mutants.SEEDS = f"{first}-{first + batch - 1}"
+    for first in range(1, 2000, BATCH):
+        mutants.SEEDS = f"{first}-{first + BATCH - 1}"
         seed, violation, seconds = simulate_once()
         took += seconds
         if seed:
