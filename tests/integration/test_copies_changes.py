@@ -71,12 +71,12 @@ def test_copies_with_a_removed_volume_expire_with_the_rest_of_their_group(site: 
     site.seed("m1", "stays")
     with site.unit("pair", "Volume=stays goes"):
         both = site.copy("stays")
-    redate(site, both, "2-old", -30)
+    redate(site, both, "2-old", -10)
     site.faering(f"volume discard {both['id']} --yes")
     said = site.faering("volume remove goes --yes")
     assert "deleted, too" not in said and "1 copy also has other volumes" in said
-    for _ in range(3):
-        site.copy("stays")
+    redate(site, site.copy("stays"), "3-between", -5)  # a gap of over seven days would not count
+    site.copy("stays")
     wait_for("it has expired", lambda: "2-old" not in site.faering("volume copies"))
 
 
@@ -90,3 +90,9 @@ def test_a_recovery_leaves_a_volume_that_has_gone_to_another_machine(site: Site)
     wait_for("it is missing", lambda: site.volume("lost")["state"] == "missing")
     assert "Recovered volume lost on m2" in site.faering("volume recover lost --yes")
     assert site.volume("parted")["hostname"] == "m1" and (site.files("m2", "lost") / "seed").exists()
+
+
+def test_an_application_s_name_leads_to_its_volumes(site: Site) -> None:
+    with site.unit("shop", "Volume=shop_db shop.volume.files shopping"):
+        said = site.sh("m1", "! faering volume copies shop 2>&1")
+    assert set(said.strip().partition("These begin with that name: ")[2].split(", ")) == {"shop_db", "shop.volume.files"}

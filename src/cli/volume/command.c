@@ -27,15 +27,17 @@ json_t *volume_of_lone_copies(const json_t *all, const char *name) {
 /* The name may be an application's, whose volumes begin with it. */
 static void complain_of_unknown(FleetGroup *group, const json_t *all, const char *name) {
         _cleanup_buffer_ Buffer similar = BUFFER_INIT;
+        json_auto_t *names = json_array();
         const json_t *volume;
         size_t i;
 
         json_array_foreach (json_object_get(all, "volumes"), i, volume) {
                 const char *other = json_text(volume, "name");
 
-                if (str_starts_with(other, name) && other[strlen(name)] == '_')
-                        (void)buffer_printf(&similar, "%s%s", buffer_length(&similar) > 0 ? ", " : "", other);
+                if (str_starts_with(other, name) && strspn(other + strlen(name), "_.") > 0)
+                        (void)json_array_append_new(names, json_string(other));
         }
+        copies_join(names, &similar);
         if (buffer_length(&similar) > 0 && buffer_string(&similar))
                 fleet_complain(group, "there is no volume %s. These begin with that name: %s", name,
                                buffer_string(&similar));
