@@ -120,16 +120,14 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
         for (size_t i = 0; i < servers->length; i++)
                 if (!str_equals(servers->items[i], holder) && copy_to(resolver, holder, servers->items[i], image) == 0)
                         return 0;
-        if (servers->length < 2 && fleet_has_one_machine())
-                return 0;
-        if (servers->length < 2) {
+        if (servers->length >= 2)
+                return ui_fail(resolver->app->ui, "no second machine has taken the image %s. Nothing was changed",
+                               json_text(image, "name"));
+        if (!fleet_has_one_machine())
                 ui_complain(resolver->app->ui,
                             "warning: the image %s exists only on %s, since no other machine serves images",
                             json_text(image, "name"), holder);
-                return 0;
-        }
-        return ui_fail(resolver->app->ui, "no second machine has taken the image %s. Nothing was changed",
-                       json_text(image, "name"));
+        return 0;
 }
 
 /* `found` is the engine's description of the image. `digest` NULL: machines fetch it only from each other. */
