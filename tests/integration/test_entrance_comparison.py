@@ -44,8 +44,9 @@ FAULTS_OF_CADDY = {
     "an answer before the end of an upload": '"body": "too large"',
     "an answer and a close before the end of an upload": '"body": "too large"',
     "an answer while a large upload is under way": '"body": "too large"',
-    "a service that pauses in an upload, by HTTP/2": '"body": "20971520 bytes, f6db3bba59cb"',
 }
+# These can break off behind Caddy on a busy machine. Only then is the entrance held to these parts, and not to Caddy's result.
+IF_CADDY_BREAKS = {"a service that pauses in an upload, by HTTP/2": ('"heads": ["200 content-length=28;', '"body": "20971520 bytes, f6db3bba59cb"')}
 
 
 def play(machines: Machines, port: int) -> dict:
@@ -64,6 +65,8 @@ def is_right(fact: str, ours: object, theirs: object) -> bool:
         return any(part in text for part in difference[1:])
     if part := entry(FAULTS_OF_CADDY, fact):
         return part in text
+    if theirs == "broken" and fact in IF_CADDY_BREAKS:
+        return all(part in text for part in IF_CADDY_BREAKS[fact])
     return ours == theirs and ours not in ("nothing came", "broken", False)
 
 
