@@ -3,11 +3,12 @@ import itertools
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 
 import growth
 import pytest
-from agreement import disagreements
+from agreement import crashing_until, disagreements
 from clients import Verdict, Visit
 from cluster_kinds import KINDS
 from driver import Soak
@@ -109,6 +110,17 @@ def test_an_answer_of_another_application_is_found(soak):
     assert violated(soak) == {Promise.APART}
 
 
+def test_flushed_rules_excuse_nothing_once_they_are_back(soak):
+    begun = time.time()
+    soak.faults.hold("meddle", "m2", 0, "rules")
+    wait_until("the rules are back", lambda: not soak.clients.lacks_rules_since(time.time()))
+    assert soak.clients.lacks_rules_since(begun)
+
+
+def test_killed_programs_may_count_as_crashing_for_as_long_as_the_manual_says():
+    assert [crashing_until(kills) for kills in ([0], [0, 1, 2], [0, 240, 241], [0, 1000, 1001], [0, 2000, 2001])] == [60, 62, 721, 2801, 2061]
+
+
 def test_a_daemon_that_has_ended_is_found(soak):
     before = soak.cluster.daemon("m3", "containers")
     before.signal(signal.SIGKILL)
@@ -180,7 +192,7 @@ def test_status_and_the_visitors_are_compared_in_both_directions():
     assert broken() == broken(sick, ["m1", "m2"]) == broken(("copy book_data",)) == []
     assert broken(failing=["m2"]) == broken(failing=["m1", "m2"], changes=[("web", 0, 99), ("book", 0, 29)]) == [Promise.SERVED]
     assert broken(failing=["m1", "m2"], changes=[("book", 0, 31)]) == []
-    assert (broken(failing=["m2"], until=53), broken(failing=["m2"], until=57)) == ([], [Promise.SERVED])
+    assert (broken(failing=["m2"], until=53), broken(failing=["m2"], until=56)) == ([], [Promise.SERVED])
     assert [broken(failing=["m2"], until=until, unvisited=range(53, 58)) for until in (53, 59)] == [[], [Promise.SERVED]]
     assert broken(sick) == [Promise.NOT_SICK]
     assert broken(sick, crashing=sick) == broken(sick, is_current=False) == []

@@ -1,6 +1,7 @@
 """Holds what `faering status` has said against what visitors have seen, in both directions. Pure."""
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 from clients import Verdict, Visit
 from journal import Promise, clock
@@ -12,9 +13,18 @@ RETURN_SECONDS = 5
 VISITS_MIN = 4
 SICK = ("failed", "unhealthy", "ended")
 SINGLE_INSTANCES = ("book", "site")
+STEADY_SECONDS_MIN, STEADY_SECONDS_MAX = 60, 1800
 
 # An application that a command is changing may be off meanwhile: its name, and from when until when.
 Change = tuple[str, float, float]
+
+
+def crashing_until(kills: Sequence[float]) -> float:
+    """Until when the status may say "keeps crashing" of a program that was killed at these times. docs/status.md has the rule."""
+    longest = 0.0
+    for before, after in pairwise(kills):
+        longest = max(longest, after - before) if after - before < STEADY_SECONDS_MAX else 0
+    return kills[-1] + min(max(2 * longest, STEADY_SECONDS_MIN), STEADY_SECONDS_MAX)
 
 
 def around(visits: Sequence[Visit], verdict: Verdict, after: float) -> list[Visit]:
@@ -27,8 +37,10 @@ def fail_throughout(visits: list[Visit]) -> bool:
     return len(visits) >= VISITS_MIN and all(one.failure for one in visits) and visits[-1].begun - visits[0].begun >= LAG_SECONDS * 0.75
 
 
-def still_fails(visits: Sequence[Visit], last: Visit) -> bool:
+def still_fails(visits: Sequence[Visit], last: Visit, moment: float) -> bool:
     """Each visit takes a random machine, so seconds can pass without one through an entrance that works again."""
+    if last.begun >= moment - 1:
+        return True
     later = visits[bisect_right(visits, last.begun, key=lambda one: one.begun):]
     return bool(next((one for one in later if (one.app, one.machine) == (last.app, last.machine)), last).failure)
 
@@ -39,7 +51,7 @@ def find_outages(verdict: Verdict, all_visits: Sequence[Visit], changes: Sequenc
     for app in sorted({one.app for one in visits} - changed):
         own = [one for one in visits if one.app == app]
         ways = {"any machine": own} | {machine: [one for one in own if one.machine == machine] for machine in sorted({one.machine for one in own})}
-        way = next((way for way, some in ways.items() if fail_throughout(some) and still_fails(all_visits, some[-1])), None)
+        way = next((way for way, some in ways.items() if fail_throughout(some) and still_fails(all_visits, some[-1], verdict.ended + RETURN_SECONDS)), None)
         if way:
             yield f"{app} is not served through {way} ({ways[way][-1].failure})"
 

@@ -4,13 +4,14 @@ import contextlib
 import http.client
 import itertools
 import json
+import math
 import random
 import ssl
 import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from clusters import Cluster, NotYet
 from journal import Journal, Promise
@@ -41,6 +42,14 @@ class Verdict:
     is_current: bool = True
 
 
+@dataclass
+class Flush:
+    """A machine without its rules does not keep applications apart."""
+    machine: str
+    is_done: threading.Event = field(default_factory=threading.Event)
+    restored: float = math.inf  # when its rules were seen again
+
+
 def get(cluster: Cluster, machine: str, app: str, path: str = "/") -> str:
     """A page, through the entrance of that machine."""
     try:
@@ -64,7 +73,8 @@ class Clients:
         self.verdicts: list[Verdict] = []
         self.last_status: dict = {}  # the last report that had a majority
         self.foreign: list[str] = []  # addresses and names of `web`, which `site` must not reach
-        self.rules_missing_until = 0.0  # a machine without its rules does not keep applications apart
+        self.flushes: list[Flush] = []
+        self.kills: dict[tuple[str, str], list[float]] = {}  # the times, for each machine and each program that is no daemon
         self.avoided: Counter[str] = Counter()  # machines with a fault, which a load balancer would leave out
         self.numbers = itertools.count(1)
         self.errors: list[BaseException] = []  # of the test's own threads
@@ -73,6 +83,16 @@ class Clients:
     def well_machines(self) -> list[str]:
         on = [name for name in self.cluster.names if name not in self.cluster.off]
         return [name for name in on if not self.avoided[name]] or on or self.cluster.names
+
+    def lacks_rules_since(self, moment: float) -> bool:
+        return any(flush.restored > moment for flush in self.flushes)
+
+    def watch_rules(self) -> None:
+        for flush in self.flushes:
+            if flush.is_done.is_set() and flush.restored == math.inf:
+                with contextlib.suppress(NotYet):
+                    self.cluster.ask(flush.machine, "nft list tables | grep -q faering-cluster-networks")
+                    flush.restored = min(flush.restored, time.time())
 
     def visit(self, app: str, path: str = "/", machine: str = "") -> list[str]:
         """The words of the page, or none."""
@@ -83,7 +103,7 @@ class Clients:
             failure = str(trouble).split()[-1]
         self.visits.append(Visit(begun, time.time(), app, machine, failure))
         self.journal.count("requests", f"{app} {'failed' if failure else 'served'}")
-        if words and words[0] != app and not (path.startswith(FETCH) and self.rules_missing_until > begun):
+        if words and words[0] != app and not (path.startswith(FETCH) and self.lacks_rules_since(begun)):
             self.journal.violate(Promise.APART, f"{app}.test{path} was answered by {words[0]}")
         return words
 
@@ -123,7 +143,8 @@ class Clients:
     @contextlib.contextmanager
     def running(self, more: dict[Callable[[], object], float]) -> Iterator[None]:
         """Calls each client, and each of `more`, at its interval. Each call has a thread, so one that waits does not hide the next."""
-        intervals = {lambda: self.visit("web"): 0.5, lambda: self.visit("site"): 2, self.append: 0.5, self.trespass: 3, self.watch_status: 5, **more}
+        intervals = {lambda: self.visit("web"): 0.5, lambda: self.visit("site"): 2, self.append: 0.5, self.trespass: 3, self.watch_rules: 2,
+                     self.watch_status: 5, **more}
         calls: list[threading.Thread] = []
 
         def call(client: Callable[[], object]) -> None:

@@ -1,13 +1,12 @@
 """The faults of a soak. Each is a context that heals at its end. Two may hit the same machine, in any order."""
 import contextlib
 import itertools
-import math
 import signal
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from clients import Clients
+from clients import Clients, Flush
 from clusters import DAEMONS, Cluster, NotYet
 from journal import Journal, Promise
 from watchers import Daemons
@@ -125,6 +124,8 @@ class Faults:
         victims = [self.cluster.daemon(name, what)] if what in DAEMONS else [one for one in self.cluster.processes(name) if one.program == what]
         for victim in filter(None, victims):
             victim.signal(signal.SIGKILL)
+        if victims and what not in DAEMONS:
+            self.clients.kills.setdefault((name, what), []).append(time.time())
         return any(victims)
 
     @contextlib.contextmanager
@@ -204,10 +205,12 @@ class Faults:
     def meddle(self, name: str, what: str) -> Iterator[bool]:
         """Nothing undoes it but the machine's engine. The command waits in a thread, since the machine may be paused."""
         script = f"for link in $(ip -o link | grep -o 'faering-[cw][0-9a-z]*'); do {MEDDLINGS[what]} || true; done"
+        flush = Flush(name)
         if what == "rules":
-            self.clients.rules_missing_until = math.inf  # the next check ends that
+            self.clients.flushes.append(flush)
         with ThreadPoolExecutor(1) as thread:
             meddling = thread.submit(self.cluster.run, name, script, 120)
+            meddling.add_done_callback(lambda _: flush.is_done.set())
             yield True
             meddling.result()
 

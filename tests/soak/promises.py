@@ -4,7 +4,7 @@ import re
 import time
 from collections.abc import Callable
 
-from agreement import disagreements
+from agreement import crashing_until, disagreements
 from clients import Clients, get
 from clusters import Cluster, NotYet
 from commands import Commands
@@ -119,15 +119,17 @@ class Promises:
             raise NotYet("site does not reach its own name")
         if time.time() - int(get(self.cluster, self.first, "site", "/ticked") or 0) > 2 * JOB_SECONDS:
             raise NotYet("the scheduled job of site does not run")
-        self.clients.rules_missing_until = min(self.clients.rules_missing_until, time.time())
         self.clients.foreign = [address for container, name in running if container.startswith("web.")
                                 for address in MEMBER_ADDRESS.findall(self.cluster.ask(name, f"docker inspect {container}"))] + ["web-main-1"]
 
     # ---- at rest ----
 
     def look_at_status(self) -> None:
+        """A problem that is due to end within half of the limit is awaited."""
+        may_crash = any(crashing_until(kills) > time.time() + SETTLE_SECONDS / 2 for kills in self.clients.kills.values())
         for name in self.cluster.names:
-            if problems := self.clients.ask_status(name).problems:
+            verdict = self.clients.ask_status(name)
+            if problems := [one for one in verdict.problems if not (may_crash and one in verdict.crashing)]:
                 raise NotYet(f"status on {name} has the problems {', '.join(problems)}")
 
     def compare_with_visits(self) -> None:
