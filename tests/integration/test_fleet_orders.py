@@ -122,6 +122,18 @@ def test_unit_that_keeps_failing_moves(clean, tmp_path):
     assert "it recently failed there" not in one.ok("explain", "shaky")
 
 
+def test_destroyed_unit_forgets_where_it_has_failed(clean, tmp_path):
+    one = clean.machines[0]
+    path = write(tmp_path, "mended.service", "MoveAfterFailures=1", start=f"/bin/sh -c 'test -e {tmp_path}/mended && exec sleep 1000'")
+    one.fleet("start", "--no-block", path)
+    wait_for("it has failed everywhere", lambda: one.fleet("explain", "mended").stdout, lambda text: text.count("it recently failed there") == 3)
+    one.ok("destroy", "mended")
+    (tmp_path / "mended").touch()
+    one.ok("start", "--no-block", path)
+    wait_for("it runs", lambda: places(one).get("mended.service"))
+    assert "it recently failed there" not in one.ok("explain", "mended")
+
+
 def test_resources_are_promised_once(clean, tmp_path):
     one = clean.machines[0]
     machines = one.api("GET", "/faering/v1/machines")[1]["machines"]

@@ -485,8 +485,10 @@ static void put_unit(FleetApi *api, HttpRequest *request, const char *name) {
 static void on_destroyed(void *userdata, const StoreReply *reply) {
         UnitWrite *write = userdata;
 
-        if (reply->r >= 0) /* not before: a unit without its record would run again */
+        if (reply->r >= 0) { /* not before: a unit without its record would run again */
                 write->pending += registry_drop_runs(write->base.api->registry, write->base.name, on_runs_dropped, write);
+                (void)registry_drop_bans(write->base.api->registry, write->base.name); /* if that fails, they expire */
+        }
         if (reply->code != STORE_KEY_NOT_FOUND)
                 on_written(write, reply);
         else /* somebody else was faster */

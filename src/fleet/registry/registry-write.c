@@ -126,6 +126,11 @@ int registry_put_ban(Registry *registry, const char *unit, const char *machine, 
                                   done, userdata);
 }
 
+int registry_drop_bans(Registry *registry, const char *unit) {
+        return registry_write_key(registry, key_of(registry, "ban", unit, NULL),
+                                  (StoreRequest){.verb = STORE_DELETE, .recursive = true, .dir = true}, NULL, NULL);
+}
+
 int registry_put_move(Registry *registry, const char *unit, const MoveRecord *record, RegistryDone done, void *userdata) {
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
 

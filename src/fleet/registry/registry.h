@@ -235,6 +235,7 @@ int registry_set_cordon(Registry *registry, const char *machine, PictureCordon c
 int registry_set_rebooting(Registry *registry, const char *machine, bool rebooting, RegistryDone done, void *userdata);
 int registry_put_ban(Registry *registry, const char *unit, const char *machine, const BanRecord *record, Usec ttl, RegistryDone done,
                      void *userdata);
+int registry_drop_bans(Registry *registry, const char *unit);
 int registry_put_move(Registry *registry, const char *unit, const MoveRecord *record, RegistryDone done, void *userdata);
 int registry_drop_move(Registry *registry, const char *unit, RegistryDone done, void *userdata);
 int registry_put_state(Registry *registry, const char *machine, const char *unit, const StateRecord *record, RegistryDone done,
