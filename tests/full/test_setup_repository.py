@@ -1,9 +1,12 @@
 """Setup with a signed apt repository, which the user's computer serves to new servers."""
+import shutil
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from debian_hosts import DebianHosts
-from debs import RELEASED, packages_of, release
+from debs import RELEASED, deb, packages_of, release
+from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from releasing.debs import SYSTEMS
 from servers import new_servers
@@ -22,10 +25,24 @@ FAULTS = {
 }
 
 
+def make_older_repository(work: Path) -> Path:
+    """The last release had no faering-cli, without which setup takes no repository."""
+    folder = shutil.copytree(packages_of(RELEASED), work / "older")
+    shutil.copy(deb(packages_of("HEAD"), "faering-cli"), folder)
+    env = {"GNUPGHOME": str(work)}
+    try:
+        run("gpg", "--batch", "--passphrase", "", "--quick-generate-key", "older", "ed25519", "sign", "never", env=env)
+        run(ROOT / "tools/sign-repository", "older", folder, env=env)
+    finally:
+        run("gpgconf", "--kill", "all", env=env)
+    return folder
+
+
 @pytest.fixture(scope="module", name="hosts")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
     """m1 has a cluster of the last release, and m2 is empty. The last host is the computer."""
-    with new_servers(tmp_path_factory.mktemp("repository"), 3, {"/old": packages_of(RELEASED), "/new": packages_of("HEAD")}) as hosts:
+    repositories = {"/old": make_older_repository(tmp_path_factory.mktemp("gpg")), "/new": packages_of("HEAD")}
+    with new_servers(tmp_path_factory.mktemp("repository"), 3, repositories) as hosts:
         hosts.power_on()
         first, _, computer = hosts
         prepare_computer(computer, hosts.hosts[:2], has_sshd=True)
