@@ -4,6 +4,7 @@ The units of all cases are compared by their meaning. For the first seeds the re
 units, and what it has set is compared. Cases with bonds or VLANs, which many kernels of build machines lack, run on Debian's kernel
 in QEMU. FAERING_SEEDS=1-500 selects other seeds, and FAERING_RECORD=1 records the answers for test_network_differential.py.
 """
+import ipaddress
 import json
 import os
 import re
@@ -16,6 +17,7 @@ import pytest
 from hostimage.common import put, run
 from hostimage.qemu import PROCESSOR
 from network_configs import CARDS, SERVED, Case, cases
+from network_lab import stand_in
 from network_units import card_names, convert, meaning
 from roots import Root, debian_root
 from stock_guest import SMALL_INITRAMFS
@@ -93,6 +95,19 @@ def steady(values: dict) -> str:
     return " ".join(f"{key}={value}" for key, value in sorted(values.items()) if not UNSTEADY.search(key))
 
 
+def without_stray_routers(lines: list[str], link: dict) -> list[str]:
+    """networkd binds a card's socket a moment after it has opened it. In between, it can hear the router of another card."""
+    card = next((name for name, mac in CARDS.items() if stand_in(mac) in link.get("altnames", [])), None)
+    for number, served in enumerate(SERVED, 1):
+        if card in (None, served):
+            continue
+        mac = CARDS[served].split(":")
+        router = ipaddress.ip_address(f"fe80::ff:{mac[2]}ff:fe{mac[3]}:{mac[4]}{mac[5]}")
+        stray = re.compile(rf"({link['ifname']}:|route dev={link['ifname']}) .*(2001:db8:ff:{number}:|gateway={router} )")
+        lines = [line for line in lines if not stray.match(line)]
+    return lines
+
+
 def network_of(seen: dict) -> list[str]:
     """Links, addresses, routes, rules and name servers, with the address of each lease replaced by its network."""
     lines = []
@@ -108,9 +123,18 @@ def network_of(seen: dict) -> list[str]:
         flags = [flag for flag in route.pop("flags") if flag != "linkdown"]
         lines += [f"route {steady({**route, **hop, 'expires': '', 'nhid': ''})} {flags}" for hop in hops]
     lines += [f"rule {steady(rule)}" for rule in seen["rules"] + seen["rules6"]]
+    for link in seen["links"]:
+        lines = without_stray_routers(lines, link)
     # A card that was up before it got another hardware address keeps its link-local address.
     lines = [re.sub(r"fe80::\w+:[\w:]+", "fe80::x", line) for line in lines]
     return sorted({re.sub(r"(192\.168\.\d)\.1\d\d\b", r"\1.x", line) for line in lines})
+
+
+def test_only_what_another_card_s_router_has_said_is_left_out():
+    kept = ["ens6: 2001:db8:ff:2::6/64", "ens3: 2001:db8:ff:1::3/64", "route dev=ens6 dst=default gateway=fe80::ff:3eff:fe00:6 metric=100"]
+    stray = ["ens6: 2001:db8:ff:1::6/64", "route dev=ens6 dst=2001:db8:ff:1::/64", "route dev=ens6 dst=default gateway=fe80::ff:ff:fe12:3403 metric=100"]
+    assert without_stray_routers(kept + stray, {"ifname": "ens6", "altnames": [stand_in(CARDS["ens6"])]}) == kept
+    assert without_stray_routers(stray, {"ifname": "ens6"}) == stray  # a bridge or a bond can have both routers
 
 
 def observe_in_guest(debian: Root, folder: Path, quiet: int) -> None:
