@@ -8,9 +8,10 @@ from collections.abc import Iterator
 
 import growth
 import pytest
-from agreement import crashing_until, disagreements
-from clients import Verdict, Visit
+from agreement import crashing_until, disagreements, may_be_crashing
+from clients import Flush, Verdict, Visit
 from cluster_kinds import KINDS
+from clusters import NotYet
 from driver import Soak
 from hosts import needs_hosts
 from journal import Promise
@@ -117,8 +118,17 @@ def test_flushed_rules_excuse_nothing_once_they_are_back(soak):
     assert soak.clients.lacks_rules_since(begun)
 
 
+def test_rules_that_do_not_come_back_are_found(soak, monkeypatch):
+    monkeypatch.setattr(soak.clients, "flushes", [Flush("m2")])
+    with pytest.raises(NotYet, match="rules have not come back"):
+        soak.promises.look_at_applications()
+
+
 def test_killed_programs_may_count_as_crashing_for_as_long_as_the_manual_says():
-    assert [crashing_until(kills) for kills in ([0], [0, 1, 2], [0, 240, 241], [0, 1000, 1001], [0, 2000, 2001])] == [60, 62, 721, 2801, 2061]
+    assert [crashing_until(kills) for kills in ([0, 1], [0, 1, 2], [0, 240, 241], [0, 1000, 1001], [0, 2000, 2001])] == [0, 62, 721, 2801, 0]
+    kills = {("m1", "haproxy"): [0, 1, 2], ("m1", "wireguard-go"): [0, 1, 2], ("m1", "faering-shim"): [0, 1], ("m2", "faering-shim"): [2]}
+    assert [may_be_crashing("failed faering-entrance.service", kills, moment) for moment in (61, 62)] == [True, False]
+    assert not may_be_crashing("failed web-main@1.service", kills, 3)
 
 
 def test_a_daemon_that_has_ended_is_found(soak):

@@ -1,4 +1,5 @@
 """Holds what `faering status` has said against what visitors have seen, in both directions. Pure."""
+import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
@@ -14,6 +15,9 @@ VISITS_MIN = 4
 SICK = ("failed", "unhealthy", "ended")
 SINGLE_INSTANCES = ("book", "site")
 STEADY_SECONDS_MIN, STEADY_SECONDS_MAX = 60, 1800
+CRASHES_MIN = 3
+# The problems that may follow when a program is killed again and again. The other programs belong to no unit of fleet.
+CRASHED_UNITS = {"haproxy": r"\S+ faering-entrance\.service", "faering-shim": r"\S+ (web|book|site)-.*"}
 
 # An application that a command is changing may be off meanwhile: its name, and from when until when.
 Change = tuple[str, float, float]
@@ -21,10 +25,18 @@ Change = tuple[str, float, float]
 
 def crashing_until(kills: Sequence[float]) -> float:
     """Until when the status may say "keeps crashing" of a program that was killed at these times. docs/status.md has the rule."""
-    longest = 0.0
+    gaps: list[float] = []
     for before, after in pairwise(kills):
-        longest = max(longest, after - before) if after - before < STEADY_SECONDS_MAX else 0
-    return kills[-1] + min(max(2 * longest, STEADY_SECONDS_MIN), STEADY_SECONDS_MAX)
+        gaps = [*gaps, after - before] if after - before < STEADY_SECONDS_MAX else []
+    if len(gaps) + 1 < CRASHES_MIN:
+        return 0
+    return kills[-1] + min(max(2 * max(gaps), STEADY_SECONDS_MIN), STEADY_SECONDS_MAX)
+
+
+def may_be_crashing(problem: str, kills: dict[tuple[str, str], list[float]], moment: float) -> bool:
+    """`kills` has the times for each machine and program."""
+    return any(program in CRASHED_UNITS and re.fullmatch(CRASHED_UNITS[program], problem) and crashing_until(times) > moment
+               for (_, program), times in kills.items())
 
 
 def around(visits: Sequence[Visit], verdict: Verdict, after: float) -> list[Visit]:

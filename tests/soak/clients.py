@@ -74,7 +74,6 @@ class Clients:
         self.last_status: dict = {}  # the last report that had a majority
         self.foreign: list[str] = []  # addresses and names of `web`, which `site` must not reach
         self.flushes: list[Flush] = []
-        self.kills: dict[tuple[str, str], list[float]] = {}  # the times, for each machine and each program that is no daemon
         self.avoided: Counter[str] = Counter()  # machines with a fault, which a load balancer would leave out
         self.numbers = itertools.count(1)
         self.errors: list[BaseException] = []  # of the test's own threads

@@ -38,7 +38,7 @@ class Soak:
         self.writers, self.daemons = Writers(cluster, self.journal), Daemons(cluster, self.journal)
         self.faults = Faults(cluster, self.journal, self.clients, self.daemons)
         self.commands = Commands(cluster, self.journal, self.clients, self.faults, self.writers)
-        self.promises = Promises(cluster, self.journal, self.clients, self.commands, self.writers, self.daemons)
+        self.promises = Promises(cluster, self.journal, self.clients, self.commands, self.writers, self.faults)
 
     @contextlib.contextmanager
     def serving(self) -> Iterator[None]:

@@ -28,6 +28,7 @@ class Faults:
     def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, daemons: Daemons):
         self.cluster, self.journal, self.clients, self.daemons = cluster, journal, clients, daemons
         self.tables = itertools.count()
+        self.kills: dict[tuple[str, str], list[float]] = {}  # the times, for each machine and each program that is no daemon
 
     def hold(self, kind: str, name: str, seconds: float, what: str) -> None:
         boot = self.cluster.boots[name]
@@ -125,7 +126,7 @@ class Faults:
         for victim in filter(None, victims):
             victim.signal(signal.SIGKILL)
         if victims and what not in DAEMONS:
-            self.clients.kills.setdefault((name, what), []).append(time.time())
+            self.kills.setdefault((name, what), []).append(time.time())
         return any(victims)
 
     @contextlib.contextmanager

@@ -4,14 +4,15 @@ import re
 import time
 from collections.abc import Callable
 
-from agreement import crashing_until, disagreements
+from agreement import disagreements, may_be_crashing
 from clients import Clients, get
 from clusters import Cluster, NotYet
 from commands import Commands
+from faults import Faults
 from journal import Journal, Promise, clock
 from projects import APPLICATIONS, JOB_SECONDS, VOLUME, instances
 from records import Announcement
-from watchers import Daemons, Writers
+from watchers import Writers
 
 # These limits only end a wait that would never end. They are far above what a busy machine needs.
 SETTLE_SECONDS = 150
@@ -31,9 +32,9 @@ def store_keys(cluster: Cluster) -> list[str]:
 
 
 class Promises:
-    def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, commands: Commands, writers: Writers, daemons: Daemons):
+    def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, commands: Commands, writers: Writers, faults: Faults):
         self.cluster, self.journal, self.clients, self.commands = cluster, journal, clients, commands
-        self.writers, self.daemons = writers, daemons
+        self.writers, self.daemons, self.kills = writers, faults.daemons, faults.kills
         self.first = cluster.names[0]
         self.compared = 0  # so many verdicts have been held against the visits
         self.recoveries: set[str] = set()  # those by themselves whose losses have been judged
@@ -104,6 +105,8 @@ class Promises:
 
     def look_at_applications(self) -> None:
         """Exactly the wanted containers run, each has the wanted version, and every entrance leads to them."""
+        if self.clients.lacks_rules_since(time.time()):
+            raise NotYet("a machine's rules have not come back since they were flushed")
         running = self.containers()
         if [container for container, _ in running] != instances(self.commands.web_instances):
             raise NotYet(f"the containers that run are {', '.join(' on '.join(one) for one in running)}")
@@ -126,10 +129,10 @@ class Promises:
 
     def look_at_status(self) -> None:
         """A problem that is due to end within half of the limit is awaited."""
-        may_crash = any(crashing_until(kills) > time.time() + SETTLE_SECONDS / 2 for kills in self.clients.kills.values())
+        soon = time.time() + SETTLE_SECONDS / 2
         for name in self.cluster.names:
             verdict = self.clients.ask_status(name)
-            if problems := [one for one in verdict.problems if not (may_crash and one in verdict.crashing)]:
+            if problems := [one for one in verdict.problems if not (one in verdict.crashing and may_be_crashing(one, self.kills, soon))]:
                 raise NotYet(f"status on {name} has the problems {', '.join(problems)}")
 
     def compare_with_visits(self) -> None:
