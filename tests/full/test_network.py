@@ -96,7 +96,7 @@ def steady(values: dict) -> str:
 
 
 def without_stray_routers(lines: list[str], link: dict) -> list[str]:
-    """networkd binds a card's socket a moment after it has opened it. In between, it can hear the router of another card."""
+    """With the reference's units, a card can take the router of another card. The likely cause is that networkd binds a socket only after opening it."""
     card = next((name for name, mac in CARDS.items() if stand_in(mac) in link.get("altnames", [])), None)
     for number, served in enumerate(SERVED, 1):
         if card in (None, served):
@@ -108,7 +108,7 @@ def without_stray_routers(lines: list[str], link: dict) -> list[str]:
     return lines
 
 
-def network_of(seen: dict) -> list[str]:
+def network_of(seen: dict, is_reference: bool = False) -> list[str]:
     """Links, addresses, routes, rules and name servers, with the address of each lease replaced by its network."""
     lines = []
     for link in seen["links"]:
@@ -123,8 +123,9 @@ def network_of(seen: dict) -> list[str]:
         flags = [flag for flag in route.pop("flags") if flag != "linkdown"]
         lines += [f"route {steady({**route, **hop, 'expires': '', 'nhid': ''})} {flags}" for hop in hops]
     lines += [f"rule {steady(rule)}" for rule in seen["rules"] + seen["rules6"]]
-    for link in seen["links"]:
-        lines = without_stray_routers(lines, link)
+    if is_reference:
+        for link in seen["links"]:
+            lines = without_stray_routers(lines, link)
     # A card that was up before it got another hardware address keeps its link-local address.
     lines = [re.sub(r"fe80::\w+:[\w:]+", "fe80::x", line) for line in lines]
     return sorted({re.sub(r"(192\.168\.\d)\.1\d\d\b", r"\1.x", line) for line in lines})
@@ -168,7 +169,7 @@ def compare_networks(debian: Root, chosen: list[Case], folder: Path, in_guest: b
     for case in chosen:
         seen = json.loads((folder / case.name / "observed.json").read_text())
         found = [f"run {number}, {line}" for number, (ours, theirs) in enumerate(zip(seen["ours"], seen["theirs"]), 1)
-                 for line in differences(network_of(ours), network_of(theirs))]
+                 for line in differences(network_of(ours), network_of(theirs, is_reference=True))]
         found += re.findall(r"(?m)^/run/systemd/network/0.*", seen["ours"][-1]["log"])  # networkd objects to one of our lines
         found += [f"{side} did not settle" for side, runs in seen.items() if "not settled" in runs[-1]["log"]]
         if found:
