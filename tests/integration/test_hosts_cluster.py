@@ -154,6 +154,7 @@ def test_stores_that_are_upgraded_at_the_same_time_restart_in_turn(hosts):
     assert all(started < ended for (_, started), (ended, _) in zip(pauses, pauses[1:], strict=False)), pauses
 
 
+@pytest.mark.variant
 def test_machine_that_leaves_can_join_again(hosts):
     one, _, three = hosts
     assert "does not belong to cluster" in three.ok("faering", "cluster", "leave")

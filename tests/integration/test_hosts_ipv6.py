@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from hosts import NET6, Host, Hosts, import_image, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 PROXY_PORT = 3128
 PROXIES = [f"{name}=http://[{NET6}:1]:{PROXY_PORT}" for lower in ("http_proxy", "https_proxy", "all_proxy") for name in (lower, lower.upper())]
 LOCAL, GATEWAY = "http://127.0.0.1:2379", "http://172.17.0.1:2379"
@@ -140,7 +140,6 @@ def test_fleet_finds_its_address_without_settings(hosts: Hosts) -> None:
     assert two.address in one.ok("fleetctl", "list-machines")
 
 
-@pytest.mark.variant
 def test_all_come_back_after_a_power_cut(hosts: Hosts) -> None:
     for host in hosts:
         host.pull_plug()

@@ -56,6 +56,7 @@ def test_promtool_accepts_the_rules_and_notices_a_silent_cluster() -> None:
     assert alerts(None) == {"ClusterGone"}
 
 
+@pytest.mark.variant
 def test_the_url_is_nowhere_to_be_seen(hosts: Hosts, receiver: Receiver) -> None:
     assert hosts[0].run("faering", "store", "ls", "/_faering/notify").returncode != 0
     hosts[0].sh(f"echo {receiver.url()} | faering notify add --after 4s")

@@ -243,6 +243,7 @@ def etcd2(number: int) -> str:
 """
 
 
+@pytest.mark.variant
 def test_three_voters_keep_their_majority_and_learn_from_a_failure(site):
     one, two, three = hosts = start_hosts(site, etcd2(1), etcd2(2), etcd2(3))
     for host in hosts:

@@ -55,6 +55,7 @@ def test_a_killed_leader_is_replaced_and_comes_back(tmp_path):
             cluster.assert_equal_trees()
 
 
+@pytest.mark.variant
 def test_a_member_that_was_away_for_long_gets_a_snapshot(tmp_path):
     with Cluster(tmp_path, 3, ["--snapshot-count", "50"]) as cluster:
         away = next(store for store in cluster.stores if not store.is_leader())
