@@ -77,8 +77,11 @@ def test_any_bytes_come_as_json(fleet: Fleet, tmp_path: Path) -> None:
 def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_path: Path) -> None:
     one = fleet.machines[0]
     one.ok("submit", write(tmp_path, "flood.service", "head -c 8000000 /dev/zero; echo; echo end"))
-    with following(tmp_path, journal(one.socket, "--retry", "flood")) as output:
+    with following(tmp_path, journal(one.socket, "--retry", "flood")) as output, output.out.open("rb") as written:
         one.ok("start", "flood")
+        last = b""
+        while b'"end"' not in last:  # up to 48 MB come before it
+            last = last[-4:] + wait_for("more output", written.read, seconds=EXPIRY_SECONDS)
         output.wait(text="end")
 
 

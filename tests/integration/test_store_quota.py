@@ -119,9 +119,10 @@ def test_strangers_cannot_take_the_last_connection(tmp_path: Path) -> None:
 def test_status_reports_a_quota_that_is_nearly_full(tmp_path: Path) -> None:
     with Machines(tmp_path, 1) as one:
         one.wait_healthy("m1")
-        one.sh("m1", "head -c 10000000 /dev/zero | tr '\\0' v >/run/value; for i in $(seq 25); do "
-                     "curl -sf --unix-socket /run/faering/store/client.sock --data-urlencode value@/run/value "
-                     "'http://localhost/v2/keys/big?noValueOnSuccess=true'; done")
+        one.sh("m1", "head -c 10000000 /dev/zero | tr '\\0' v >/run/value")
+        for _ in range(25):
+            one.sh("m1", "curl -sf --unix-socket /run/faering/store/client.sock --data-urlencode value@/run/value "
+                         "'http://localhost/v2/keys/big?noValueOnSuccess=true'")
         assert "their quota is 256M" in one.sh("m1", "faering status --all")
         one.sh("m1", "faering store ls /; faering store rm --recursive /big")
         assert "quota is" not in one.sh("m1", "faering status --all")
