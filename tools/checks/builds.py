@@ -34,7 +34,8 @@ class Build:
 
 RELEASE = Build("release", str(ROOT / "tools/checks/gcc"), RELEASE_OPTIONS, "bfd")
 # Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
-SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
+# Without -no-pie, each start of `faering` would relocate 330,000 pointers, most of them for the sanitizers.
+SANITIZERS = Build("sanitizers", str(ROOT / "tools/checks/clang"), (*SANITIZE, "-Doptimization=0", "-Ddebug=false", f"{ONE_THREAD} -no-pie",
                    "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))
 # With sanitizers and the optimiser together, gcc warns of code that it has made up itself.
 GCC_SANITIZERS = Build("gcc-sanitizers", "gcc", (*SANITIZE, "-Doptimization=1", "-Dwerror=false"))
