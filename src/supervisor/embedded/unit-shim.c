@@ -121,7 +121,7 @@ static bool read_part(Slice rest, UnitShimMessage *ret) {
 
 static bool read_note(Slice rest, UnitShimMessage *ret) {
         if (!next_pid(&rest, &ret->end.pid) || ret->end.pid <= 0 || !rest.data || !slice_split(&rest, ' ', &ret->run) || !rest.data ||
-            ret->run.length == 0 || ret->run.length >= RUN_ROOM)
+            ret->run.length == 0 || ret->run.length >= RUN_ROOM || memchr(ret->run.data, '\0', ret->run.length))
                 return false;
         if (slice_equals(ret->run, slice_from("-")))
                 ret->run.length = 0;
