@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from hosts import group_folders, remove_group
+from hosts import group_folders, kill_members, remove_group
 from stores import BUILD, Cluster, free_ports
 from waiting import pause
 
@@ -133,8 +133,7 @@ def end_group(name: str) -> None:
     groups = [Path(folder) for top in group_folders() for folder, _, _ in os.walk(top) if os.path.basename(folder) == name]
     for folder in (folder for group in groups for folder, _, _ in os.walk(group)):
         with contextlib.suppress(OSError):
-            for pid in Path(folder, "cgroup.procs").read_text().split():
-                os.kill(int(pid), signal.SIGKILL)
+            kill_members(folder)
     for group in groups:
         remove_group(group)
 

@@ -115,14 +115,19 @@ def make_groups(name: str) -> list[Path]:
     return made
 
 
+def kill_members(group: str) -> None:
+    for pid in Path(group, "cgroup.procs").read_text().split():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int(pid), signal.SIGKILL)
+
+
 def end_frozen(name: str) -> None:
     """With version 1 of control groups, a frozen process does not die until it is thawed."""
     for path, _, _ in os.walk(Path("/sys/fs/cgroup/freezer", name), topdown=False):
-        with contextlib.suppress(OSError):  # the group or a process has just gone
+        with contextlib.suppress(OSError):  # the group has just gone
             if Path(path, "freezer.state").read_text() == "THAWED\n":
                 continue
-            for pid in Path(path, "cgroup.procs").read_text().split():
-                os.kill(int(pid), signal.SIGKILL)
+            kill_members(path)
             Path(path, "freezer.state").write_text("THAWED")
 
 
