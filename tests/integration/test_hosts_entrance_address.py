@@ -136,12 +136,15 @@ def test_it_is_not_the_machines_own(hosts: Hosts) -> None:
 
 def test_blocked_vrrp_is_refused_and_reported(hosts: Hosts) -> None:
     first, (deaf, _) = settle(hosts)
-    for host in (first, deaf):
-        host.nft(NO_VRRP)
-    assert f"does not reach m{deaf.number}" in refusal(first, "add", f"{NET}.51")
-    assert all(f"{NET}.51" not in host.journal(UNIT) for host in hosts)
-    await_status(first, "Several machines hold", "protocol 112")
-    hosts.heal()
+    try:
+        for host in (first, deaf):
+            host.nft(NO_VRRP)
+        said = refusal(first, "add", f"{NET}.51")  # it ends with the first report of a problem
+        assert any(f"does not reach m{host.number}" in said for host in (first, deaf)), said
+        assert all(f"{NET}.51" not in host.journal(UNIT) for host in hosts)
+        await_status(first, "Several machines hold", "protocol 112")
+    finally:
+        hosts.heal()
 
 
 def test_a_missing_keepalived_is_refused_and_reported(hosts: Hosts) -> None:
