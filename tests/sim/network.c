@@ -16,6 +16,7 @@ typedef struct Parcel {
         Server *from, *to;
         RaftPayload *frame; /* NULL: tells `from` that `to` cannot be reached */
         uint64_t number;
+        unsigned life;   /* of the sender */
         bool knows_time; /* the sender, as it sent this */
         WallUsec time;
 } Parcel;
@@ -31,13 +32,15 @@ static void parcel_free(World *world, Parcel *parcel) {
         free(parcel);
 }
 
-/* Real links tell the time once, before all else, and keep the order; here frames overtake each other, so each carries it. */
-static void hear_time(const Parcel *parcel) {
+/* Real links tell the time once, before all else, and keep the order; here frames overtake each other, so the first to arrive tells it. */
+static void hear_time(const Parcel *parcel, Link *link) {
         _cleanup_raft_payload_ RaftPayload *payload = NULL;
         _cleanup_buffer_ Buffer frame = BUFFER_INIT;
 
-        if (!parcel->knows_time)
+        if (!parcel->knows_time || (link->told_from >= parcel->life && link->told_to == parcel->to->life))
                 return;
+        link->told_from = parcel->life;
+        link->told_to = parcel->to->life;
         if (frame_encode_time(parcel->time, &frame) < 0 || raft_payload_new(buffer_data(&frame), buffer_length(&frame), &payload) < 0)
                 abort();
         if (replica_receive(parcel->to->replica, parcel->from->id, payload) >= 0)
@@ -63,7 +66,7 @@ static void on_arrival(World *world, Timer *timer) {
                         world_count(world, COUNT_MESSAGES_REORDERED, 1);
                 link->delivered = max_of(link->delivered, parcel->number);
                 replica_note_time(at->replica, server_clock(at));
-                hear_time(parcel);
+                hear_time(parcel, link);
                 if (parcel->from->id == at->view.named_leader)
                         at->view.silent_ticks = 0;
                 r = replica_receive(at->replica, parcel->from->id, parcel->frame);
@@ -83,6 +86,7 @@ static void network_post(Server *from, Server *to, RaftPayload *frame, Usec dela
                 abort();
         *parcel = (Parcel){.timer = TIMER_INIT(on_arrival), .from = from, .to = to, .frame = raft_payload_ref(frame)};
         parcel->number = ++network_link(world, from, to)->sent;
+        parcel->life = from->life;
         parcel->knows_time = from->replica && replica_tell_time(from->replica, &parcel->time);
         list_append(&world->parcels, &parcel->link);
         world_schedule(world, &parcel->timer, world->now + delay);

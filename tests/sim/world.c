@@ -334,6 +334,19 @@ static void check_all_expired(World *world) {
                                       (double)(replica_time(world->servers[i].replica) - due) / 1e6);
 }
 
+/* A member that is ahead would end keys early when it becomes the leader. Two monotonic clocks differ by up to 4 % here. */
+static void check_times_agree(World *world) {
+        WallUsec leader = replica_time(world_leader(world)->replica);
+
+        for (size_t i = 0; i < world->length && !world->failed; i++) {
+                Server *server = &world->servers[i];
+                WallUsec ahead = takes_part(world, server, false) ? replica_time(server->replica) - leader : 0;
+
+                if (ahead > (WallUsec)(world->now / 20))
+                        world_violate(world, "server %zu is %.1f s ahead of the leader", i + 1, (double)ahead / 1e6);
+        }
+}
+
 /* No queue, file or list may have grown with the run. */
 static void check_sizes(World *world) {
         for (size_t i = 0; i < world->length && !world->failed; i++) {
@@ -435,6 +448,8 @@ static void world_end(World *world) {
                 check_parts(world);
         if (!world->failed)
                 check_trees_equal(world);
+        if (!world->failed)
+                check_times_agree(world);
         if (!world->failed)
                 check_all_expired(world);
         if (!world->failed)

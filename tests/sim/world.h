@@ -54,6 +54,7 @@ typedef struct Plan {
 typedef struct Link {
         uint64_t sent, delivered; /* numbers of the last messages */
         bool cut;
+        unsigned told_from, told_to; /* the lives of both servers when the time was told last */
 } Link;
 
 /* What a server told others, and must still know after a crash. */

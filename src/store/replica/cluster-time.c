@@ -12,8 +12,18 @@ WallUsec cluster_time_at(const ClusterTime *time, Usec now) {
 void cluster_time_hear(ClusterTime *time, Usec now, WallUsec heard) {
         WallUsec ahead = (WallUsec)((now - time->since) / DRIFT_PARTS);
 
-        time->base = max_of(heard, cluster_time_at(time, now) - ahead);
+        time->base = max_of(heard, cluster_time_at(time, now) - ahead - time->excess);
         time->since = now;
+        time->excess = 0;
+}
+
+/* A leader that went by its wall clock can be behind a member that kept running, which would end keys early once it leads. That member
+ * goes back to what it is told, but only as far as the next entry agrees, because the sender may not be the leader. */
+void cluster_time_hear_member(ClusterTime *time, Usec now, WallUsec told) {
+        if (!time->known)
+                cluster_time_hear(time, now, told);
+        time->known = true;
+        time->excess = max_of(time->excess, cluster_time_at(time, now) - told);
 }
 
 bool cluster_time_lead(ClusterTime *time, Usec now, WallUsec wall) {

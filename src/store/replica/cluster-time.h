@@ -15,12 +15,17 @@ typedef struct ClusterTime {
         WallUsec base;
         Usec since; /* when the time was `base` */
         bool known; /* heard in this life, or set; otherwise it stood still while this member was away */
+
+        WallUsec excess; /* how far it is ahead of what other members have told since the last entry */
 } ClusterTime;
 
 WallUsec cluster_time_at(const ClusterTime *time, Usec now);
 
-/* An entry with the leader's time came into the log, or another member tells what time it is. */
+/* An entry with the leader's time came into the log. */
 void cluster_time_hear(ClusterTime *time, Usec now, WallUsec heard);
+
+/* Another member connects and tells what time it is. */
+void cluster_time_hear_member(ClusterTime *time, Usec now, WallUsec told);
 
 /* This member leads. True: nobody had told it the time, and now it is the wall clock's. */
 bool cluster_time_lead(ClusterTime *time, Usec now, WallUsec wall);

@@ -374,14 +374,6 @@ bool replica_tell_time(const Replica *replica, WallUsec *ret_time) {
         return replica->time.known;
 }
 
-/* Later on the log has it. */
-static void hear_time(Replica *replica, WallUsec time) {
-        if (replica->time.known)
-                return;
-        cluster_time_hear(&replica->time, replica->now, time);
-        replica->time.known = true;
-}
-
 /* Only who is in no configuration here is looked for among the removed. */
 static bool sender_was_removed(const Replica *replica, uint64_t from) {
         const RaftConfState *state = raft_configuration(replica->raft);
@@ -416,7 +408,7 @@ int replica_receive(Replica *replica, uint64_t from, RaftPayload *payload) {
                         transfer_receive_answer(replica, from, &frame.piece);
                         break;
                 case FRAME_TIME:
-                        hear_time(replica, frame.time);
+                        cluster_time_hear_member(&replica->time, replica->now, frame.time);
                         break;
                 }
         }

@@ -63,6 +63,33 @@ static void test_a_follower_with_a_fast_clock_stays_with_the_leader(void **state
         }
 }
 
+/* The member kept running while the leader restarted, or it has restarted itself with an entry of a leader whose clock was ahead. */
+static void test_a_member_that_is_ahead_goes_back_to_the_leaders_time(void **state) {
+        (void)state;
+        for (int known = 0; known <= 1; known++) {
+                ClusterTime time = {.base = NOON + (WallUsec)DAY, .known = known};
+
+                cluster_time_hear_member(&time, 0, NOON);
+                cluster_time_hear_member(&time, 0, NOON + (WallUsec)DAY);
+                cluster_time_hear(&time, 0, NOON - 60 * (WallUsec)SECOND);
+                assert_true(cluster_time_at(&time, 0) == NOON);
+                cluster_time_hear(&time, 0, NOON - 30 * (WallUsec)SECOND);
+                assert_true(cluster_time_at(&time, 0) == NOON);
+        }
+}
+
+static void test_a_member_that_differs_from_the_leader_moves_nobodys_time(void **state) {
+        (void)state;
+        for (WallUsec days = -1; days <= 1; days++) {
+                ClusterTime time = {.base = NOON, .known = true};
+
+                cluster_time_hear_member(&time, 0, NOON + days * (WallUsec)DAY);
+                assert_true(cluster_time_at(&time, 0) == NOON);
+                cluster_time_hear(&time, SECOND, NOON + (WallUsec)SECOND);
+                assert_true(cluster_time_at(&time, SECOND) == NOON + (WallUsec)SECOND);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_new_leader_goes_on_whatever_its_wall_clock_says),
@@ -70,6 +97,8 @@ int main(void) {
                 cmocka_unit_test(test_a_wall_clock_behind_the_log_does_not_count),
                 cmocka_unit_test(test_an_entry_that_was_long_on_its_way_does_not_set_the_time_back),
                 cmocka_unit_test(test_a_follower_with_a_fast_clock_stays_with_the_leader),
+                cmocka_unit_test(test_a_member_that_is_ahead_goes_back_to_the_leaders_time),
+                cmocka_unit_test(test_a_member_that_differs_from_the_leader_moves_nobodys_time),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
