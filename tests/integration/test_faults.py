@@ -277,11 +277,11 @@ def test_a_full_disk_ends_its_member_which_comes_back_when_there_is_room(tmp_pat
                 with stuffing.open("wb") as file:
                     os.posix_fallocate(file.fileno(), 0, free // 4096 * 4096 - (1 << 20))
                 await history.wait_progress(30)
-                written = 0
-                while victim.process.poll() is None and written < 200:  # a segment of the log, which is allocated ahead, takes up to 34
+                for _ in range(200):  # a segment of the log, which is allocated ahead, takes up to 34 writes
+                    if victim.process.poll() is not None:
+                        break
                     try:
-                        status, _ = await request(cluster.stores[0], "PUT", "/v2/keys/big", {"value": "v" * 500000})
-                        written += status in (200, 201)
+                        await request(cluster.stores[0], "PUT", "/v2/keys/big", {"value": "v" * 500000})
                     except UNANSWERED:
                         pass
                 assert victim.process.poll() == 1, "it goes on although its disk is full"

@@ -80,7 +80,8 @@ def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_
     with following(tmp_path, journal(one.socket, "--retry", "flood")) as output, output.out.open("rb") as written:
         one.ok("start", "flood")
         last = b""
-        while b'"end"' not in last:  # up to 48 MB come before it
+        while b'"end"' not in last:
+            assert written.tell() < 60_000_000, "the zeros take 48 MB as JSON"
             last = last[-4:] + wait_for("more output", written.read, seconds=EXPIRY_SECONDS)
         output.wait(text="end")
 
