@@ -33,7 +33,8 @@ SERVERS = {
     "append-only": (f"exec {REST_SERVER} --append-only", REST),
     "rclone-append-only": (f"exec /root/rclone serve restic {STORE} --addr 127.0.0.1:{PORT} --append-only", REST),
     "sftp": (SSHD, f"RESTIC_REPOSITORY=sftp:store:{FILES}"),
-    "s3": (f"exec /root/rclone serve s3 {STORE} --addr 127.0.0.1:{PORT} --auth-key faering,{PASSWORD} --dir-cache-time 0",
+    # With a cache time of 0, rclone's timers keep a core busy.
+    "s3": (f"exec /root/rclone serve s3 {STORE} --addr 127.0.0.1:{PORT} --auth-key faering,{PASSWORD} --dir-cache-time 1s",
            f"RESTIC_REPOSITORY=s3:http://127.0.0.1:{PORT}/shop\nAWS_ACCESS_KEY_ID=faering\nAWS_SECRET_ACCESS_KEY={PASSWORD}"),
 }
 
