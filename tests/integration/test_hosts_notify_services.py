@@ -172,6 +172,8 @@ def test_mail_needs_tls_and_the_password(hosts: Hosts, host: Host, tmp_path: Pat
 
         boxes[587].refuses = b"everyone"
         fail_backup(host)
+        host.write("/root/homeless.service", "[Service]\nExecStart=/bin/true\n")
+        host.ok("faering", "fleet", "submit", "/root/homeless.service")  # without a change in fleet, the sender looks only once a minute
         recipients, mail = wait_for("the mail", lambda: boxes[465].mails[1:])[0]
         assert recipients == ["ann@example.org", "bob@example.org"] == [one.addr_spec for one in mail["To"].addresses] and "Bcc" not in mail
         assert mail["Subject"].endswith("] The backup needs attention") and abs(mail["Date"].datetime.timestamp() - time.time()) < SECONDS
