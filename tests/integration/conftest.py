@@ -151,6 +151,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     if not report.failed:
         return
     folder = (getattr(item, "funcargs", None) or {}).get("tmp_path")
-    logs = sorted(folder.glob("*.log")) if folder else []
-    report.sections += [(log.name, log.read_text(errors="replace")[-LOG_TAIL:]) for log in logs]
+    logs = sorted([*folder.glob("*.log"), *folder.glob("*/*.log")]) if folder else []
+    report.sections += [(str(log.relative_to(folder)), log.read_text(errors="replace")[-LOG_TAIL:]) for log in logs]
     report.sections += [("journals", hosts.journals()) for hosts in Hosts.running]

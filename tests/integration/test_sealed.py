@@ -276,5 +276,5 @@ def test_without_certificates_only_a_single_machine_seals(tmp_path: Path) -> Non
     with Fleet(tmp_path / "alone", 1) as fleet:
         [one] = fleet.machines
         version = one.api("POST", "/faering/v1/files/a", bundle(file("a", SECRET)))[1]["version"]
-        assert one.api("POST", "/faering/v1/files-key")[0] == 204
+        assert one.api("POST", "/faering/v1/files-key") == (204, {}), one.ok("list-machines", "--full")
         assert one.api("GET", f"/faering/v1/files/a@{version}") == (200, bundle(file("a", SECRET)))
