@@ -62,6 +62,7 @@ def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
                 visit = f"curl -sk --resolve shop.example.org:443:{host.address} https://shop.example.org/"
                 wait_until("the page is served", lambda visit=visit: reader.terminal.run(visit).stdout == "Hello\n")
 
+            reader.terminal.ok("faering app remove shop --yes")  # the tutorial shows where services go on empty machines
             for host in servers:
                 host.write("/etc/hosts", "127.0.0.1 localhost\n")
                 reader.give_images(host)
