@@ -236,7 +236,7 @@ static int warn_of_root(App *app) {
         if (ui_check(app->ui, deploy_keys_load(app->fleet, app->name, &keys, &error), &error) != 0 ||
             (keys.length > 0 && app_find_root(app, &root) != 0))
                 return UI_FAILED;
-        for (const DeployKey *key = keys.items; *root.text && key < keys.items + keys.length; key++)
+        for (const DeployKey *key = keys.items; *root.text && key && key < keys.items + keys.length; key++)
                 if (!key->is_read_only && !key->amounts_to_root)
                         ui_complain(app->ui,
                                     "warning: %s, so the key %s would amount to root. It cannot deploy until you run "

@@ -104,7 +104,7 @@ typedef struct Pairing {
 static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *error) {
         const Uses *wanted = pairing->wanted, *granted = pairing->granted;
 
-        for (const Use *use = wanted->items; use < wanted->items + wanted->length; use++) {
+        for (const Use *use = wanted->items; use && use < wanted->items + wanted->length; use++) {
                 if (!(use->flags & (USE_GRANTED | USE_ROOT)) ||
                     (use->network && (!check->shared || !string_list_contains(check->shared, use->network))) ||
                     (uses_have(granted, use->identity) && (!pairing->is_new || (use->flags & USE_COPIABLE))))
@@ -114,7 +114,7 @@ static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *er
                                     error, "give %s %s, which the last deploy with full access has not given to it",
                                     pairing->service, use->phrase);
         }
-        for (const Use *use = granted->items; check->shared && use < granted->items + granted->length; use++)
+        for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
                     !(pairing->is_new && (use->flags & USE_ROOT)))
                         return reach_refuse(
@@ -264,7 +264,7 @@ int reach_find_root(ReachVersion version, Error *why) {
 
                 if (uses_list(version, service, false, &uses) < 0)
                         return -ENOMEM;
-                for (const Use *use = uses.items; use < uses.items + uses.length; use++)
+                for (const Use *use = uses.items; use && use < uses.items + uses.length; use++)
                         if (use->flags & USE_ROOT)
                                 return error_set(why, 1, "the service %s has %s", service->name, use->phrase);
         }

@@ -61,7 +61,7 @@ static const struct {
 };
 
 void uses_deinit(Uses *uses) {
-        for (Use *use = uses->items; use < uses->items + uses->length; use++) {
+        for (Use *use = uses->items; use && use < uses->items + uses->length; use++) {
                 free(use->identity);
                 free(use->phrase);
                 free(use->entry);

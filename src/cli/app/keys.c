@@ -22,7 +22,7 @@ static DeployKey *find_key(const DeployKeys *keys, const char *application, cons
         char id[DEPLOY_KEY_ID_TEXT] = "";
 
         (void)deploy_key_id_of(word, id);
-        for (DeployKey *key = keys->items; key < keys->items + keys->length; key++)
+        for (DeployKey *key = keys->items; key && key < keys->items + keys->length; key++)
                 if (str_equals(key->application, application) &&
                     (str_equals(key->name, word) || str_equals(key->id, id)))
                         return key;
@@ -125,7 +125,7 @@ static int apply_wishes(Wishes *wishes, const char *word, DeployKey *key, Error 
 }
 
 static int check_others(const DeployKeys *keys, const DeployKey *key, Error *error) {
-        for (const DeployKey *other = keys->items; other < keys->items + keys->length; other++) {
+        for (const DeployKey *other = keys->items; other && other < keys->items + keys->length; other++) {
                 const bool is_same_key = str_equals(other->id, key->id);
 
                 if (is_same_key && !str_equals(other->application, key->application))
@@ -267,7 +267,7 @@ int app_verb_keys(void *userdata, VerbCall *call) {
                         deploy_keys_load(&group->client, call->arguments.length > 0 ? call->arguments.items[0] : NULL,
                                          &keys, &group->error)) != 0)
                 return CLI_FAILED;
-        for (const DeployKey *key = keys.items; key < keys.items + keys.length; key++) {
+        for (const DeployKey *key = keys.items; key && key < keys.items + keys.length; key++) {
                 char fingerprint[DEPLOY_KEY_FINGERPRINT_TEXT];
                 json_t *row = deploy_key_write(key);
 
