@@ -90,7 +90,7 @@ def test_machines_take_turns_and_a_bad_version_goes_back(three):
         app.deploy()
         app.services["agent"] = agent(2)
         told = steps(app.deploy())
-        assert [what for _, what in told if what != "waiting:"] == ["replacing", "healthy"] * 3 and releases(app) == ["2"] * 3
+        assert [what for _, what, *_ in told if what != "waiting:"] == ["replacing", "healthy"] * 3 and releases(app) == ["2"] * 3
 
         before = starts(app)
         app.services["agent"] = agent(3, "exit 1")
