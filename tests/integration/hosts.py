@@ -572,7 +572,7 @@ class Hosts:
         """The namespaces' first process ends, and the kernel ends with it all that is in them."""
         if failure:
             print(self.journals())
-        found = [findings(host.run("journalctl", "--no-pager", "-o", "cat").stdout) for host in self.hosts if host.leader and SANITIZED]
+        found = [findings(host.run("journalctl", "--no-pager", "-o", "cat", errors="replace").stdout) for host in self.hosts if host.leader and SANITIZED]
         if self in Hosts.running:
             Hosts.running.remove(self)
         if self.keeper:
