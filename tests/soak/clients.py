@@ -124,6 +124,8 @@ class Clients:
         begun = time.time()
         text = self.cluster.ask(machine, "faering status -o json 2>/dev/null")
         status = json.loads(text)
+        if "cluster" not in status:
+            raise NotYet(f"status on {machine} knows no cluster")  # a local machine knows it once a daemon has started
         if status["cluster"]["majority"]:
             self.last_status = status
         problems = {f"{one['kind']} {one['subject']}".strip(): one["text"] for one in status["problems"]}
