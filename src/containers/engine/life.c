@@ -217,24 +217,18 @@ static bool wants_restart(const Container *container) {
         }
 }
 
-typedef struct OwnCall {
-        EngineCall call;
-} OwnCall;
-
 /* A start that nobody asked for: when it fails it is tried again as any other end is. */
 static void on_own_start(EngineCall *call, int r, const Error *error) {
+        (void)call;
         (void)r;
         (void)error;
-        free(container_of(call, OwnCall, call));
 }
 
 static void start_by_itself(Container *container) {
-        OwnCall *own = calloc(1, sizeof(*own));
+        EngineCall call = {.done = on_own_start};
 
-        if (!own)
-                return;
-        own->call.done = on_own_start;
-        engine_start(container, &own->call);
+        engine_start(container, &call);
+        list_unlink(&call.link); /* nobody waits for the outcome */
 }
 
 static void on_restart_timer(uv_timer_t *timer) {
