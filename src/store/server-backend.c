@@ -52,6 +52,8 @@ static void backend_status(void *userdata, StoreStatus *ret_status) {
                 .cluster_id = replica_cluster(server->replica),
                 .member_id = replica_id(server->replica),
                 .leader_id = server->leader,
+                .leader_unreachable =
+                        server->leader != replica_id(server->replica) && !peers_connected(server->peers, server->leader),
                 .raft_index = counts.applied_index,
                 .raft_term = raft_basic_status(replica_raft(server->replica)).hard_state.term,
                 .name = server->settings->name,

@@ -1,5 +1,6 @@
 """`faering cluster readdress`: one machine, or all of them, get new addresses."""
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
@@ -14,6 +15,22 @@ def move(host: Host, address: str) -> None:
     host.address = address
     run(*host.hosts.inside("ip", "netns", "exec", host.name, "sh", "-ec", f"""
         ip -4 addr flush dev host0; ip addr add {address}/24 dev host0; ip route add default via {address.rsplit(".", 1)[0]}.1"""))
+
+
+@pytest.mark.variant
+def test_member_without_a_vote_follows_the_only_voter(tmp_path: Path) -> None:
+    """The voter has its majority at once, so it has no reason of its own to ask the other member.
+    This test comes first, because a process can have only one set of hosts at a time."""
+    with Hosts(tmp_path, 2) as pair:
+        voter, standby = pair
+        pair.power_on()
+        voter.ok("faering", "cluster", "init")
+        standby.ok("faering", "cluster", *invitation(voter))
+        voter.power_off()
+        move(voter, f"{NET}.21")
+        voter.power_on()
+        voter.ok("faering", "cluster", "readdress")
+        wait_until("it follows", lambda: standby.run("etcdctl", "set", "/moved", "yes").returncode == 0 and is_healthy(standby))
 
 
 @pytest.fixture(scope="module")

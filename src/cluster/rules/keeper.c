@@ -236,7 +236,7 @@ static int ask_others(System *system, Keeper *keeper, Self *self, Error *error) 
         return ask_members(system, keeper, self, true, error);
 }
 
-/* ---- workers that have lost their members ---- */
+/* ---- machines that have lost their members ---- */
 
 static bool is_present(System *system, const StringList *prefixes, const Machine *machine) {
         for (size_t i = 0; i < prefixes->length; i++) {
@@ -250,10 +250,13 @@ static bool is_present(System *system, const StringList *prefixes, const Machine
         return false;
 }
 
-/* If all members have moved, a worker does not know where to ask. So a member that has moved knocks at its door. */
-static void call_workers(System *system, Keeper *keeper, const Self *self) {
+/* If all voters have moved, the other machines do not know where to ask. So a member that has moved knocks at a worker's door, and
+ * says hello to a member, which then calls back. Without a leader it says hello in each round anyway. */
+static void call_the_absent(System *system, Keeper *keeper, const Self *self) {
         _cleanup_free_ Knock *knocks = calloc(self->roster.count + 1, sizeof(*knocks));
         _cleanup_string_list_ StringList prefixes = {0};
+        _cleanup_replies_ Replies replies = {0};
+        bool lacks_member = false;
         size_t count = 0;
 
         if (!knocks || self->own.role != MACHINE_VOTER || self->own.moves == 0)
@@ -265,11 +268,18 @@ static void call_workers(System *system, Keeper *keeper, const Self *self) {
                 keeper->knocks_left--;
         else
                 (void)keys_fleet_prefixes(system, STORE_HERE, READ_LOCAL, &prefixes, NULL);
-        roster_foreach (machine, &self->roster)
-                if (machine->role == MACHINE_WORKER && !is_present(system, &prefixes, machine))
+        roster_foreach (machine, &self->roster) {
+                if (str_equals(machine->key, self->own.key) || is_present(system, &prefixes, machine))
+                        continue;
+                if (machine->role == MACHINE_WORKER)
                         knocks[count++] = (Knock){.address = machine->address, .port = JOIN_PORT};
+                else
+                        lacks_member = true;
+        }
         if (count > 0)
                 system_knock(system, self->own.address, knocks, count);
+        if (lacks_member && system_leader(system, STORE_HERE) != 0)
+                (void)hello_ask(system, self, false, &replies);
 }
 
 /* Whoever has knocked is only a place to ask at, so nothing is read from the connection. */
@@ -487,7 +497,7 @@ static int look(System *system, Keeper *keeper, Error *error) {
         else
                 r = keep_up(system, keeper, &self, error);
         if (r >= 0)
-                call_workers(system, keeper, &self);
+                call_the_absent(system, keeper, &self);
         return r;
 }
 

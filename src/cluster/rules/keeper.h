@@ -14,7 +14,7 @@ typedef struct Keeper {
         bool is_well;                /* in the last round the store worked, and nothing was left to do */
         size_t answers;              /* other machines that answered in the last round */
         unsigned rounds_in_vain;     /* in a row, in which a worker's proxy did not find members that work */
-        unsigned moves, knocks_left; /* after members have moved, workers are called for some rounds */
+        unsigned moves, knocks_left; /* after members have moved, the others are called for some rounds */
         bool knows_hardware;
 } Keeper;
 

@@ -30,6 +30,7 @@ typedef struct StoreMemberChange {
 
 typedef struct StoreStatus {
         uint64_t cluster_id, member_id, leader_id; /* leader_id 0: none known */
+        bool leader_unreachable;                   /* this member hears the leader, but cannot answer it */
         uint64_t raft_index, raft_term;            /* the last entry applied */
         const char *name;
         const char *version;         /* of the server, as /version shows it */

@@ -73,6 +73,7 @@ static void members_list(Api *api, HttpRequest *request) {
         members_respond(api, request, 200, &body);
 }
 
+/* The keeper looks for new addresses only while this names no leader. A leader that has moved is still heard. */
 static void members_leader(Api *api, HttpRequest *request) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
@@ -82,7 +83,7 @@ static void members_leader(Api *api, HttpRequest *request) {
         char room[URL_TEXT_MAX];
 
         for (size_t i = 0; i < count; i++)
-                if (status.leader_id != 0 && members[i].id == status.leader_id) {
+                if (status.leader_id != 0 && !status.leader_unreachable && members[i].id == status.leader_id) {
                         if (write_member_for(&json, &members[i], find_substitute(api, request, room)) < 0)
                                 api_respond_no_memory(request);
                         else
