@@ -53,6 +53,7 @@ static const Touch *find_change(const Order *order) {
 void check_before(Order *order, Before *ret) {
         *ret = (Before){.copies = keys_on_disks(), .line = host_line(order->host), .key_pairs = world.key_pair_count};
         ret->was_deciding = str_equals(disk_read(order->host, MACHINE_UNFINISHED) ?: "", "leave\n");
+        ret->had_moved = host_has_moved(order->host);
         ret->was_recovering = disk_find(order->host, MACHINE_RECOVERY_SETTINGS);
         ret->was_leaving = str_starts_with(disk_read(order->host, MACHINE_UNFINISHED) ?: "", "leave ");
         hosts_foreach (host)
@@ -74,6 +75,8 @@ static bool may_end_writes(const Order *order, const Before *before, const Line 
                 return false;
         if (order->outcome.was_interrupted && order->reboots && host_has_moved(order->host))
                 return true; /* its store only ran on because it had started at the old address */
+        if (order->verb == VERB_LEAVE && order->leaving.force && before->had_moved && data_voters(line->latest) == 1)
+                return true; /* no other machine could reach the only voter */
         if (order->verb == VERB_RECOVER)
                 return line->is_given_up || before->was_recovering;
         if (order->verb == VERB_LEAVE && before->was_leaving)

@@ -95,6 +95,12 @@ static Host *find_voter(const Line *line) {
         return found;
 }
 
+/* A voter cannot vote for a member that has joined while it was off, and only a majority can tell it of that member. */
+static bool could_vote_for(Host *voter, Host *candidate, const Line *line) {
+        return voter && (line_leader(line) || store_dials(voter, candidate) ||
+                         data_seat(disk_find(voter, STORE_LOG)->data, disk_find(candidate, STORE_LOG)->member));
+}
+
 /* A member knows only of the changes that have reached it. So the voters that it waits for may be gone, although others are not. */
 static bool has_lost_majority(const Line *line) {
         hosts_foreach (host) {
@@ -105,7 +111,7 @@ static bool has_lost_majority(const Line *line) {
                 if (!data || data->index != line->latest->index)
                         continue;
                 seats_foreach (seat, data)
-                        left += seat->votes && host_of_seat(line, seat);
+                        left += seat->votes && could_vote_for(host_of_seat(line, seat), host, line);
                 if (left > data_voters(data) / 2)
                         return false;
         }

@@ -413,6 +413,7 @@ typedef struct Before {
         bool was_deciding;   /* one had not got so far, and may be called off */
         bool was_recovering; /* its store served nobody but "recover" */
         bool was_leaving;    /* an earlier "leave" on the host had decided, and was cut short */
+        bool had_moved;      /* the host had lost its address */
 } Before;
 
 Line *host_line(Host *host); /* the cluster that counts it among its machines, or NULL */
