@@ -99,12 +99,15 @@ static bool is_being_recovered(const Registry *registry, const char *name) {
         return false;
 }
 
-/* A recovery that has failed during this absence is tried again after a pause. */
-static int check_last_attempt(Engine *engine, const Absence *absence, const char *name, Wait *wait) {
+/* A recovery that has failed during this absence is tried again after a pause. An attempt with another copy does not count:
+ * a newer copy has overtaken it, or it was for an earlier home. */
+static int check_last_attempt(Engine *engine, const Absence *absence, const char *name, const RegistryNote *copy,
+                              Wait *wait) {
         const RegistryTransfer *latest = recovery_find_latest(engine->registry, name);
         RegistryTransfer *failed;
 
-        if (!latest || recovery_has_switched(&latest->record) || latest->created < absence->registered)
+        if (!latest || recovery_has_switched(&latest->record) || latest->created < absence->registered ||
+            !str_equals(latest->record.copy, copy->name))
                 return 0;
         failed = map_get(registry_transfers(engine->registry), slice_from(latest->id));
         if (failed->failed_since == 0)
@@ -133,7 +136,7 @@ static int order_recovery(Engine *engine, const Picture *picture, const CopyGrou
 
         if (r < 0)
                 return r;
-        if (check_last_attempt(engine, absence, first->name, wait) < 0)
+        if (check_last_attempt(engine, absence, first->name, copy, wait) < 0)
                 return -EAGAIN;
         order.machine = copy->machine;
         order.copy = copy->name;
