@@ -258,9 +258,9 @@ static void expect_patience(const Stage *stage) {
 /* The power may go before the units have stopped, and so before the sign-off. */
 static void home_shuts_down(Stage *stage) {
         machine_leave(stage->home);
-        pass(stage, SEC / 2);
-        for (int i = draw(stage, 2) ? 100 : 0; i > 0 && stage->home->alive; i--)
-                pass(stage, SEC / 10);
+        /* The steps are short, because a daemon that has left may start again at once. */
+        for (Usec left = SEC / 2 + draw(stage, 2) * 10 * SEC; left > 0 && stage->home->leaving; left -= USEC_PER_MSEC)
+                pass(stage, USEC_PER_MSEC);
         machine_power_off(stage->home);
         expect_patience(stage);
 }
