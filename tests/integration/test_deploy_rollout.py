@@ -78,6 +78,18 @@ def test_the_way_back_to_two_instances_starts_the_second_before_it_replaces_the_
         assert app.states() == {"web.1": "running", "web.2": "running"}
 
 
+def test_a_broken_instance_is_replaced_before_the_one_that_serves(three: Machines) -> None:
+    check = {**CHECK, "start_period": "60s"}
+    with Application(three, "pair", {"web": service(SITE, environment={"EDITION": "first"}, healthcheck=check, scale=2)}) as app:
+        app.deploy("--publish", "web:80=site.test")
+        app.sh("web", "rm /tmp/well; killall httpd", instance=2)
+        wait_for("it is unhealthy", lambda: "unhealthy" in app.app("ps"))
+        app.services["web"]["environment"]["EDITION"] = "second"
+        with visits(three) as answers:
+            app.deploy()
+        assert answers == {"first", "second"}
+
+
 def test_a_new_service_that_crashes_late_or_never_listens_fails(three: Machines) -> None:
     with Application(three, "late", {"web": service("touch /tmp/well; sleep 2; echo no setting; exit 1", healthcheck=CHECK)}) as app:
         done = app.try_deploy()

@@ -111,17 +111,33 @@ static bool is_disturbed(const Rollout *run, const Unit *unit) {
         return unit_needs_change(run, unit) && unit_verdict_now(run, unit).kind != VERDICT_STOPPED;
 }
 
+static bool has_untouched_server(const Rollout *run, const Part *part) {
+        for (size_t i = 0; i < part->n_units; i++)
+                if (part->units[i].phase == PHASE_PENDING &&
+                    unit_verdict_now(run, &part->units[i]).kind == VERDICT_WORKS)
+                        return true;
+        return false;
+}
+
+/* A unit without a machine is left out, since it may find room only when the others have been replaced. */
+static bool is_broken(const Rollout *run, const Unit *unit) {
+        const UnitVerdict verdict = unit_verdict_now(run, unit);
+
+        return !unit->place && verdict.kind == VERDICT_FAILED && verdict.reason != REASON_UNPLACEABLE;
+}
+
 /*
- * The instances of a published service that need not be stopped take the visitors while the others are replaced. So they
- * begin first. Returns whether one of them has still to settle.
+ * The instances of a published service that need not be stopped, or that serve nobody, take the visitors while the others
+ * are replaced. So they begin first. Returns whether one that has begun has still to settle.
  */
 static bool begin_undisturbed(Rollout *run, Part *part, bool is_ready) {
+        const bool is_served = has_untouched_server(run, part);
         bool is_busy = false;
 
         if (part->service->publish.keys.length == 0 || part->service->writes_data)
                 return false;
         for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
-                if (is_disturbed(run, unit))
+                if (unit->phase == PHASE_PENDING && is_disturbed(run, unit) && !(is_served && is_broken(run, unit)))
                         continue;
                 if (unit->phase == PHASE_PENDING && is_ready)
                         unit_begin(run, unit);
