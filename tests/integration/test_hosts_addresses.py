@@ -32,6 +32,16 @@ def test_member_without_a_vote_follows_the_only_voter(tmp_path: Path) -> None:
         voter.ok("faering", "cluster", "readdress")
         wait_until("it follows", lambda: standby.run("etcdctl", "set", "/moved", "yes").returncode == 0 and is_healthy(standby))
 
+        for host, address in ((voter, f"{NET}.22"), (standby, voter.address)):
+            host.power_off()
+            move(host, address)
+        pair.power_on()
+        standby.ok("faering", "cluster", "readdress")
+        status = standby.run("faering", "cluster", "status").stdout
+        assert "another machine answers at its address" in status and "readdress" in status, status
+        voter.ok("faering", "cluster", "readdress", standby.address)
+        wait_until("they meet", lambda: standby.run("etcdctl", "set", "/moved", "both").returncode == 0 and is_healthy(voter))
+
 
 @pytest.fixture(scope="module")
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:

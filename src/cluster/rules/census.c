@@ -31,11 +31,18 @@ static void look_at_member(System *system, const Machine *machine, Presence *pre
         TEXT_COPY(presence->state, presence->answers ? "answers" : error.text);
 }
 
+static bool has_lost_address_to(const Machine *machine, const Self *self) {
+        return self->own.moves > 0 && str_equals(machine->address, self->own.address) && *machine->key &&
+               !str_equals(machine->key, self->own.key);
+}
+
 static void look_at(System *system, const Self *self, const Machine *machine, bool is_open, Presence *presence) {
         *presence = (Presence){.votes = machine->role == MACHINE_VOTER};
         if (!is_open) {
                 presence->absence = machine->has_started ? ABSENCE_PORT_CLOSED : ABSENCE_NEVER_STARTED;
                 TEXT_COPY(presence->state, machine->has_started ? "does not answer" : "has not started yet");
+        } else if (has_lost_address_to(machine, self)) {
+                TEXT_COPY(presence->state, "another machine answers at its address");
         } else if (machine->role == MACHINE_VOTER && !*self->key) { /* an open port is all that this user can see */
                 presence->answers = true;
                 TEXT_COPY(presence->state, "answers");

@@ -185,6 +185,14 @@ static int save(System *system, Self *self, Error *error) {
         return roster_save(system, &self->roster, error);
 }
 
+/* The only voter has its majority at once. Its keeper then forgets the given addresses before it has called there. */
+static void call_at_hints(System *system, const Self *self) {
+        _cleanup_replies_ Replies replies = {0};
+
+        if (self->own.role == MACHINE_VOTER && self->roster.hints.length > 0)
+                (void)hello_ask(system, self, false, &replies);
+}
+
 static void wait_for_cluster(System *system, const Self *self) {
         _cleanup_(keeper_deinit) Keeper keeper = {0};
         const Usec end = system_now(system) + PATIENCE;
@@ -240,6 +248,7 @@ int command_readdress(System *system, const Readdressing *readdressing, Error *e
                 system_say(system, "%s has moved from %s to %s.", self.own.name, before, self.own.address);
         else
                 system_say(system, "%s is at %s.", self.own.name, self.own.address);
+        call_at_hints(system, &self);
         wait_for_cluster(system, &self);
         return 0;
 }
