@@ -39,6 +39,7 @@ static int run(const JoinSettings *settings) {
         (void)uv_run(&loop, UV_RUN_DEFAULT);
         (void)join_server_free(server);
         (void)uv_loop_close(&loop);
+        uv_library_shutdown(); /* OpenSSL frees the state of the pool's threads only if they end before exit() */
         return EXIT_OK;
 }
 
