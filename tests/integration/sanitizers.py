@@ -12,8 +12,10 @@ IN_HOSTS = ["ASAN_OPTIONS=detect_leaks=0:abort_on_error=1", "UBSAN_OPTIONS=print
 
 
 def environment(prefix: str) -> dict[str, str]:
-    """Reports go to files whose names begin with `prefix`."""
-    return {"ASAN_OPTIONS": f"log_path={prefix}:abort_on_error=1", "UBSAN_OPTIONS": f"log_path={prefix}:print_stacktrace=1"}
+    """Reports go to files whose names begin with `prefix`.
+
+    If ASan follows __tls_get_addr(), it guesses the bounds of a loaded library's thread-local data. A wrong guess crashes the leak check."""
+    return {"ASAN_OPTIONS": f"log_path={prefix}:abort_on_error=1:intercept_tls_get_addr=0", "UBSAN_OPTIONS": f"log_path={prefix}:print_stacktrace=1"}
 
 
 def findings(text: str) -> str:

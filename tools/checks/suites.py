@@ -12,7 +12,8 @@ from .commands import CORES, ROOT, run, shown
 from .report import Report
 
 STOCK = BUILDS / "stock"
-SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+# tests/integration/sanitizers.py has the reason for intercept_tls_get_addr.
+SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1:intercept_tls_get_addr=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
 # Integration tests mostly wait, so several files run at once. But a file that boots machines keeps a core busy for long spans. With more of
 # those at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
 WORKERS = min(2 * CORES, 8)
