@@ -118,11 +118,30 @@ static bool has_lost_majority(const Line *line) {
         return true;
 }
 
-static void remove_machine(Host *voter, const char *name) {
+static const Order *remove_machine(Host *voter, const char *name) {
         Order *order = agreeing(order_new(voter, VERB_REMOVE));
 
         order->target = name;
         administrator_give(order);
+        return order;
+}
+
+static void remove_from_store(Process *process) {
+        const uint64_t *member = process->argument;
+
+        (void)system_remove_member(process, STORE_HERE, *member, NULL);
+}
+
+/* "remove" waits for an unfinished "secure", which needs all members and advises "faering store member remove". */
+static void remove_member(Host *voter, const char *name, uint64_t id) {
+        uint64_t *member = world_alloc(sizeof(*member));
+
+        *member = id;
+        if (!strstr(remove_machine(voter, name)->outcome.said ?: "", "cluster secure\" has not finished"))
+                return;
+        tell("%s$ faering store member remove %s", voter->name, name);
+        (void)process_start(voter, "store", remove_from_store, member);
+        world_pass(SECONDS(1));
 }
 
 static bool has_worker(const Line *line, const char *name) {
@@ -150,10 +169,10 @@ static void remove_the_lost(Line *line, Host *voter) {
 
         seats_foreach (seat, data)
                 if (!host_of_seat(line, seat))
-                        remove_machine(voter, name_in_status(line, seat));
+                        remove_member(voter, name_in_status(line, seat), seat->id);
         for (const Entry *entry = data->entries; entry < data->entries + data->entry_count; entry++)
                 if (str_starts_with(entry->path, workers) && !has_worker(line, entry->path + strlen(workers)))
-                        remove_machine(voter, entry->path + strlen(workers));
+                        (void)remove_machine(voter, entry->path + strlen(workers));
 }
 
 /* A cluster with a member that has no certificates is none of "faering cluster", and only has to go on writing. */

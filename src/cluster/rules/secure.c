@@ -94,7 +94,8 @@ static int check_running(Conversion *conversion, Error *error) {
                 if (!is_open(conversion->system, machine, machine->peer_port))
                         return error_set(error, -EHOSTUNREACH,
                                          "%s does not answer, and every member has to run for this: start it, or "
-                                         "remove it with \"faering store member remove\"",
+                                         "remove it with \"faering store member remove\". If a removed member has got "
+                                         "its certificate already, run \"faering cluster renew\" at the end",
                                          machine_label(machine));
         return 0;
 }
