@@ -31,6 +31,7 @@ PIECES = {
     "images": r"image|build|registr|stock_(?!etcd)|compose",
     "store-and-rest": r"",
 }
+ONLY_FULL = {"hosts-postgres"}  # all their tests are marked `full`
 
 
 def piece_of(file: Path) -> str:
@@ -68,7 +69,8 @@ def all_steps() -> list[Step]:
         Step("simulations-sanitizers", partial(simulations, SANITIZERS, (100, 100, 50)), sources.of_programs),
         *(pytest_step(name, RELEASE, files, "--full", workers=WORKERS) for name, files in pieces.items() if files),
         # Only these find faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
-        *(pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--variants", workers=CORES + 1) for name, files in pieces.items() if files),
+        *(pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--full" if name in ONLY_FULL else "--variants", workers=CORES + 1)
+          for name, files in pieces.items() if files),
         *(pytest_step(f"{folder}-{file.stem.removeprefix('test_').replace('_', '-')}", RELEASE, [file])
           for folder in ("full", "image") for file in files_in(folder)),
     ]
