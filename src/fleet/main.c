@@ -212,6 +212,7 @@ static int run(int argc, char **argv, const FleetSettings *settings) {
         signals_close(&program);
         fleet_server_free(server);
         (void)uv_loop_close(&loop);
+        uv_library_shutdown(); /* OpenSSL frees the state of the pool's threads only if they end before exit() */
         return EXIT_OK;
 }
 
