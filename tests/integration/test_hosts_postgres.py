@@ -337,6 +337,7 @@ def test_a_primary_that_is_rewound_to_a_copy_does_not_take_the_others_back(shop)
     first, *standbys = shop.members()
     volume = volume_of(first)["Name"]
     shop.faering("volume", "copy", volume)
+    python(first, "import store; store.call('PUT', '/failover', value='{}')")  # as Patroni leaves it after a switchover
     shop.wait_for_rows()
     with stopped(*standbys):
         rewind = subprocess.Popen(first.command("faering", "volume", "rewind", volume, "--to", "latest", "--yes"))

@@ -60,8 +60,10 @@ def forget_member(name: str) -> None:
 
 
 def ask_for_promotion() -> None:
-    """Does what "patronictl failover" does."""
-    call("PUT", "/failover", value=json.dumps({"member": NAME}), prevExist="false", ttl=NOTE_SECONDS)
+    """Does what "patronictl failover" does, unless another request is open. Patroni replaces a finished request with "{}", which stays."""
+    request = json.dumps({"member": NAME})
+    if not call("PUT", "/failover", value=request, prevExist="false", ttl=NOTE_SECONDS):
+        call("PUT", "/failover", value=request, prevValue="{}", ttl=NOTE_SECONDS)
 
 
 def forget_database() -> None:
