@@ -182,7 +182,9 @@ def test_an_instance_of_the_last_release_keeps_its_name_and_its_ways(tmp_path):
         machines.sh("m1", "faering volume copy old_mail")
         lost = app.home("queue")
         machines.pull_plug(lost)
-        wait_for("it counts as dead", lambda: machines.run("m1", "faering", "volume", "recover", "old_mail", "--yes").returncode == 0, seconds=120)
+        wait_for("it counts as dead", lambda: machines.run("m1", "sh", "-c", "faering volume recover old_mail --to m1 </dev/null").stderr,
+                 lambda said: "Warning: old-queue@1.service could not run on m1" in said, seconds=120)
+        machines.sh("m1", f"faering volume recover old_mail --yes --to {'m3' if lost == 'm2' else 'm2'}")  # the copy may be on m1
         wait_for("it runs again", lambda: app.states()["queue.1"] == "running", seconds=120)
         assert app.home("queue") != lost and app.sh("queue", "hostname") == names["queue"]
         services["queue"]["environment"] = {"CHANGED": "1"}
