@@ -3,6 +3,8 @@
 #include <poll.h>
 #include <sys/resource.h>
 
+#include "net/http-server-internal.h"
+
 enum { WAIT_TURNS = 20000 };
 
 static void raw_send(int fd, const char *bytes, size_t length) {
@@ -11,6 +13,18 @@ static void raw_send(int fd, const char *bytes, size_t length) {
 
 static void raw_text(int fd, const char *text) {
         raw_send(fd, text, strlen(text));
+}
+
+/* The short limits begin with the request. Otherwise a test that loses the processor would be closed as idle before it is read. */
+static int begin_under_limits(Bench *bench, HttpServerLimits limits, const char *request) {
+        const int fd = raw_connect(bench);
+
+        bench->server->limits = http_server_limits_default;
+        bench_turn(bench, 1); /* it accepts */
+        bench->server->limits = limits;
+        raw_text(fd, request);
+        bench_turn(bench, 1); /* it reads */
+        return fd;
 }
 
 /* Reads what is there; true at the end of the stream. */
@@ -496,7 +510,7 @@ static void test_each_route_has_its_own_body_limit(void **state) {
 static void test_slow_and_idle_peers_are_let_go(void **state) {
         HttpServerLimits limits = http_server_limits_default;
         _cleanup_buffer_ Buffer got = BUFFER_INIT, idle = BUFFER_INIT, body = BUFFER_INIT;
-        static const char head[] = "GET / HTTP/1.1\r\nHost: x\r\nX-Slow: 1";
+        static const char head[] = "/ HTTP/1.1\r\nHost: x\r\nX-Slow: 1";
         Bench bench;
         int fd, quiet, stuck;
 
@@ -505,7 +519,7 @@ static void test_slow_and_idle_peers_are_let_go(void **state) {
         limits.idle_timeout = 80 * USEC_PER_MSEC;
         limits.body_timeout = 80 * USEC_PER_MSEC;
         bench_init_limits(&bench, limits);
-        fd = raw_connect(&bench);
+        fd = begin_under_limits(&bench, limits, "GET ");
         /* a byte now and then does not buy time */
         for (size_t i = 0; i < sizeof(head) - 1 && buffer_length(&got) == 0; i++) {
                 raw_send(fd, head + i, 1);
@@ -517,8 +531,7 @@ static void test_slow_and_idle_peers_are_let_go(void **state) {
         quiet = raw_connect(&bench);
         raw_expect(&bench, quiet, &idle, NULL);
         assert_int_equal(buffer_length(&idle), 0);
-        stuck = raw_connect(&bench);
-        raw_text(stuck, "PUT /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nabc");
+        stuck = begin_under_limits(&bench, limits, "PUT /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nabc");
         for (int i = 0; i < 6 && buffer_length(&body) == 0; i++) {
                 raw_send(stuck, "d", 1);
                 bench_turn(&bench, 80);
@@ -657,7 +670,7 @@ static void outlast_idle_time(Bench *bench) {
 }
 
 static void test_a_body_that_is_taken_in_pieces_may_pause(void **state) {
-        static const char *const parts[] = {"POST /take HTTP/1.1\r\n" CLOSE "Content-Length: 2\r\n\r\n", "a"};
+        static const char *const parts[] = {"a", "b"};
         HttpServerLimits limits = http_server_limits_default;
         _cleanup_buffer_ Buffer got = BUFFER_INIT;
         _cleanup_close_ int fd = -1;
@@ -666,14 +679,13 @@ static void test_a_body_that_is_taken_in_pieces_may_pause(void **state) {
         (void)state;
         limits.idle_timeout = limits.body_timeout = 20 * USEC_PER_MSEC;
         bench_init_limits(&bench, limits);
-        fd = raw_connect(&bench);
+        fd = begin_under_limits(&bench, limits, "POST /take HTTP/1.1\r\n" CLOSE "Content-Length: 2\r\n\r\n");
         for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
-                raw_text(fd, parts[i]);
                 outlast_idle_time(&bench);
                 outlast_idle_time(&bench);
                 assert_int_equal(bench.gone, 0);
+                raw_text(fd, parts[i]);
         }
-        raw_text(fd, "b");
         raw_expect(&bench, fd, &got, "taken");
         bench_end(&bench);
 }
@@ -693,8 +705,7 @@ static void test_the_end_of_a_streamed_answer_waits_for_a_slow_reader(void **sta
                 Bench bench;
 
                 bench_init_limits(&bench, limits);
-                fd = raw_connect(&bench);
-                raw_text(fd, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+                fd = begin_under_limits(&bench, limits, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
                 outlast_idle_time(&bench);
                 assert_int_equal(http_respond_write(bench.held[0], (Slice){bytes, sizes[i]}), 0);
                 http_respond_end(bench.held[0]);
