@@ -2,6 +2,7 @@
 #include "os/link.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -74,6 +75,32 @@ static void test_bridge_with_ports_and_addresses(void **state) {
         assert_int_equal(link_add_default_route("10.9.0.253", &error), 0);
         assert_int_equal(file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &text, NULL), 0);
         assert_non_null(strstr(buffer_string(&text), "tb0\t00000000\tFD00090A"));
+        assert_int_equal(link_remove("tv0", &error), 0);
+        assert_false(link_exists("tv1"));
+        assert_int_equal(link_remove("tb0", &error), 0);
+}
+
+static void need_path_mtu(void) {
+        const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        const bool is_unknown = getsockopt(fd, IPPROTO_IP, IP_MTU, &(int){0}, &(socklen_t){sizeof(int)}) < 0 && errno == ENOPROTOOPT;
+
+        (void)close(fd);
+        if (is_unknown) {
+                print_message("qemu-user lacks IP_MTU\n");
+                skip();
+        }
+}
+
+static void test_mtu_of_a_route(void **state) {
+        Error error = ERROR_NONE;
+
+        (void)state;
+        need_namespace();
+        need_path_mtu();
+        assert_int_equal(link_add_bridge("tb1", &error), 0);
+        assert_int_equal(link_set_up("tb1", &error), 0);
+        assert_int_equal(link_add_address("tb1", "10.9.0.1/24", &error), 0);
+        assert_int_equal(link_add_default_route("10.9.0.253", &error), 0);
         assert_int_equal(link_set_route_mtu("10.8.0.0/16", "10.9.0.253", 1300, &error), -ENOENT);
         assert_int_equal(link_set_route_mtu("0.0.0.0/0", "10.9.0.253", 1300, &error), 0);
         assert_int_equal(link_find_mtu("10.8.0.1"), 1300);
@@ -83,9 +110,7 @@ static void test_bridge_with_ports_and_addresses(void **state) {
         assert_int_equal(link_find_mtu("2001:db8::2"), 0);
         assert_int_equal(link_set_up("lo", &error), 0);
         assert_true(link_find_mtu("::1") > 1500);
-        assert_int_equal(link_remove("tv0", &error), 0);
-        assert_false(link_exists("tv1"));
-        assert_int_equal(link_remove("tb0", &error), 0);
+        assert_int_equal(link_remove("tb1", &error), 0);
 }
 
 static int has_no_link(void *userdata, Error *error) {
@@ -117,6 +142,7 @@ int main(void) {
                 cmocka_unit_test(test_bad_addresses_are_refused),
                 cmocka_unit_test(test_missing_link_is_named),
                 cmocka_unit_test(test_bridge_with_ports_and_addresses),
+                cmocka_unit_test(test_mtu_of_a_route),
                 cmocka_unit_test(test_peer_in_another_namespace),
         };
 
