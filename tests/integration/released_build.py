@@ -11,6 +11,7 @@ from machines import Machines
 from stores import BUILD, ROOT
 
 RELEASE = "1e49889"
+LAST_RELEASE = "3c89e9ec"  # 0.4.0, to which a machine must be able to fall back
 
 
 def build_release(commit: str) -> Path:
