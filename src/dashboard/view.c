@@ -3,6 +3,7 @@
 
 #include "app/model/head.h"
 #include "base/json.h"
+#include "status/model/problem.h"
 #include "status/report.h"
 
 static json_t *member_of(const json_t *facts, const char *fact, const char *key) {
@@ -59,13 +60,11 @@ bool view_take_volumes(json_t *facts, json_t *volumes) {
 }
 
 bool view_has_silent_problem(const json_t *facts, const json_t *view) {
-        static const char announced[] = "machine-down no-margin disk-full home-away copy transfer failed ended "
-                                        "unhealthy unplaced waiting held mixed-versions recovery";
         const json_t *problem, *machine;
         size_t i;
 
         json_array_foreach (member_of(view, "report", "problems"), i, problem)
-                if (slice_find_word(slice_from(announced), ' ', slice_from(json_text(problem, "kind"))) < 0)
+                if (!problem_info_of(problem)->is_announced)
                         return true;
         /* A machine that answers again before its registration has expired was never gone for fleet. */
         json_array_foreach (member_of(view, "report", "machines"), i, machine)

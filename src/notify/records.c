@@ -8,6 +8,7 @@
 #include "notify/forms.h"
 #include "notify/mail.h"
 #include "notify/message.h"
+#include "status/model/problem.h"
 
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -129,8 +130,7 @@ bool notify_records_can_deliver(const json_t *records) {
 
 /* Takes `text` and `next`. */
 static int add_problem(json_t *problems, const char *subject, json_t *text, json_t *next) {
-        json_t *problem =
-                json_pack("{s:s, s:s, s:o, s:o}", "kind", "notify", "subject", subject, "text", text, "next", next);
+        json_t *problem = problem_make(PROBLEM_NOTIFY, subject, text, next);
 
         return json_array_append_new(problems, problem) < 0 ? -ENOMEM : 0;
 }

@@ -12,6 +12,7 @@
 #include "offsite/restic-words.h"
 #include "offsite/schedule.h"
 #include "offsite/settings.h"
+#include "status/model/problem.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900, FLEET_SEC = 5 };
 
@@ -184,15 +185,14 @@ typedef struct Judging {
 /* Takes `text` and `next`. */
 static void add_problem(Judging *judging, const char *subject, json_t *text, json_t *next) {
         judging->lacks_memory |=
-                json_array_append_new(judging->problems, json_pack("{s:s, s:s, s:o, s:o}", "kind", "offsite", "subject",
-                                                                   subject, "text", text, "next", next)) < 0;
+                json_array_append_new(judging->problems, problem_make(PROBLEM_OFFSITE, subject, text, next)) < 0;
 }
 
 /* A problem that is not one of saving has a `part`, by which notifications tell them apart. */
 static void add_problem_of(Judging *judging, const char *part, json_t *text, const char *next) {
-        json_t *problem = json_pack("{s:s, s:s, s:s, s:o, s:s}", "kind", "offsite", "subject", "", "part", part, "text",
-                                    text, "next", next);
+        json_t *problem = problem_make(PROBLEM_OFFSITE, "", text, json_string(next));
 
+        judging->lacks_memory |= json_object_set_new(problem, "part", json_string(part)) < 0;
         judging->lacks_memory |= json_array_append_new(judging->problems, problem) < 0;
 }
 

@@ -50,7 +50,7 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
 
         if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
                 return;
-        judge_add_problem(judge, "home-away", name,
+        judge_add_problem(judge, PROBLEM_HOME_AWAY, name,
                           str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
                                      label_of(judge, volume).text, group, label_of(judge, copy).text,
                                      copies_age(copy).text),
@@ -78,7 +78,7 @@ static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
                 return;
         }
         judge_add_problem(
-                judge, "copy", name, buffer_steal_string(&text, NULL),
+                judge, PROBLEM_COPY, name, buffer_steal_string(&text, NULL),
                 str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", shell_word(name).text));
 }
 
@@ -110,7 +110,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
                 (void)buffer_printf(&progress, "; %s", problem);
         if (*problem || is_down(judge, json_text(transfer, "from")) || is_down(judge, json_text(transfer, "to")) ||
             json_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))
-                judge_add_problem(judge, "transfer", name,
+                judge_add_problem(judge, PROBLEM_TRANSFER, name,
                                   str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
                                   str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
                                              shell_word(name).text, proves ? ", and keeps the old data" : ""));

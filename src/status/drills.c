@@ -12,13 +12,13 @@ static void judge_drill(Judge *judge, const DrillRecord *record) {
 
         if (record->ended_at > 0 && !record->result.has_passed)
                 judge_add_problem(
-                        judge, "drill", volume,
+                        judge, PROBLEM_DRILL, volume,
                         str_printf("The drill of %s failed %s ago: %s.", volume, age.text, record->result.text),
                         str_printf("\"faering volume drill %s\" tries the newest copy, and shows the log. With "
                                    "\"--every never\" it forgets this result.",
                                    shell_word(volume).text));
         else if (due < now - (json_int_t)2 * DRILL_LIMIT_SEC)
-                judge_add_problem(judge, "drill", volume,
+                judge_add_problem(judge, PROBLEM_DRILL, volume,
                                   str_printf("The drill of %s is overdue by %s.", volume,
                                              copies_span((uint64_t)(now - due)).text),
                                   str_printf("\"faering volume drill %s\" runs it, or says why it cannot.",
@@ -40,7 +40,7 @@ void judge_drills(Judge *judge) {
                 const int r = drill_record_read(row, &record);
 
                 if (r == -ENOTSUP)
-                        judge_add_problem(judge, "drill", json_text(row, "name"),
+                        judge_add_problem(judge, PROBLEM_DRILL, json_text(row, "name"),
                                           str_printf("The record /_faering/drills/%s is not of format %d.",
                                                      json_text(row, "name"), DRILL_FORMAT),
                                           strdup("Upgrade this machine."));

@@ -17,21 +17,21 @@ static void judge_address(Judge *judge, const char *address, const json_t *summa
         _cleanup_buffer_ Buffer names = BUFFER_INIT, awaited = BUFFER_INIT;
 
         if (json_array_size(holders) == 0)
-                judge_add_problem(judge, "entrance", address, str_printf("No machine holds the address %s.", address),
-                                  strdup(SEE_JOURNAL));
+                judge_add_problem(judge, PROBLEM_ENTRANCE, address,
+                                  str_printf("No machine holds the address %s.", address), strdup(SEE_JOURNAL));
         else if (json_array_size(holders) > 1)
                 judge_add_problem(
-                        judge, "entrance", address,
+                        judge, PROBLEM_ENTRANCE, address,
                         str_printf("Several machines hold the address %s: %s.", address, join(holders, &names)),
                         strdup(SEE_JOURNAL));
         else if (str_equals(json_text(summary, "claim"), "due"))
-                judge_add_problem(judge, "entrance", address,
+                judge_add_problem(judge, PROBLEM_ENTRANCE, address,
                                   str_printf("%s has not claimed the address %s yet.", json_item(holders, 0), address),
                                   strdup("Its script may take 30 seconds."));
         else
                 judge_add_note(judge, "%s holds the address %s.", json_item(holders, 0), address);
         for (size_t i = 0; i < json_array_size(problems); i++)
-                judge_add_problem(judge, "entrance", address,
+                judge_add_problem(judge, PROBLEM_ENTRANCE, address,
                                   str_printf("The address %s: %s.", address, json_item(problems, i)), strdup(""));
         if (*join(json_object_get(summary, "awaited"), &awaited))
                 judge_add_note(judge, "Not ready for the address %s, while starting or on an older release: %s.",

@@ -11,7 +11,7 @@ static bool is_reported(const Judge *judge, const json_t *routes, const char *ho
         json_array_foreach (judge->problems, i, problem) {
                 const char *subject = json_text(problem, "subject");
 
-                if (str_equals(json_text(problem, "kind"), "entrance") && str_equals(subject, host))
+                if (problem_is(problem, PROBLEM_ENTRANCE) && str_equals(subject, host))
                         return true;
                 json_array_foreach (routes, k, route)
                         if (str_equals(json_text(route, "host"), host) &&
@@ -30,7 +30,7 @@ void judge_entrance_errors(Judge *judge) {
                 json_object_foreach (json_object_get(machine, "errors"), host, reason)
                         if (!is_reported(judge, json_object_get(entrance, "routes"), host))
                                 judge_add_problem(
-                                        judge, "entrance", host,
+                                        judge, PROBLEM_ENTRANCE, host,
                                         str_printf("Visitors of %s keep getting errors: %s.", host,
                                                    json_as_text(reason)),
                                         str_printf("\"faering entrance logs %s\" shows them.", shell_word(host).text));

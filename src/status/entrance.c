@@ -13,7 +13,7 @@ static void judge_ports(Judge *judge, const json_t *machine) {
         size_t i;
 
         json_array_foreach (json_object_get(machine, "takenPorts"), i, port)
-                judge_add_problem(judge, "entrance", name,
+                judge_add_problem(judge, PROBLEM_ENTRANCE, name,
                                   str_printf("%s does not answer at the published port %lld, since another program has "
                                              "it or a unit reserves it.",
                                              name, (long long)json_integer_value(port)),
@@ -51,7 +51,7 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
                                        json_text(machine, "why"));
                 else if (str_equals(state, "failed"))
                         judge_add_problem(
-                                judge, "entrance", name,
+                                judge, PROBLEM_ENTRANCE, name,
                                 str_printf("The entrance has a problem on %s: %s.", name, json_text(machine, "why")),
                                 strdup("It tries again by itself. To run it only on other machines, use "
                                        "\"faering entrance set --machines\"."));
@@ -59,7 +59,7 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
         /* Without any of these, the unit is only about to be made. */
         if (working + failed > 0 || (i == 0 && !*chosen))
                 return;
-        judge_add_problem(judge, "entrance", "", strdup("Names are published, but no machine runs the entrance."),
+        judge_add_problem(judge, PROBLEM_ENTRANCE, "", strdup("Names are published, but no machine runs the entrance."),
                           stopped > 0 ? strdup("\"faering fleet start " ENTRANCE_UNIT "\" starts it.")
                           : i > 0     ? strdup("Free the ports 80 and 443 on a machine.")
                                       : str_printf("Give a machine the metadata %s, or run \"faering entrance set "
@@ -74,14 +74,14 @@ static void judge_dates(Judge *judge, const char *host, const json_t *certificat
 
         if (begins > 0)
                 judge_add_problem(
-                        judge, "certificate", host,
+                        judge, PROBLEM_CERTIFICATE, host,
                         str_printf("%s: %s. It begins at %s.", host, problem, time_text_utc(begins, "%F %R UTC").text),
                         strdup(is_own ? "Check the voters' clocks. If they are right, add another one with "
                                         "\"faering entrance add-cert\", or remove it."
                                       : "Check the voters' clocks. If they are right, it is replaced."));
         else
                 judge_add_problem(
-                        judge, "certificate", host, str_printf("%s: %s.", host, problem),
+                        judge, PROBLEM_CERTIFICATE, host, str_printf("%s: %s.", host, problem),
                         strdup(json_flag(certificate, "unsigned")
                                        ? "It is signed again. If this lasts, check the voters' clocks."
                                        : "Add a newer one with \"faering entrance add-cert\", or remove it."));
@@ -97,14 +97,14 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                 return;
         if (json_flag(certificate, "needsDNS")) {
                 judge_add_problem(
-                        judge, "certificate", host,
+                        judge, PROBLEM_CERTIFICATE, host,
                         str_printf("Nothing is ordered for %s, since a CA issues a wildcard only by DNS.", host),
                         strdup("Name your DNS provider with \"faering entrance dns\", or use \"faering entrance "
                                "add-cert\"."));
                 return;
         }
         if (json_flag(certificate, "held")) {
-                judge_add_problem(judge, "certificate", host, str_printf("%s: %s.", host, problem),
+                judge_add_problem(judge, PROBLEM_CERTIFICATE, host, str_printf("%s: %s.", host, problem),
                                   str_printf("Go back with \"faering entrance acme\", or use the new one with "
                                              "\"faering entrance renew %s --replace-trusted\".",
                                              shell_word(host).text));
@@ -115,7 +115,7 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                 return;
         }
         judge_add_problem(
-                judge, "certificate", host,
+                judge, PROBLEM_CERTIFICATE, host,
                 str_equals(json_text(certificate, "source"), "acme")
                         ? str_printf("The certificate of %s expires in %s, and cannot be renewed: %s.", host,
                                      amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
@@ -135,7 +135,7 @@ void judge_entrance(Judge *judge) {
         const char *host;
 
         if (json_object_get(judge->facts, "entranceTrouble"))
-                judge_add_problem(judge, "entrance", "",
+                judge_add_problem(judge, PROBLEM_ENTRANCE, "",
                                   str_printf("The state of the entrance is not known: %s.",
                                              json_text(judge->facts, "entranceTrouble")),
                                   strdup("Try \"faering entrance show\" on a voter."));
@@ -145,7 +145,7 @@ void judge_entrance(Judge *judge) {
         if (json_object_size(certificates) == 0 && json_array_size(json_object_get(entrance, "routes")) == 0)
                 return;
         if (*json_text(entrance, "problem")) {
-                judge_add_problem(judge, "entrance", "",
+                judge_add_problem(judge, PROBLEM_ENTRANCE, "",
                                   str_printf("The entrance does not work: %s.", json_text(entrance, "problem")),
                                   strdup(""));
                 return;

@@ -51,13 +51,13 @@ static void judge_failure(Judge *judge, const json_t *image, const char *what) {
         const char *app = json_text(image, "application"), *holder = json_item(json_object_get(image, "holders"), 0);
 
         if (*holder)
-                judge_add_problem(judge, "image", app,
+                judge_add_problem(judge, PROBLEM_IMAGE, app,
                                   str_printf("Only %s has the image of %s, and %s fails to take a copy: %s.", holder,
                                              what, json_text(image, "failedOn"), json_text(image, "problem")),
                                   strdup("The machine tries again by itself once that is corrected."));
         else
                 judge_add_problem(
-                        judge, "image", app,
+                        judge, PROBLEM_IMAGE, app,
                         str_printf("No machine that is on offers the image of %s, and it is in no registry.", what),
                         str_printf("Bring back a machine that has it, run \"faering offsite restore\", or "
                                    "deploy %s again.",

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/machine-names.h"
+#include "status/model/problem.h"
 
 typedef struct Judge {
         const json_t *facts, *cluster, *fleet, *machines;
@@ -14,7 +15,7 @@ typedef struct Judge {
 } Judge;
 
 /* Takes `text` and `next`, and puts the machines' names into them. */
-void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next);
+void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next);
 void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 
 /* Why a machine that seems to work has not answered at fleet's port. Empty if it has, or if its absence is reported. */

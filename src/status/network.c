@@ -22,13 +22,13 @@ static void judge_member(Judge *judge, const json_t *network, const json_t *mach
                 return;
         if (*problem_of(judge, machine))
                 judge_add_problem(
-                        judge, "network", id,
+                        judge, PROBLEM_NETWORK, id,
                         str_printf("The cluster network does not work on %s: %s.", id, problem_of(judge, machine)),
                         strdup("Units with Network= wait there, and start by themselves when it works."));
         else if (json_array_size(json_object_get(machine, "blocks")) == 0 &&
                  json_int(network, "blocks") >= json_int(network, "blocksMax"))
                 judge_add_problem(
-                        judge, "network", id,
+                        judge, PROBLEM_NETWORK, id,
                         str_printf("The range %s has no addresses left for %s.", json_text(network, "range"), id),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
 }
@@ -95,7 +95,7 @@ static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
         machine = json_array_get(machines, worst);
         (void)list_unreached(judge, machines, machine, &names);
         judge_add_problem(
-                judge, "tunnel", json_text(machine, "id"),
+                judge, PROBLEM_TUNNEL, json_text(machine, "id"),
                 str_printf("The tunnel between %s and %s is blocked, so their containers cannot reach each other.",
                            json_text(machine, "id"), buffer_string(&names) ?: ""),
                 str_printf("Open UDP port %lld between these machines, in their firewalls and in that of "
@@ -129,7 +129,7 @@ static void judge_sizes(Judge *judge, const json_t *machines) {
                 }
         if (one)
                 judge_add_problem(
-                        judge, "mtu", one,
+                        judge, PROBLEM_MTU, one,
                         str_printf("The tunnel between %s and %s does not fit their path, which loses large "
                                    "packets, so connections between containers hang.",
                                    one, other),
@@ -156,7 +156,7 @@ static void judge_links(Judge *judge, const char *id, const json_t *links) {
 
         if (json_flag(links, "silent"))
                 judge_add_problem(
-                        judge, "links", id,
+                        judge, PROBLEM_LINKS, id,
                         str_printf(
                                 "The container engine on %s does not answer, so its containers cannot look up names.",
                                 id),
@@ -164,7 +164,7 @@ static void judge_links(Judge *judge, const char *id, const json_t *links) {
                                    name.text));
         else if (json_array_size(faults) > 0)
                 judge_add_problem(
-                        judge, "links", id,
+                        judge, PROBLEM_LINKS, id,
                         str_printf("The network of containers is disturbed on %s: %s.", id, json_item(faults, 0)),
                         str_printf("End the cause on %s; the rest then heals by itself. \"journalctl -u "
                                    "faering-containers\" there lists all that was found.",
@@ -183,7 +183,7 @@ void judge_network(Judge *judge) {
         if (json_int(network, "units") == 0)
                 return;
         if (*json_text(network, "problem") || json_int(network, "unreadable") > 0)
-                judge_add_problem(judge, "network", "",
+                judge_add_problem(judge, PROBLEM_NETWORK, "",
                                   str_printf("The cluster network cannot change: %s.",
                                              *json_text(network, "problem")
                                                      ? json_text(network, "problem")
@@ -193,7 +193,7 @@ void judge_network(Judge *judge) {
                 judge_member(judge, network, machine);
         if (json_int(network, "names") >= json_int(network, "namesMax"))
                 judge_add_problem(
-                        judge, "network", "",
+                        judge, PROBLEM_NETWORK, "",
                         str_printf("The range %s has no addresses left for names.", json_text(network, "range")),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
         judge_sizes(judge, machines);

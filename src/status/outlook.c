@@ -65,12 +65,12 @@ void judge_next_copy(Judge *judge, const json_t *volume, const char *group) {
         if (!*home || !json_object_get(volume, "copyTo"))
                 return;
         if (lacks(judge, home, "rsync"))
-                judge_add_problem(judge, "copy", name,
+                judge_add_problem(judge, PROBLEM_COPY, name,
                                   str_printf("The next copy of %s would fail: %s has no rsync.", group,
                                              machine_names_label(&judge->names, home).text),
                                   strdup("Install rsync there."));
         else if (explain_lack_of_holders(judge, volume, &why))
-                judge_add_problem(judge, "copy", name,
+                judge_add_problem(judge, PROBLEM_COPY, name,
                                   str_printf("No machine would take the next copy of %s: %s.", group, text_of(&why)),
                                   strdup("Correct that on one machine, or name another with CopyTo= or --copy-to."));
 }
@@ -82,7 +82,7 @@ void judge_next_backup(Judge *judge) {
 
         if (json_object_get(judge->facts, "backupTrouble"))
                 judge_add_problem(
-                        judge, "backup", "",
+                        judge, PROBLEM_BACKUP, "",
                         str_printf("The state of the regular backups is not known: %s.",
                                    json_text(judge->facts, "backupTrouble")),
                         strdup(json_flag(judge->facts, "backupDamaged")
@@ -94,7 +94,7 @@ void judge_next_backup(Judge *judge) {
                 return;
         /* A clock that was ahead would hide for that long that backups have stopped. */
         if (ahead > json_int(backup, "every") && !*json_text(backup, "failure"))
-                judge_add_problem(judge, "backup", json_text(backup, "machine"),
+                judge_add_problem(judge, PROBLEM_BACKUP, json_text(backup, "machine"),
                                   str_printf("The last regular backup is dated %s ahead, so its age is not known.",
                                              amount_of_seconds((uint64_t)ahead).text),
                                   str_printf("Check the clocks, and run \"systemctl start faering-backup\" on %s.",
@@ -106,12 +106,12 @@ void judge_next_backup(Judge *judge) {
 
                 if (*unknown)
                         judge_add_problem(
-                                judge, "backup", name,
+                                judge, PROBLEM_BACKUP, name,
                                 str_printf("It is not known whether %s would make its next regular backup: %s.", name,
                                            unknown),
                                 strdup("Try \"systemctl start faering-backup\" there."));
                 if (*obstacle && !str_equals(json_text(backup, "failedOn"), name))
-                        judge_add_problem(judge, "backup", name,
+                        judge_add_problem(judge, PROBLEM_BACKUP, name,
                                           str_printf("%s would not make its next regular backup: %s.", name, obstacle),
                                           strdup("Correct that. To end the backups of that machine, run \"systemctl "
                                                  "disable --now faering-backup.timer\" there, and remove "

@@ -12,10 +12,9 @@
 #include "status/judge.h"
 #include "status/report.h"
 
-void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
+void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;
-        json_t *problem =
-                json_pack("{s:s, s:s, s:s, s:s}", "kind", kind, "subject", subject, "text", named, "next", next);
+        json_t *problem = problem_make(kind, subject, json_string(named), json_string(next));
 
         judge->lacks_memory |= json_array_append_new(judge->problems, problem) < 0;
         free(text);
@@ -46,7 +45,7 @@ static void judge_majority(Judge *judge) {
                 (void)buffer_append_string(&next, "Start the voters that are down. If all of them run, \"journalctl -u "
                                                   "faering-store\" says why they do not reach each other.");
         judge_add_problem(
-                judge, "no-majority", "",
+                judge, PROBLEM_NO_MAJORITY, "",
                 json_array_size(notes) > 0
                         ? strdup(json_string_value(json_array_get(notes, 0)))
                         : str_printf("The cluster has no majority: %zu of its %zu voters answer, and it needs %zu.",
@@ -68,7 +67,7 @@ static void judge_margin(Judge *judge) {
                 judge_add_note(judge, "With fewer than three voters, the cluster stops when a voter fails.");
         else
                 judge_add_problem(
-                        judge, "no-margin", "",
+                        judge, PROBLEM_NO_MARGIN, "",
                         str_printf("The majority is one failure away: %zu of %zu voters answer, and the cluster needs "
                                    "all of those.",
                                    judge->answering, judge->voters),
@@ -85,7 +84,7 @@ static void judge_change(Judge *judge, const json_t *change) {
                 (void)buffer_printf(&next, ", and \"faering app rollback %s\" goes back", name);
         (void)buffer_append_byte(&next, '.');
         judge_add_problem(
-                judge, "unfinished", name,
+                judge, PROBLEM_UNFINISHED, name,
                 str_printf("The %s of %s %s.",
                            str_equals(json_text(change, "verb"), "remove") ? "removal" : json_text(change, "verb"),
                            name, has_failed ? "has failed, and was left as it is" : "was interrupted"),
@@ -99,12 +98,12 @@ static void judge_unfinished(Judge *judge) {
 
         if (judge->has_majority)
                 json_array_foreach (json_object_get(judge->cluster, "notes"), i, item)
-                        judge_add_problem(judge, "unfinished", "", strdup(json_string_value(item)), strdup(""));
+                        judge_add_problem(judge, PROBLEM_UNFINISHED, "", strdup(json_string_value(item)), strdup(""));
         json_array_foreach (json_object_get(judge->facts, "changes"), i, item)
                 judge_change(judge, item);
         json_array_foreach (json_object_get(judge->fleet, "updating"), i, item)
                 judge_add_problem(
-                        judge, "unfinished", json_as_text(item),
+                        judge, PROBLEM_UNFINISHED, json_as_text(item),
                         str_printf("The update of %s has not finished.", json_as_text(item)),
                         strdup("Unless that \"faering fleet update\" is still running, run it again to finish it, or "
                                "with --back to roll it back."));
@@ -118,17 +117,17 @@ static void judge_daemons(Judge *judge) {
 
         json_object_foreach (json_object_get(judge->facts, "host"), name, daemon)
                 if (!json_flag(daemon, "answers") && json_flag(daemon, "wanted"))
-                        judge_add_problem(judge, "daemon", name,
+                        judge_add_problem(judge, PROBLEM_DAEMON, name,
                                           str_printf("faering-%s does not answer on this machine: %s.", name,
                                                      json_text(daemon, "why")),
                                           str_printf("\"systemctl status faering-%s\" says why.", name));
         if (*json_text(judge->facts, "fleetTrouble"))
-                judge_add_problem(judge, "daemon", "fleet",
+                judge_add_problem(judge, PROBLEM_DAEMON, "fleet",
                                   str_printf("The units are not known: %s.", json_text(judge->facts, "fleetTrouble")),
                                   strdup(""));
         else if (judge->fleet && (judge->has_majority || !judge->cluster) && !json_flag(judge->fleet, "current"))
                 judge_add_problem(
-                        judge, "daemon", "fleet",
+                        judge, PROBLEM_DAEMON, "fleet",
                         str_printf("fleet on %s is not in touch with the store, so what it says of units may be old.",
                                    machine_names_label(&judge->names, json_text(judge->fleet, "machine")).text),
                         strdup("If that lasts, \"journalctl -u faering-fleet\" there says why."));
@@ -182,16 +181,17 @@ static void judge_machine(Judge *judge, const json_t *machine) {
         const bool is_explained = !judge->has_majority && !str_equals(json_text(machine, "role"), "worker");
 
         if (str_equals(state, "down") && !is_explained)
-                judge_add_problem(judge, "machine-down", name,
+                judge_add_problem(judge, PROBLEM_MACHINE_DOWN, name,
                                   str_printf("%s%s%s%s is down: %s.", name, *address ? " (" : "", address,
                                              *address ? ")" : "", explain_absence(machine)),
                                   advise_on_absence(judge, machine));
         else if (str_equals(state, "no-store"))
-                judge_add_problem(judge, "daemon", name, str_printf("%s runs, but its store does not answer.", name),
+                judge_add_problem(judge, PROBLEM_DAEMON, name,
+                                  str_printf("%s runs, but its store does not answer.", name),
                                   str_printf("\"systemctl status faering-store\" on %s says why.", name));
         else if (str_equals(state, "no-fleet"))
                 judge_add_problem(
-                        judge, "daemon", name,
+                        judge, PROBLEM_DAEMON, name,
                         str_printf("%s answers, but its fleet is not registered, so it gets no units.", name),
                         str_printf("Unless it has just booted, \"systemctl status faering-fleet\" on %s says why.",
                                    name));
@@ -221,7 +221,7 @@ static void judge_versions(Judge *judge) {
         json_object_foreach (versions, version, names)
                 (void)buffer_printf(&list, "%s%s on %s", buffer_length(&list) > 0 ? "; " : "", version,
                                     json_string_value(names));
-        judge_add_problem(judge, "mixed-versions", "",
+        judge_add_problem(judge, PROBLEM_MIXED_VERSIONS, "",
                           str_printf("The machines run different versions: %s.", text_of(&list)),
                           strdup("Finish the upgrade, one machine after the other."));
 }
@@ -239,7 +239,7 @@ static void judge_vote_only(Judge *judge) {
 
                 if (older && json_flag(machine, "voteOnly") && str_equals(json_text(machine, "state"), "up"))
                         judge_add_problem(
-                                judge, "mixed-versions", name,
+                                judge, PROBLEM_MIXED_VERSIONS, name,
                                 str_printf("%s only votes, but the release on %s does not know that. It may "
                                            "place units there, which then do not start.",
                                            name, json_text(older, "name")),
@@ -260,7 +260,7 @@ static void judge_gates(Judge *judge) {
                 if (!json_flag(machine, "votes") || !json_flag(machine, "answers") ||
                     json_int(report, "format") != GATE_REPORT_FORMAT || !*json_text(report, "problem"))
                         continue;
-                judge_add_problem(judge, "deploy-keys", name,
+                judge_add_problem(judge, PROBLEM_DEPLOY_KEYS, name,
                                   str_printf("%s admits no deploy keys: %s.", name, json_text(report, "problem")),
                                   strdup("Correct that. The machine tries again each minute."));
         }
@@ -281,13 +281,13 @@ static void judge_backup(Judge *judge) {
         if (!backup)
                 return;
         if (*failure)
-                judge_add_problem(judge, "backup", json_text(backup, "failedOn"),
+                judge_add_problem(judge, PROBLEM_BACKUP, json_text(backup, "failedOn"),
                                   str_printf("The last regular backup has failed on %s: %s.",
                                              json_text(backup, "failedOn"), failure),
                                   strdup("Correct that, and run \"systemctl start faering-backup\" there."));
         else if (is_overdue(age, json_int(backup, "every")))
                 judge_add_problem(
-                        judge, "backup", machine,
+                        judge, PROBLEM_BACKUP, machine,
                         str_printf("The backup is overdue: %s made the last one %s ago, and one is due every %s.",
                                    machine, amount_of_seconds((uint64_t)age).text,
                                    amount_of_seconds((uint64_t)json_int(backup, "every")).text),

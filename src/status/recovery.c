@@ -48,20 +48,20 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                 return;
         if (has_state(volume, "held") && !json_flag(volume, "present"))
                 judge_add_problem(
-                        judge, "recovery", name,
+                        judge, PROBLEM_RECOVERY, name,
                         str_printf("The recovery of %s is held back: %s.", group, json_text(recovery, "why")),
                         str_printf("It goes on if that is settled. Otherwise start %s again, or run \"faering "
                                    "volume recover %s\".",
                                    copies_place(&judge->names, volume).text, shell_word(name).text));
         else if (has_state(volume, "held"))
-                judge_add_problem(judge, "recovery", name,
+                judge_add_problem(judge, PROBLEM_RECOVERY, name,
                                   str_printf("The data of %s could not recover by itself now: %s.", group,
                                              json_text(recovery, "why")),
                                   strdup("After a deploy, a move or a recovery, that lasts until the services are "
                                          "healthy and have been copied. If it lasts longer, remove the cause that is "
                                          "named above."));
         else if (*json_text(recovery, "slow"))
-                judge_add_problem(judge, "recovery", name,
+                judge_add_problem(judge, PROBLEM_RECOVERY, name,
                                   str_printf("A recovery of %s would first have to duplicate its copy: %s.", group,
                                              json_text(recovery, "slow")),
                                   strdup("It would still work, but take longer."));

@@ -12,13 +12,13 @@ static void judge_disk(Judge *judge, const json_t *machine) {
         const char *name = json_text(machine, "name");
 
         if (!json_is_object(disk) && *json_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
-                judge_add_problem(judge, "disk-full", name,
+                judge_add_problem(judge, PROBLEM_DISK_FULL, name,
                                   str_printf("On %s, %s.", name, json_text(machine, "diskFull")),
                                   strdup("Make room there."));
         if (!json_flag(disk, "nearlyFull"))
                 return;
         judge_add_problem(
-                judge, "disk-full", name,
+                judge, PROBLEM_DISK_FULL, name,
                 str_printf("A disk of %s is nearly full: %s of %s are free for %s. The machine gets no new units.",
                            name, amount_of_bytes((uint64_t)json_int(disk, "free")).text,
                            amount_of_bytes((uint64_t)json_int(disk, "size")).text, json_text(disk, "path")),
@@ -56,7 +56,7 @@ static void judge_shortage(Judge *judge, const json_t *machine, const json_t *us
         if (!json_find(json_object_get(judge->fleet, "troubles"), "machine", json_text(machine, "id")))
                 judge_add_note(judge, "%s", text);
         else
-                judge_add_problem(judge, "memory", name, take_ptr(text),
+                judge_add_problem(judge, PROBLEM_MEMORY, name, take_ptr(text),
                                   strdup("That may be why its units do not work. \"faering app top --sort memory\" "
                                          "shows which service takes it, and \"faering fleet top\" which other unit. "
                                          "mem_limit keeps a service within bounds."));
@@ -86,7 +86,7 @@ void judge_quota(Judge *judge) {
         if (bytes == 0 || used < bytes / 10 * 9)
                 return;
         judge_add_problem(
-                judge, "quota", "",
+                judge, PROBLEM_QUOTA, "",
                 str_printf("The store's ordinary keys take %s, and their quota is %s. Writes that go beyond it are "
                            "refused.",
                            amount_of_bytes(used).text, amount_of_bytes(bytes).text),

@@ -46,7 +46,7 @@ json_t *report_list_missing_a_holder(const json_t *facts) {
 static void report_vacancy(Judge *judge, const char *name, const json_t *role) {
         const bool is_held_elsewhere = json_array_size(json_object_get(role, "holders")) > 0;
 
-        judge_add_problem(judge, "role", name,
+        judge_add_problem(judge, PROBLEM_ROLE, name,
                           str_printf("No instance holds the role %s%s%s, so that name refuses connections: none passes "
                                      "the check %s.",
                                      name, is_held_elsewhere ? " in the network " : "",
@@ -75,7 +75,7 @@ static void judge_reach(Judge *judge, const char *name) {
                 return;
         }
         judge_add_problem(
-                judge, "role", name,
+                judge, PROBLEM_ROLE, name,
                 str_printf("Containers on %s cannot reach the role %s, because the check %s fails from there.",
                            text_of(&machines), name, json_text(role, "check")),
                 strdup("\"journalctl -u faering-fleet\" on such a machine says why the check fails."));
@@ -89,7 +89,7 @@ void judge_roles(Judge *judge) {
                 return;
         json_object_foreach (json_object_get(judge->fleet, "roles"), name, role)
                 if (*older)
-                        judge_add_problem(judge, "role", name,
+                        judge_add_problem(judge, PROBLEM_ROLE, name,
                                           str_printf("Containers on %s cannot reach the role %s, because that "
                                                      "machine's release has no roles.",
                                                      older, name),

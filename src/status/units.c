@@ -7,39 +7,40 @@
 #include "status/judge.h"
 
 typedef struct Words {
-        const char *condition, *phrase;
+        ProblemKind kind; /* its name is that of the unit's condition */
+        const char *phrase;
         const char *verb, *purpose; /* of the command that helps */
 } Words;
 
 static const Words *find_words(const char *condition) {
         static const Words all[] = {
-                {"failed", "has failed", "status", "shows its last log lines."},
-                {"ended", "has ended", "start", "starts it again. If its work is done, stop it."},
-                {"unhealthy", "is unhealthy", "status", "shows its last log lines."},
-                {"unplaced", "is not placed", "explain", "shows what to change."},
-                {"waiting", "waits for its data", "status", "and \"faering volume list\" say more."},
-                {"held", "has not been started", "status", "shows what it needs."},
+                {PROBLEM_FAILED, "has failed", "status", "shows its last log lines."},
+                {PROBLEM_ENDED, "has ended", "start", "starts it again. If its work is done, stop it."},
+                {PROBLEM_UNHEALTHY, "is unhealthy", "status", "shows its last log lines."},
+                {PROBLEM_UNPLACED, "is not placed", "explain", "shows what to change."},
+                {PROBLEM_WAITING, "waits for its data", "status", "and \"faering volume list\" say more."},
+                {PROBLEM_HELD, "has not been started", "status", "shows what it needs."},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(all); i++)
-                if (str_equals(all[i].condition, condition))
+                if (str_equals(problem_info(all[i].kind)->name, condition))
                         return &all[i];
         return &all[0]; /* a later release may know more conditions */
 }
 
 /* A unit that waits for its data is on no machine. */
 static const Words *words_of(const json_t *trouble) {
-        static const Words stuck = {"waiting", "has been starting for over two minutes", "status", "says more."};
+        static const Words stuck = {PROBLEM_WAITING, "has been starting for over two minutes", "status", "says more."};
         const Words *words = find_words(json_text(trouble, "condition"));
 
-        return str_equals(words->condition, "waiting") && *json_text(trouble, "machine") ? &stuck : words;
+        return words->kind == PROBLEM_WAITING && *json_text(trouble, "machine") ? &stuck : words;
 }
 
 static char *describe(const Judge *judge, const json_t *trouble, bool is_current) {
         const char *machine = json_text(trouble, "machine"), *why = json_text(trouble, "why");
         const Words *words = words_of(trouble);
         const long long others = json_int(trouble, "machines") - 1, crashes = json_int(trouble, "crashes");
-        const bool is_run = *json_text(trouble, "trigger") && str_equals(words->condition, "failed");
+        const bool is_run = *json_text(trouble, "trigger") && words->kind == PROBLEM_FAILED;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)buffer_printf(&text, "%s%s %s", is_current ? "" : "As last known, ", json_text(trouble, "unit"),
@@ -102,7 +103,7 @@ static char *advise(const json_t *trouble) {
 static void judge_unit(Judge *judge, const json_t *trouble) {
         const bool is_current = judge->has_majority && json_flag(judge->fleet, "current");
 
-        judge_add_problem(judge, words_of(trouble)->condition, json_text(trouble, "unit"),
+        judge_add_problem(judge, words_of(trouble)->kind, json_text(trouble, "unit"),
                           describe(judge, trouble, is_current), is_current ? advise(trouble) : strdup(""));
 }
 
@@ -117,7 +118,7 @@ static void judge_pauses(Judge *judge) {
                 json_array_foreach (json_object_get(usage, "units"), i, unit)
                         if (*json_text(unit, "paused"))
                                 judge_add_problem(
-                                        judge, "paused", json_text(unit, "unit"),
+                                        judge, PROBLEM_PAUSED, json_text(unit, "unit"),
                                         str_printf("The container of %s is paused on %s.", json_text(unit, "unit"), id),
                                         str_printf("\"docker unpause %.12s\" on that machine lets it go on.",
                                                    json_text(unit, "paused")));

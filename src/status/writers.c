@@ -18,7 +18,7 @@ static void judge_writer(Judge *judge, const char *machine, const json_t *answer
                 judge_add_note(judge, "%s writes to volume %s, which an application shares with another unit.", who,
                                volume);
         else
-                judge_add_problem(judge, "writer", volume,
+                judge_add_problem(judge, PROBLEM_WRITER, volume,
                                   str_printf("%s writes to volume %s, which an application uses.", who, volume),
                                   str_printf("Run \"docker%s stop %s\" there, or mount the volume read-only. If it is "
                                              "meant to write, deploy it, or run it in a unit with that Volume=.",
