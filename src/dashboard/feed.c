@@ -15,6 +15,7 @@
 #include "fleetclient/client.h"
 #include "status/daemons.h"
 #include "status/facts.h"
+#include "status/model/fact.h"
 
 #define ANSWER_TIMEOUT (15 * USEC_PER_SEC)
 #define SILENCE_TIMEOUT (7 * USEC_PER_SEC) /* three beats of the stream are missing */
@@ -152,8 +153,7 @@ static void take_survey(Feed *feed, Slice line) {
                 (void)json_object_set(facts, resources[i].fact, json_object_get(feed->facts, resources[i].fact));
         (void)json_object_set(facts, "versions", json_object_get(feed->facts, "versions"));
         if (!json_object_get(facts, "usage") && has_majority)
-                for (const char *const *name = facts_of_probes; *name; name++)
-                        (void)json_object_set(facts, *name, json_object_get(feed->facts, *name));
+                facts_replace_probes(facts, feed->facts);
         json_decref(feed->facts);
         feed->facts = take_ptr(facts);
         feed->is_surveyed = true;

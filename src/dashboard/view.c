@@ -33,7 +33,7 @@ bool view_take_overview(json_t *facts, json_t *overview) {
                         continue;
                 (void)json_object_del(facts, "tunnels");
                 (void)json_object_del(json_object_get(facts, "links"), id);
-                (void)json_object_del(json_object_get(facts, "unreached"), id);
+                (void)json_object_del(fact_failures(facts, FACT_USAGE), id);
                 (void)json_object_set(member, "answers", json_object_get(machine, "present"));
                 (void)json_object_set_new(member, "state", json_string(""));
         }

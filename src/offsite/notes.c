@@ -107,20 +107,6 @@ void offsite_notes_add_unit(json_t *notes, FleetClient *fleet) {
                 (void)json_object_set_new(notes, "stopped", json_string("stopped"));
 }
 
-json_t *offsite_notes_peek(System *system, bool should_answer) {
-        _cleanup_fleet_client_ FleetClient fleet = {0};
-        json_auto_t *notes = NULL;
-        Error error = {"out of memory"};
-
-        if (offsite_notes_read(system, READ_LOCAL, &notes, &error) < 0)
-                return should_answer ? json_pack("{s:s}", "unread", error.text) : NULL;
-        if (!json_object_get(notes, "settings"))
-                return NULL;
-        if (should_answer && fleet_client_open(&fleet, &error) >= 0)
-                offsite_notes_add_unit(notes, &fleet);
-        return take_ptr(notes);
-}
-
 /* ---- the schedule ---- */
 
 CopiesText offsite_interval(int64_t seconds) {

@@ -7,7 +7,7 @@
  *     verified                     likewise
  *     turn, pruning                true while that key exists
  *     stopped                      "stopped" or "destroyed" if the unit is that; see offsite_notes_add_unit()
- *     unread                       why the store or fleet has not given the others
+ *     unread                       why fleet has not said that
  *     damaged                      a key whose value is not a JSON object
  *     machines                     machine's ID → its note
  *     busy                         machine's ID → true
@@ -35,9 +35,6 @@
 
 /* The caller releases the notes. Without "settings", off-site saving is off. */
 int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error);
-
-/* The same from the nearest store. NULL: it is off, or it does not answer and that is reported elsewhere. */
-json_t *offsite_notes_peek(System *system, bool should_answer);
 
 /* Asks fleet whether the unit is meant to run, and sets "stopped", or "unread" if fleet does not say. */
 void offsite_notes_add_unit(json_t *notes, FleetClient *fleet);

@@ -33,8 +33,6 @@ void judge_drills(Judge *judge) {
         const json_t *volumes = json_object_get(json_object_get(judge->facts, "volumes"), "volumes"), *row;
         size_t i;
 
-        if (json_flag(judge->facts, "drillsUnknown"))
-                judge_add_note(judge, "The results of drills are not known, because fleet has not given them.");
         json_array_foreach (json_object_get(judge->facts, "drills"), i, row) {
                 DrillRecord record;
                 const int r = drill_record_read(row, &record);

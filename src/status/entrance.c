@@ -134,14 +134,6 @@ void judge_entrance(Judge *judge) {
         size_t acme = 0, own = 0, due = 0, public = 0;
         const char *host;
 
-        if (json_object_get(judge->facts, "entranceTrouble"))
-                judge_add_problem(judge, PROBLEM_ENTRANCE, "",
-                                  str_printf("The state of the entrance is not known: %s.",
-                                             json_text(judge->facts, "entranceTrouble")),
-                                  strdup("Try \"faering entrance show\" on a voter."));
-        if (json_flag(judge->facts, "entranceSealed"))
-                judge_add_note(judge,
-                               "This report leaves out the entrance, which only a machine with secrets can see.");
         if (json_object_size(certificates) == 0 && json_array_size(json_object_get(entrance, "routes")) == 0)
                 return;
         if (*json_text(entrance, "problem")) {

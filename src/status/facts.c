@@ -17,6 +17,7 @@
 #include "notify/records.h"
 #include "offsite/notes.h"
 #include "status/backup-record.h"
+#include "status/model/fact.h"
 #include "status/report.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
@@ -31,7 +32,46 @@ enum { LINKS_ROUNDS = 3 }; /* a machine waits two seconds for its engine in each
 
 enum { USAGE_ROUNDS = 12, USAGE_PAUSE_USEC = 500000 }; /* a machine takes five seconds to say that a look hangs */
 
-const char *const facts_of_probes[] = {"usage", "unreached", "writers", "tunnels", "links", NULL};
+typedef struct Gathering {
+        System *system;
+        FleetClient fleet;
+        json_t *facts;
+        bool lacks_memory;
+} Gathering;
+
+/*
+ * Reads one fact. `ret` stays NULL if there is nothing to tell. FLEET_TOO_OLD: it is not offered. -ENOKEY: it is withheld.
+ * -EBADMSG: it is damaged. The value in `ret` is kept also after an error.
+ */
+typedef int FactReader(Gathering *gathering, json_t **ret, Error *error);
+
+static FactState state_after(int r) {
+        switch (r) {
+        case FLEET_TOO_OLD:
+                return FACT_NOT_OFFERED;
+        case -ENOKEY:
+                return FACT_WITHHELD;
+        case -EBADMSG:
+                return FACT_DAMAGED;
+        default:
+                return r < 0 ? FACT_UNREADABLE : FACT_KNOWN;
+        }
+}
+
+static void record(Gathering *gathering, Fact fact, json_t *value, int r, const Error *error) {
+        if (value)
+                gathering->lacks_memory |= json_object_set(gathering->facts, fact_info(fact)->name, value) < 0;
+        gathering->lacks_memory |=
+                fact_mark(gathering->facts, fact, state_after(r), r < 0 ? error->text : NULL, NULL) < 0;
+}
+
+static void gather(Gathering *gathering, Fact fact, FactReader *reader) {
+        Error error = {"out of memory"};
+        json_auto_t *value = NULL;
+        const int r = reader(gathering, &value, &error);
+
+        record(gathering, fact, value, r, &error);
+}
 
 /* ---- the cluster ---- */
 
@@ -92,43 +132,50 @@ static json_t *describe_members(System *system) {
         return json_pack("{s:b, s:b, s:O}", "certificates", false, "majority", has_majority, "machines", machines);
 }
 
-/* Otherwise the report has the reason already. A fleet on a foreign store has no "cluster", and none of our records. */
-static bool is_expected_to_answer(const json_t *facts) {
-        return json_flag(json_object_get(facts, "cluster"), "majority") && !json_object_get(facts, "fleetTrouble") &&
-               json_flag(json_object_get(facts, "fleet"), "current");
+static int read_backup(Gathering *gathering, json_t **ret, Error *error) {
+        return backup_record_read(gathering->system, ret, error);
 }
 
-static void add_backup(System *system, json_t *facts) {
-        Error error = {"out of memory"};
-        json_t *record = NULL;
-        int r = backup_record_read(system, &record, &error);
+static int read_offsite(Gathering *gathering, json_t **ret, Error *error) {
+        json_auto_t *notes = NULL;
+        int r = offsite_notes_read(gathering->system, READ_LOCAL, &notes, error);
 
-        if (record)
-                (void)json_object_set_new(facts, "backup", record);
-        else if (r == -EBADMSG || r == -ENOTSUP || (r < 0 && is_expected_to_answer(facts)))
-                (void)json_object_set_new(facts, "backupTrouble", json_string(error.text));
-        if (r == -EBADMSG)
-                (void)json_object_set_new(facts, "backupDamaged", json_true());
+        if (r < 0 || !json_object_get(notes, "settings"))
+                return r;
+        if (facts_are_expected(gathering->facts))
+                offsite_notes_add_unit(notes, &gathering->fleet);
+        if (json_object_get(notes, "unread"))
+                r = error_set(error, -EIO, "%s", json_text(notes, "unread"));
+        (void)json_object_del(notes, "unread");
+        *ret = take_ptr(notes);
+        return r;
 }
 
-static void add_notify(System *system, json_t *facts) {
+static int read_notify(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_keys_ Keys keys = {0};
+        const int r = system_get(gathering->system, STORE_HERE, NOTIFY_KEYS, READ_LOCAL, &keys, error);
 
-        if (system_get(system, STORE_HERE, NOTIFY_KEYS, READ_LOCAL, &keys, NULL) == 0 && keys.paths.length > 0)
-                (void)json_object_set_new(facts, "notify", notify_records_parse(&keys.paths, &keys.values));
+        if (r < 0 || keys.paths.length == 0)
+                return r;
+        *ret = notify_records_parse(&keys.paths, &keys.values);
+        return *ret ? 0 : -ENOMEM;
 }
 
-/* The fact "gates" has each voter's report by its name. The reports outlast the last deploy key, and no longer matter then. */
-static void add_gates(System *system, json_t *facts) {
+/* The reports outlast the last deploy key, and no longer matter then. */
+static int read_gates(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_keys_ Keys keys = {0}, reports = {0};
-        json_auto_t *gates = json_object();
+        int r = system_get(gathering->system, STORE_HERE, DEPLOY_KEY_RECORDS, READ_LOCAL, &keys, error);
 
-        if (system_get(system, STORE_HERE, DEPLOY_KEY_RECORDS, READ_LOCAL, &keys, NULL) < 0 || keys.paths.length == 0 ||
-            system_get(system, STORE_HERE, GATE_REPORTS, READ_LOCAL, &reports, NULL) < 0)
-                return;
+        if (r < 0 || keys.paths.length == 0)
+                return r;
+        r = system_get(gathering->system, STORE_HERE, GATE_REPORTS, READ_LOCAL, &reports, error);
+        if (r < 0)
+                return r;
+        *ret = json_object();
         for (size_t i = 0; i < reports.paths.length; i++)
-                (void)json_object_set_new(gates, keys_name(&reports, i), json_loads(reports.values.items[i], 0, NULL));
-        (void)json_object_set(facts, "gates", gates);
+                if (json_object_set_new(*ret, keys_name(&reports, i), json_loads(reports.values.items[i], 0, NULL)) < 0)
+                        r = error_set(error, -EBADMSG, "%s is damaged", reports.paths.items[i]);
+        return r;
 }
 
 static json_int_t find_figure(const char *metrics, const char *line_start) {
@@ -138,22 +185,43 @@ static json_int_t find_figure(const char *metrics, const char *line_start) {
 }
 
 /* An older store has no quota, which reads as 0. */
-static void add_quota(System *system, json_t *facts) {
+static int read_quota(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_free_ char *metrics = NULL;
+        const int r = system_read_metrics(gathering->system, &metrics, error);
 
-        if (system_read_metrics(system, &metrics, NULL) < 0 || !metrics)
+        if (r < 0 || !metrics)
+                return r;
+        *ret = json_pack("{s:I, s:I}", "bytes", find_figure(metrics, "\nfaering_store_quota_bytes "), "used",
+                         find_figure(metrics, "\nfaering_store_quota_used_bytes "));
+        return *ret ? 0 : -ENOMEM;
+}
+
+/* A fleet on a foreign store has no "cluster", and none of our records. */
+static void add_records(Gathering *gathering) {
+        if (!json_object_get(gathering->facts, "cluster"))
                 return;
-        (void)json_object_set_new(facts, "quota",
-                                  json_pack("{s:I, s:I}", "bytes", find_figure(metrics, "\nfaering_store_quota_bytes "),
-                                            "used", find_figure(metrics, "\nfaering_store_quota_used_bytes ")));
+        gather(gathering, FACT_BACKUP, read_backup);
+        gather(gathering, FACT_OFFSITE, read_offsite);
+        if (!report_has_majority(gathering->facts))
+                return;
+        gather(gathering, FACT_NOTIFY, read_notify);
+        gather(gathering, FACT_GATES, read_gates);
+        gather(gathering, FACT_QUOTA, read_quota);
 }
 
 /* ---- fleet ---- */
 
+static void probe(Gathering *gathering, Fact fact, const char *resource, const json_t *machines) {
+        json_auto_t *failures = json_object();
+        json_t *answers = fleet_survey_machines(&gathering->fleet, resource, machines, failures);
+
+        gathering->lacks_memory |= json_object_set_new(gathering->facts, fact_info(fact)->name, answers) < 0;
+        gathering->lacks_memory |= fact_mark(gathering->facts, fact, FACT_KNOWN, NULL, failures) < 0;
+}
+
 /* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
  * names one machine to ask again: if both sent at the same moment, their handshakes would cross and fail. */
-static void add_tunnels(FleetClient *fleet, const json_t *machines, json_t *facts) {
-        (void)json_object_set_new(facts, "tunnels", fleet_ask_machines(fleet, "tunnel", machines));
+static void confirm_cut_off(FleetClient *fleet, json_t *facts) {
         for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
                 json_auto_t *cut_off = report_list_cut_off(facts);
 
@@ -179,8 +247,7 @@ static void confirm_missing_holders(FleetClient *fleet, json_t *facts) {
 }
 
 /* An engine may be busy for a moment, or be restarting. */
-static void add_links(FleetClient *fleet, const json_t *machines, json_t *facts) {
-        (void)json_object_set_new(facts, "links", fleet_ask_machines(fleet, "links", machines));
+static void confirm_silent_engines(FleetClient *fleet, json_t *facts) {
         for (unsigned round = 1; round < LINKS_ROUNDS; round++) {
                 json_auto_t *silent = report_list_silent_engines(facts);
 
@@ -190,9 +257,7 @@ static void add_links(FleetClient *fleet, const json_t *machines, json_t *facts)
 }
 
 /* A machine is asked again while it is still looking at what its regular backup needs. */
-static int add_usage(FleetClient *fleet, const json_t *machines, json_t *facts) {
-        json_auto_t *unreached = json_object(), *usage = fleet_survey_machines(fleet, "usage", machines, unreached);
-
+static void await_pending_backups(FleetClient *fleet, const json_t *machines, json_t *usage) {
         for (unsigned round = 1; round < USAGE_ROUNDS; round++) {
                 json_auto_t *pending = json_array();
                 json_t *machine;
@@ -206,73 +271,97 @@ static int add_usage(FleetClient *fleet, const json_t *machines, json_t *facts) 
                 (void)usleep(USAGE_PAUSE_USEC);
                 (void)json_object_update_new(usage, fleet_ask_machines(fleet, "usage", pending));
         }
-        return json_object_set(facts, "usage", usage) < 0 || json_object_set(facts, "unreached", unreached) < 0
-                       ? -ENOMEM
-                       : 0;
 }
 
 /* Without the store, no daemon knows which volumes are its machine's. */
-static void add_writers(FleetClient *fleet, json_t *facts) {
-        json_auto_t *homes = report_has_majority(facts) ? report_list_homes(facts) : NULL;
+static void add_writers(Gathering *gathering) {
+        json_auto_t *homes = report_has_majority(gathering->facts) ? report_list_homes(gathering->facts) : NULL;
 
         if (homes)
-                (void)json_object_set_new(facts, "writers", fleet_ask_machines(fleet, "writers", homes));
+                probe(gathering, FACT_WRITERS, "writers", homes);
 }
 
-/* The fact gets the last word of `target`. An older daemon may not know it, and one without a majority does not answer. */
-static int add_resource(FleetClient *fleet, const char *target, json_t *facts, Error *error) {
+/* An older daemon answers 404. */
+static int read_resource(Gathering *gathering, const char *target, json_t **ret, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int r = fleet_client_get(fleet, target, NULL, OVERVIEW_TIMEOUT, &answer, error);
 
-        if (r < 0 || answer.status != 200)
+        if (fleet_client_get(&gathering->fleet, target, NULL, OVERVIEW_TIMEOUT, &answer, error) < 0)
+                return FLEET_UNREACHABLE;
+        if (answer.status == 404)
+                return FLEET_TOO_OLD;
+        if (answer.status != 200 || !answer.json)
+                return fleet_error_refused(&gathering->fleet, NULL, &answer, error);
+        *ret = json_incref(answer.json);
+        return 0;
+}
+
+/* Fails if the daemon has stopped answering, because each further question would wait as long. */
+static int add_resources(Gathering *gathering, Error *error) {
+        static const struct {
+                Fact fact;
+                const char *target;
+        } resources[] = {
+                {FACT_VOLUMES, "/faering/v1/volumes"},
+                {FACT_EVENTS, "/faering/v1/events?limit=5&routine=0"},
+                {FACT_NAMES, "/faering/v1/names"},
+                {FACT_NETWORK, "/faering/v1/network"},
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(resources); i++) {
+                Error reason = {"out of memory"};
+                json_auto_t *value = NULL;
+                const int r = read_resource(gathering, resources[i].target, &value, &reason);
+
+                record(gathering, resources[i].fact, value, r, &reason);
+                if (r == FLEET_UNREACHABLE)
+                        return error_set(error, r, "%s", reason.text);
+        }
+        return 0;
+}
+
+/* A failure counts unless it is certain that no name is published. */
+static int read_entrance(Gathering *gathering, json_t **ret, Error *error) {
+        const char *own = json_text(json_object_get(gathering->facts, "fleet"), "machine");
+        json_auto_t *routes = NULL, *machines = NULL;
+        const json_t *machine;
+        const int r = read_resource(gathering, ENTRANCE_RESOURCE, ret, error);
+
+        if (r == 0 || r == FLEET_TOO_OLD)
                 return r;
-        target = strrchr(target, '/') + 1;
-        return json_object_setn(facts, target, strcspn(target, "?"), answer.json) < 0 ? -ENOMEM : 0;
+        if (read_resource(gathering, "/faering/v1/routes", &routes, NULL) == 0 &&
+            json_array_size(json_object_get(routes, "routes")) == 0)
+                return 0;
+        if (r == FLEET_UNREACHABLE || read_resource(gathering, "/faering/v1/machines", &machines, NULL) < 0)
+                return r;
+        machine = json_find(json_object_get(machines, "machines"), "id", own);
+        if (machine && !json_flag(machine, "secrets"))
+                return error_set(error, -ENOKEY, "only a machine with secrets can see");
+        return r;
 }
 
-/* An older daemon answers 404. Another failure counts unless it is certain that no name is published. */
-static void add_entrance(FleetClient *fleet, json_t *facts) {
-        const char *own = json_text(json_object_get(facts, "fleet"), "machine");
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_auto_t *more = json_object();
-        const json_t *routes, *machine;
-        Error error = {"out of memory"};
-        const int r = fleet_client_get(fleet, ENTRANCE_RESOURCE, NULL, OVERVIEW_TIMEOUT, &answer, &error);
-
-        if (r == 0 && answer.status == 200)
-                (void)json_object_set(facts, "entrance", answer.json);
-        if (json_object_get(facts, "entrance") || (r == 0 && answer.status == 404))
-                return;
-        (void)add_resource(fleet, "/faering/v1/routes", more, NULL);
-        routes = json_object_get(json_object_get(more, "routes"), "routes");
-        if (routes && json_array_size(routes) == 0)
-                return;
-        (void)add_resource(fleet, "/faering/v1/machines", more, NULL);
-        machine = json_find(json_object_get(json_object_get(more, "machines"), "machines"), "id", own);
-        if (r == 0 && machine && !json_flag(machine, "secrets"))
-                (void)json_object_set_new(facts, "entranceSealed", json_true());
-        else
-                (void)json_object_set_new(facts, "entranceTrouble",
-                                          json_string(r < 0 ? error.text : fleet_answer_message(&answer)));
+static int read_image_holders(Gathering *gathering, json_t **ret, Error *error) {
+        return read_resource(gathering, "/faering/v1/image-holders", ret, error);
 }
 
 /* The head is read again after the lock, so that a command which has ended in between is not taken for a dead one. */
-static json_t *list_interrupted(FleetClient *fleet) {
+static int read_changes(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_heads_ Heads first = {0}, second = {0};
-        _cleanup_json_answer_ JsonAnswer locks = {0};
-        json_auto_t *rows = json_array();
-        Error error = ERROR_NONE;
+        json_auto_t *rows = json_array(), *locks = NULL;
         bool has_any = false;
+        int r = app_load_heads(&gathering->fleet, &first, error);
 
-        if (app_load_heads(fleet, &first, &error) < 0)
-                return NULL;
+        if (r < 0)
+                return r;
         for (size_t i = 0; i < first.names.length; i++)
                 has_any |= head_unfinished(&first.items[i]) != CHANGE_NONE;
         if (!has_any)
-                return take_ptr(rows);
-        if (fleet_client_call(fleet, "GET", NULL, &locks, &error, "/faering/v1/application-locks") < 0 ||
-            app_load_heads(fleet, &second, &error) < 0)
-                return NULL;
+                return 0;
+        r = read_resource(gathering, "/faering/v1/application-locks", &locks, error);
+        if (r < 0)
+                return r;
+        r = app_load_heads(&gathering->fleet, &second, error);
+        if (r < 0)
+                return r;
         for (size_t i = 0, k = 0; i < second.names.length; i++) {
                 const char *name = second.names.items[i];
                 const Head *head = &second.items[i];
@@ -280,8 +369,7 @@ static json_t *list_interrupted(FleetClient *fleet) {
                 while (k + 1 < first.names.length && strcmp(first.names.items[k], name) < 0)
                         k++;
                 if (!str_equals(first.names.items[k], name) || head_unfinished(&first.items[k]) == CHANGE_NONE ||
-                    head_unfinished(head) == CHANGE_NONE ||
-                    json_find(json_object_get(locks.json, "records"), "name", name))
+                    head_unfinished(head) == CHANGE_NONE || json_find(json_object_get(locks, "records"), "name", name))
                         continue;
                 (void)json_array_append_new(
                         rows, json_pack("{s:s, s:s, s:b, s:b}", "application", name, "verb",
@@ -289,50 +377,36 @@ static json_t *list_interrupted(FleetClient *fleet) {
                                         "canGoBack",
                                         head->current > 0 && head->pending > 0 && head->pending != head->current));
         }
-        return take_ptr(rows);
+        *ret = take_ptr(rows);
+        return 0;
 }
 
-/* An older daemon answers 404, and has nothing to tell. */
-static void add_applications(FleetClient *fleet, json_t *facts) {
-        _cleanup_json_answer_ JsonAnswer holders = {0};
-        Error error = ERROR_NONE;
-
-        if (fleet_client_get(fleet, "/faering/v1/image-holders", NULL, OVERVIEW_TIMEOUT, &holders, &error) == 0 &&
-            holders.status == 200)
-                (void)json_object_set(facts, "image-holders", holders.json);
-        if ((json_object_set_new(facts, "changes", list_interrupted(fleet)) < 0 || holders.status != 200) &&
-            holders.status != 404)
-                (void)json_object_set(facts, "applicationsUnknown", json_true());
-}
-
-static void add_losses(FleetClient *fleet, json_t *facts) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
+static int read_losses(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_heads_ Heads heads = {0};
-        Error error = ERROR_NONE;
+        const int r = app_load_heads(&gathering->fleet, &heads, error);
 
-        if (app_load_heads(fleet, &heads, &error) >= 0 && heads.names.length > 0 &&
-            fleet_client_call(fleet, "GET", NULL, &answer, &error, "/faering/v1/whatif/any-1?only=homeless") >= 0)
-                (void)json_object_set(facts, "losses", answer.json);
+        if (r < 0 || heads.names.length == 0)
+                return r;
+        return read_resource(gathering, "/faering/v1/whatif/any-1?only=homeless", ret, error);
 }
 
-static void add_drills(FleetClient *fleet, json_t *facts) {
-        json_auto_t *rows = NULL;
-        Error error = ERROR_NONE;
-        const int r = drill_records_load(fleet, &rows, &error);
+static int read_drills(Gathering *gathering, json_t **ret, Error *error) {
+        const int r = drill_records_load(&gathering->fleet, ret, error);
 
-        if (r != -ENOTSUP && json_object_set(facts, "drills", rows) < 0)
-                (void)json_object_set(facts, "drillsUnknown", json_true());
+        return r == -ENOTSUP ? FLEET_TOO_OLD : r;
 }
 
-static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
-        _cleanup_fleet_client_ FleetClient fleet = {0};
+static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
+        FleetClient *fleet = &gathering->fleet;
+        json_t *facts = gathering->facts;
+        const json_t *machines;
         const char *message;
-        int r = fleet_client_open(&fleet, error);
+        int r = fleet_client_open(fleet, error);
 
         if (r < 0)
                 return r;
-        r = fleet_client_get(&fleet, "/faering/v1/overview", NULL, OVERVIEW_TIMEOUT, &answer, error);
+        r = fleet_client_get(fleet, "/faering/v1/overview", NULL, OVERVIEW_TIMEOUT, &answer, error);
         if (r < 0)
                 return r;
         message = fleet_answer_message(&answer);
@@ -341,30 +415,35 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (answer.status != 200 || !json_is_boolean(json_object_get(answer.json, "current")))
                 return error_set(error, -EBADMSG, "faering-fleet answers with HTTP status %u%s%s", answer.status,
                                  *message ? ": " : "", message);
-        (void)json_object_set(facts, "fleet", answer.json);
-        r = add_resource(&fleet, "/faering/v1/volumes", facts, error)
-                    ?: add_resource(&fleet, "/faering/v1/events?limit=5&routine=0", facts, error)
-                    ?: add_resource(&fleet, "/faering/v1/names", facts, error)
-                    ?: add_resource(&fleet, "/faering/v1/network", facts, error);
+        record(gathering, FACT_FLEET, answer.json, 0, error);
+        machines = json_object_get(answer.json, "machines");
+        r = add_resources(gathering, error);
         if (r < 0)
                 return r;
-        if (probes & FACTS_TUNNELS) /* first, because the engines mend what they find */
-                add_links(&fleet, json_object_get(answer.json, "machines"), facts);
-        if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
-                add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
-        confirm_missing_holders(&fleet, facts);
-        fleet.request_timeout = OVERVIEW_TIMEOUT;
-        if (report_has_majority(facts) && json_flag(answer.json, "current")) {
-                add_entrance(&fleet, facts);
-                add_applications(&fleet, facts);
-                add_drills(&fleet, facts);
-                if (probes & FACTS_LOSSES)
-                        add_losses(&fleet, facts);
+        if (probes & FACTS_TUNNELS) { /* first, because the engines mend what they find */
+                probe(gathering, FACT_LINKS, "links", machines);
+                confirm_silent_engines(fleet, facts);
         }
-        if (!(probes & FACTS_USAGE))
-                return 0;
-        add_writers(&fleet, facts);
-        return add_usage(&fleet, json_object_get(answer.json, "machines"), facts);
+        if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0) {
+                probe(gathering, FACT_TUNNELS, "tunnel", machines);
+                confirm_cut_off(fleet, facts);
+                confirm_missing_holders(fleet, facts);
+        }
+        fleet->request_timeout = OVERVIEW_TIMEOUT;
+        if (facts_are_expected(facts)) {
+                gather(gathering, FACT_ENTRANCE, read_entrance);
+                gather(gathering, FACT_IMAGE_HOLDERS, read_image_holders);
+                gather(gathering, FACT_CHANGES, read_changes);
+                gather(gathering, FACT_DRILLS, read_drills);
+                if (probes & FACTS_LOSSES)
+                        gather(gathering, FACT_LOSSES, read_losses);
+        }
+        if (probes & FACTS_USAGE) {
+                add_writers(gathering);
+                probe(gathering, FACT_USAGE, "usage", machines);
+                await_pending_backups(fleet, machines, json_object_get(facts, "usage"));
+        }
+        return 0;
 }
 
 /* ---- all ---- */
@@ -378,6 +457,7 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         json_auto_t *facts = json_pack("{s:I, s:O*}", "now", now, "host", host);
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
         _cleanup_(system_freep) System *system = NULL;
+        Gathering gathering = {.facts = facts};
         Error trouble = {"out of memory"};
         int r = facts ? context_selected_system(&system, error) : -ENOMEM;
 
@@ -389,19 +469,16 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         if (json_object_set_new(facts, "cluster", r < 0 ? describe_members(system) : describe_status(&status)) < 0 &&
             (r >= 0 || !has_daemon(host, "fleet", "wanted")))
                 return r < 0 ? -ENOENT : -ENOMEM;
+        gathering.system = system;
         if (host ? has_daemon(host, "fleet", "answers") : status.voters_answering > 0) {
-                if (add_fleet(probes, facts, &trouble) < 0)
-                        (void)json_object_set_new(facts, "fleetTrouble", json_string(trouble.text));
+                if (add_fleet(&gathering, probes, &trouble) < 0)
+                        record(&gathering, FACT_FLEET, NULL, -EIO, &trouble);
         }
-        if (host || status.voters_answering > 0)
-                add_backup(system, facts);
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
-                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system, is_expected_to_answer(facts)));
-        if (report_has_majority(facts)) {
-                add_notify(system, facts);
-                add_gates(system, facts);
-                add_quota(system, facts);
-        }
+                add_records(&gathering);
+        fleet_client_deinit(&gathering.fleet);
+        if (gathering.lacks_memory)
+                return -ENOMEM;
         *ret = take_ptr(facts);
         return 0;
 }

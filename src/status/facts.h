@@ -12,9 +12,6 @@ typedef enum FactsProbes {
         FACTS_LOSSES = 1 << 2, /* no probe, but the daemon must run its scheduler once for each machine */
 } FactsProbes;
 
-/* The names of the facts that FACTS_ALL adds. NULL ends them. */
-extern const char *const facts_of_probes[];
-
 /*
  * `host` is of daemons_look(), or NULL with a context. The result is the caller's. A part that does not answer is a fact, too.
  * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.

@@ -85,9 +85,6 @@ json_t *judge_images(Judge *judge) {
         size_t i, k;
 
         judge->lacks_memory |= !images;
-        if (json_flag(judge->facts, "applicationsUnknown"))
-                judge_add_note(judge, "The store has not answered in time, so lost images and unfinished changes of "
-                                      "applications are not shown.");
         json_array_foreach (images, i, image) {
                 json_t *holders = json_object_get(image, "holders");
 

@@ -21,6 +21,9 @@ void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 /* Why a machine that seems to work has not answered at fleet's port. Empty if it has, or if its absence is reported. */
 const char *judge_why_unreached(const Judge *judge, const json_t *machine);
 
+/* Adds a problem or a note for each fact that could not be read. */
+void judge_gaps(Judge *judge);
+
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
 

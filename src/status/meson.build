@@ -8,6 +8,7 @@ status_sources = files(
   'entrance-errors.c',
   'entrance.c',
   'facts.c',
+  'gaps.c',
   'images.c',
   'machines.c',
   'network.c',

@@ -80,16 +80,6 @@ void judge_next_backup(Judge *judge) {
         const json_int_t ahead = json_int(backup, "time") - json_int(judge->facts, "now");
         size_t i;
 
-        if (json_object_get(judge->facts, "backupTrouble"))
-                judge_add_problem(
-                        judge, PROBLEM_BACKUP, "",
-                        str_printf("The state of the regular backups is not known: %s.",
-                                   json_text(judge->facts, "backupTrouble")),
-                        strdup(json_flag(judge->facts, "backupDamaged")
-                                       ? "The next backup writes it again. \"systemctl start faering-backup\" "
-                                         "makes one now."
-                                       : "If a later release has written the note, use that release. "
-                                         "Otherwise try again."));
         if (!backup) /* nobody has asked for them, or the note was removed to end them */
                 return;
         /* A clock that was ahead would hide for that long that backups have stopped. */

@@ -121,9 +121,9 @@ static void judge_daemons(Judge *judge) {
                                           str_printf("faering-%s does not answer on this machine: %s.", name,
                                                      json_text(daemon, "why")),
                                           str_printf("\"systemctl status faering-%s\" says why.", name));
-        if (*json_text(judge->facts, "fleetTrouble"))
+        if (fact_state(judge->facts, FACT_FLEET) == FACT_UNREADABLE)
                 judge_add_problem(judge, PROBLEM_DAEMON, "fleet",
-                                  str_printf("The units are not known: %s.", json_text(judge->facts, "fleetTrouble")),
+                                  str_printf("The units are not known: %s.", fact_reason(judge->facts, FACT_FLEET)),
                                   strdup(""));
         else if (judge->fleet && (judge->has_majority || !judge->cluster) && !json_flag(judge->fleet, "current"))
                 judge_add_problem(
@@ -157,22 +157,6 @@ static char *advise_on_absence(const Judge *judge, const json_t *machine) {
         return str_printf(
                 "Switch it on, or check its network. If it is gone for good, run %s\"faering volume forget %s\".",
                 json_flag(machine, "listed") ? "\"faering store member remove\" and " : "", name);
-}
-
-const char *judge_why_unreached(const Judge *judge, const json_t *machine) {
-        const Slice state = slice_from(json_text(machine, "state"));
-
-        if (!judge->has_majority || slice_find_word(slice_from("up cordoned draining"), ' ', state) < 0)
-                return "";
-        return json_text(json_object_get(judge->facts, "unreached"), json_text(machine, "id"));
-}
-
-static void note_unreached(Judge *judge, const json_t *machine) {
-        _cleanup_free_ char *why = machine_names_apply(&judge->names, judge_why_unreached(judge, machine));
-
-        if (why && *why)
-                judge_add_note(judge, "This report lacks the links, paused containers and next backup of %s: %s.",
-                               json_text(machine, "name"), why);
 }
 
 static void judge_machine(Judge *judge, const json_t *machine) {
@@ -320,11 +304,10 @@ static void judge_all(Judge *judge) {
         judge_disks(judge, DISKS_WITHOUT_DAEMON);
         judge_majority(judge);
         judge_daemons(judge);
-        json_array_foreach (judge->machines, i, item) {
+        json_array_foreach (judge->machines, i, item)
                 judge_machine(judge, item);
-                note_unreached(judge, item);
-        }
         judge_margin(judge);
+        judge_gaps(judge);
         judge_disks(judge, DISKS_WITH_DAEMONS);
         judge_memory(judge);
         judge_network(judge);

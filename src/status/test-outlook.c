@@ -61,9 +61,7 @@ static void test_a_machine_that_only_votes_takes_no_copy(void **state) {
 
 static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
         static const char *const cases[][2] = {
-                {"{\"entranceSealed\":true,\"backup\":{},\"usage\":{\"m1\":{}}}", NULL},
-                {"{\"entranceTrouble\":\"timed out\"}", "entrance is not known: timed out"},
-                {"{\"backupTrouble\":\"timed out\"}", "backups is not known: timed out"},
+                {"{\"backup\":{},\"usage\":{\"m1\":{}}}", NULL},
                 {"{\"backup\":{},\"usage\":{\"m1\":{\"backupUnknown\":\"it hangs\"}}}", "regular backup: it hangs"},
                 {"{\"entrance\":{\"certificates\":{\"*.a.test\":{\"order\":\"failed\",\"problem\":\"no\"}}}}",
                  "renew '*.a.test'"},

@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "status/backup-record.h"
+#include "status/model/fact.h"
 #include "status/report.h"
 
 enum { NOW = 1800000000, HOUR = 3600 };
@@ -509,8 +510,42 @@ static void test_each_machine_must_reach_the_holder_of_a_role(_unused_ void **st
         expect_role("00", "No instance holds the role db of shop, so", 0);
 }
 
+static void test_each_fact_that_cannot_be_read_is_named(void **state) {
+        static const char *const problems[FACT_COUNT] = {
+                [FACT_FLEET] = "daemon(fleet)",
+                [FACT_ENTRANCE] = "entrance()",
+                [FACT_BACKUP] = "backup()",
+                [FACT_OFFSITE] = "offsite()",
+                [FACT_EVENTS] = "",
+                [FACT_NAMES] = "",
+                [FACT_LOSSES] = "",
+        };
+
+        (void)state;
+        for (Fact fact = 0; fact < FACT_COUNT; fact++) {
+                _cleanup_free_ char *usual = str_printf("unreadable(%s)", fact_info(fact)->name), *text = NULL;
+                json_auto_t *facts = healthy(3), *failures = json_pack("{s:s}", ids[1], "timed out"), *report = NULL;
+
+                assert_int_equal(fact_mark(facts, fact, FACT_NOT_OFFERED, NULL, NULL), 0);
+                expect_only(facts, "");
+                assert_int_equal(fact_mark(facts, fact, FACT_WITHHELD, "is secret", NULL), 0);
+                expect_only(facts, "");
+                if (fact_info(fact)->is_probe) {
+                        assert_int_equal(fact_mark(facts, fact, FACT_KNOWN, NULL, failures), 0);
+                        report = expect(facts, "");
+                } else {
+                        assert_int_equal(fact_mark(facts, fact, FACT_UNREADABLE, "timed out", NULL), 0);
+                        report = expect(facts, problems[fact] ?: usual);
+                }
+                text = json_dumps(report, 0);
+                assert_non_null(strcasestr(text, fact_info(fact)->what));
+                assert_non_null(strstr(text, ": timed out."));
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_each_fact_that_cannot_be_read_is_named),
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
                 cmocka_unit_test(test_nothing_stale_is_said_of_a_machine_that_is_off),
                 cmocka_unit_test(test_a_running_voter_that_admits_no_deploy_keys_is_a_problem),

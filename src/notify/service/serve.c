@@ -18,6 +18,7 @@
 #include "os/file.h"
 #include "os/libcurl.h"
 #include "status/facts.h"
+#include "status/model/fact.h"
 #include "status/report.h"
 
 enum {
@@ -44,6 +45,7 @@ typedef struct Server {
         int64_t renewed; /* 0: this voter is not the sender */
         int64_t last_look, next_look;
         int64_t next_probe; /* a look before this time does not ask each machine */
+        json_t *probed;     /* the facts of the last look that did */
         bool has_glimpsed;  /* the last look had failures that may have ended already */
         int64_t blind_since, yielded, vacant_since;
 } Server;
@@ -52,6 +54,7 @@ static void server_deinit(Server *server) {
         while (server->receivers)
                 server->receivers = receiver_free(server->receivers);
         notify_store_deinit(&server->store);
+        json_decref(server->probed);
 }
 
 static int64_t uptime(void) {
@@ -125,8 +128,7 @@ static int yield_if_unfit(Server *server, Error *error) {
 static bool owes_to_probes(json_t *facts, const json_t *report) {
         json_auto_t *fewer = json_copy(facts), *other = NULL;
 
-        for (const char *const *name = facts_of_probes; *name; name++)
-                (void)json_object_del(fewer, *name);
+        facts_replace_probes(fewer, NULL);
         other = fewer ? report_make(fewer) : NULL;
         return json_array_size(json_object_get(other, "problems")) <
                json_array_size(json_object_get(report, "problems"));
@@ -152,6 +154,12 @@ static int see_cluster(Server *server, json_t **ret, Error *error) {
         if (probes && !owes_to_probes(facts, report))
                 server->next_probe = began + LOOK_SEC;
         server->blind_since = json_flag(report, "unitsCurrent") ? 0 : server->blind_since ?: uptime();
+        if (probes) {
+                json_decref(server->probed);
+                server->probed = json_incref(facts);
+        } else { /* what a machine has not answered stays unknown until it is asked again */
+                facts_replace_probes(facts, server->probed);
+        }
         *ret = report ? notify_sight_of_cluster(facts, report, server->name) : NULL;
         return *ret ? 0 : -ENOMEM;
 }
