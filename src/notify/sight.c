@@ -5,24 +5,32 @@
 #include "notify/sight.h"
 
 #include "base/json.h"
+#include "status/model/problem.h"
 
 const NotifyTopic notify_topics[] = {
-        {"majority", "", "", " has no majority", " had no majority"},
-        {"recovered", "", "", " has recovered by itself", NULL},
-        {"machine", "machine-down daemon", "", " is down", " was down"},
-        {"disk", "disk-full", "A disk of ", " is nearly full", " was nearly full"},
-        {"memory", "memory", "", " is short of memory", " was short of memory"},
-        {"network", "network tunnel mtu links", "The network of containers on ", " is disturbed", " was disturbed"},
-        {"entrance", "entrance", "The entrance", " needs attention", " needed attention"},
-        {"backup", "backup", "The backup", " needs attention", " needed attention"},
-        {"offsite", "offsite", "Off-site saving", " needs attention", " needed attention"},
-        {"certificate", "certificate", "The certificate of ", " needs attention", " needed attention"},
-        {"recovery", "recovery", "The recovery of ", " needs attention", " needed attention"},
-        {"copy", "copy", "The copy of ", " needs attention", " needed attention"},
-        {"drill", "drill", "The drill of ", " needs attention", " needed attention"},
-        {"image", "image", "An image of ", " needs attention", " needed attention"},
-        {"role", "role", "The role ", " does not work", " did not work"},
-        {"unit", "failed ended unhealthy paused unplaced waiting", "", " does not work", " did not work"},
+        {"majority", NOTIFY_ABOUT_NAME, "", " has no majority", " had no majority"},
+        {"recovered", NOTIFY_ABOUT_NAME, "", " has recovered by itself", NULL},
+        {"machine", NOTIFY_ABOUT_MACHINE, "", " is down", " was down"},
+        {"writer", NOTIFY_ABOUT_NAME, "Volume ", " has a second writer", " had a second writer"},
+        {"quota", NOTIFY_ABOUT_ONE, "The store", " is nearly full", " was nearly full"},
+        {"disk", NOTIFY_ABOUT_MACHINE, "A disk of ", " is nearly full", " was nearly full"},
+        {"memory", NOTIFY_ABOUT_MACHINE, "", " is short of memory", " was short of memory"},
+        {"network", NOTIFY_ABOUT_MACHINE_ID, "The network of containers on ", " is disturbed", " was disturbed"},
+        {"entrance", NOTIFY_ABOUT_ONE, "The entrance", " needs attention", " needed attention"},
+        {"backup", NOTIFY_ABOUT_ONE, "The backup", " needs attention", " needed attention"},
+        {"offsite", NOTIFY_ABOUT_ONE, "Off-site saving", " needs attention", " needed attention"},
+        {"certificate", NOTIFY_ABOUT_NAME, "The certificate of ", " needs attention", " needed attention"},
+        {"recovery", NOTIFY_ABOUT_NAME, "The recovery of ", " needs attention", " needed attention"},
+        {"transfer", NOTIFY_ABOUT_NAME, "The transfer of ", " is stuck", " was stuck"},
+        {"copy", NOTIFY_ABOUT_NAME, "The copy of ", " needs attention", " needed attention"},
+        {"drill", NOTIFY_ABOUT_NAME, "The drill of ", " needs attention", " needed attention"},
+        {"image", NOTIFY_ABOUT_NAME, "An image of ", " needs attention", " needed attention"},
+        {"role", NOTIFY_ABOUT_NAME, "The role ", " does not work", " did not work"},
+        {"unit", NOTIFY_ABOUT_NAME, "", " does not work", " did not work"},
+        {"change", NOTIFY_ABOUT_NAME, "A change of ", " is unfinished", " was unfinished"},
+        {"deploy-keys", NOTIFY_ABOUT_MACHINE, "", " admits no deploy keys", " admitted no deploy keys"},
+        {"status", NOTIFY_ABOUT_ONE, "The status", " is incomplete", " was incomplete"},
+        {"other", NOTIFY_ABOUT_NAME, "", " needs attention", " needed attention"},
         {0},
 };
 
@@ -76,30 +84,49 @@ static const char *name_of(const Looking *looking, const char *id) {
         return machine ? json_text(machine, "name") : id;
 }
 
+/* NULL: the receivers are not told of this kind. */
+static const NotifyTopic *topic_of_kind(const ProblemInfo *kind) {
+        const NotifyTopic *topic = notify_topics;
+
+        if (kind->why_silent)
+                return NULL;
+        while (topic[1].name && !str_equals(topic->name, kind->topic ?: ""))
+                topic++;
+        return topic; /* the last one takes all others */
+}
+
 /* A machine that reboots for an update is away, and so are the units that cannot run elsewhere. */
-static bool is_planned(const Looking *looking, const char *kind, const char *id) {
+static bool is_planned(const Looking *looking, ProblemExcuse excuse, const char *id) {
         const json_t *machine;
         size_t i;
 
+        if (excuse == EXCUSE_ITS_UPDATE)
+                return json_has_text(fact(looking, "fleet", "updating"), id);
         json_array_foreach (fact(looking, "fleet", "machines"), i, machine)
                 if (json_flag(machine, "rebooting") &&
-                    (is_among("unplaced waiting copy recovery image entrance", kind) ||
-                     (is_among("machine-down daemon", kind) && str_equals(json_text(machine, "id"), id))))
+                    (excuse == EXCUSE_ANY_REBOOT ||
+                     (excuse == EXCUSE_ITS_REBOOT && str_equals(json_text(machine, "id"), id))))
                         return true;
-        return false;
+        return excuse == EXCUSE_ALWAYS;
 }
 
-static void add_problem(Looking *looking, const NotifyTopic *topic, const json_t *problem) {
-        const char *kind = json_text(problem, "kind"), *subject = json_text(problem, "subject"), *id;
+static void add_problem(Looking *looking, const json_t *problem) {
+        const ProblemInfo *kind = problem_info_of(problem);
+        const NotifyTopic *topic = topic_of_kind(kind);
+        const char *subject = json_text(problem, "subject"), *id;
         _cleanup_free_ char *key = NULL;
 
-        if (is_among("backup offsite entrance", kind)) /* it stays one problem, whichever machine has tried last */
+        if (!topic)
+                return;
+        if (topic->subject == NOTIFY_ABOUT_ONE)
                 subject = "";
-        if (str_equals(kind, "daemon") && str_equals(subject, "fleet"))
+        if (problem_is(problem, PROBLEM_DAEMON) && str_equals(subject, "fleet"))
                 subject = looking->machine;
-        id = is_among("machine disk memory", topic->name) ? identify(looking, subject) : subject;
-        if (str_equals(topic->name, "network"))
+        id = topic->subject == NOTIFY_ABOUT_MACHINE ? identify(looking, subject) : subject;
+        if (topic->subject == NOTIFY_ABOUT_MACHINE_ID)
                 subject = name_of(looking, id);
+        if (topic->subject == NOTIFY_ABOUT_NAME && !*subject)
+                subject = "the cluster";
         if (*json_text(problem, "part")) /* a lasting failure to prune must not hide a new failure to save */
                 id = json_text(problem, "part");
         key = str_printf("%s/%s", topic->name, id);
@@ -109,7 +136,7 @@ static void add_problem(Looking *looking, const NotifyTopic *topic, const json_t
                 json_object_set_new(looking->problems, key,
                                     json_pack("{s:s, s:s, s:s, s:b}", "subject", subject, "text",
                                               json_text(problem, "text"), "next", json_text(problem, "next"), "planned",
-                                              is_planned(looking, kind, id))) < 0;
+                                              is_planned(looking, kind->excuse, id))) < 0;
 }
 
 static void add_recovery(Looking *looking, const json_t *recovery) {
@@ -127,6 +154,33 @@ static void add_unknown(Looking *looking, const char *topic, const char *subject
         looking->lacks_memory |= json_object_set(looking->unknown, key, json_true()) < 0;
 }
 
+/* Probes are left out of a look only while they find nothing. */
+static void find_unknown_of_kind(Looking *looking, const ProblemInfo *kind) {
+        const NotifyTopic *topic = topic_of_kind(kind);
+        const char *id;
+        json_t *why;
+
+        for (Fact one = 0; topic && one < FACT_COUNT; one++) {
+                if (!(kind->rests_on & FACT_BIT(one)))
+                        continue;
+                if (!fact_info(one)->is_probe && fact_state(looking->facts, one) != FACT_KNOWN)
+                        add_unknown(looking, topic->name, NULL);
+                json_object_foreach (fact_failures(looking->facts, one), id, why)
+                        add_unknown(looking, topic->name, id);
+        }
+}
+
+static void find_unknown_of_volume(Looking *looking, const json_t *volume) {
+        const char *name = json_text(volume, "name"), *home = json_text(volume, "machine");
+
+        if (!json_flag(volume, "present"))
+                add_unknown(looking, "copy", name);
+        if ((*home && !json_flag(volume, "present")) ||
+            json_object_get(fact_failures(looking->facts, FACT_WRITERS), home) ||
+            json_object_get(fact(looking, "writers", home), "problem"))
+                add_unknown(looking, "writer", name);
+}
+
 static void find_unknown(Looking *looking) {
         const char *host;
         json_t *item;
@@ -135,23 +189,12 @@ static void find_unknown(Looking *looking) {
         if (!json_flag(looking->report, "unitsCurrent"))
                 for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
                         add_unknown(looking, topic->name, NULL);
-        if (!fact(looking, "volumes", "volumes")) {
-                add_unknown(looking, "copy", NULL);
-                add_unknown(looking, "recovery", NULL);
+        for (ProblemKind kind = 0; kind < PROBLEM_KIND_COUNT; kind++)
+                find_unknown_of_kind(looking, problem_info(kind));
+        if (fact_state(looking->facts, FACT_VOLUMES) != FACT_KNOWN)
                 add_unknown(looking, "recovered", NULL);
-        }
         if (!fact(looking, "entrance", "certificates") || fact(looking, "entrance", "problem"))
                 add_unknown(looking, "certificate", NULL);
-        if (!json_object_get(looking->facts, "entrance"))
-                add_unknown(looking, "entrance", NULL);
-        if (json_flag(looking->facts, "applicationsUnknown"))
-                add_unknown(looking, "image", NULL);
-        if (json_flag(looking->facts, "drillsUnknown") || !fact(looking, "volumes", "volumes"))
-                add_unknown(looking, "drill", NULL);
-        if (json_object_get(looking->facts, "backupTrouble"))
-                add_unknown(looking, "backup", NULL);
-        if (fact(looking, "offsite", "unread"))
-                add_unknown(looking, "offsite", NULL);
         json_array_foreach (json_object_get(looking->report, "machines"), i, item) {
                 const char *id = identify(looking, json_text(item, "name"));
 
@@ -160,13 +203,10 @@ static void find_unknown(Looking *looking) {
                 add_unknown(looking, "disk", id);
                 add_unknown(looking, "memory", id);
                 add_unknown(looking, "network", id);
+                add_unknown(looking, "deploy-keys", id);
         }
         json_array_foreach (fact(looking, "volumes", "volumes"), i, item)
-                if (!json_flag(item, "present"))
-                        add_unknown(looking, "copy", json_text(item, "name"));
-        json_array_foreach (fact(looking, "fleet", "troubles"), i, item)
-                if (str_equals(json_text(item, "condition"), "held"))
-                        add_unknown(looking, "unit", json_text(item, "unit"));
+                find_unknown_of_volume(looking, item);
         json_object_foreach (fact(looking, "entrance", "certificates"), host, item)
                 if (str_equals(json_text(item, "order"), "due"))
                         add_unknown(looking, "certificate", host);
@@ -178,16 +218,10 @@ json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const
         const json_t *problem;
         size_t i;
 
-        json_array_foreach (json_object_get(report, "problems"), i, problem) {
-                const char *kind = json_text(problem, "kind");
-
-                /* Old facts raise no alarm, but the reason why they are old does. */
-                if (!json_flag(report, "unitsCurrent") && !str_equals(kind, "daemon"))
-                        continue;
-                for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
-                        if (is_among(topic->kinds, kind))
-                                add_problem(&looking, topic, problem);
-        }
+        /* Old facts raise no alarm, but the reason why they are old does. */
+        json_array_foreach (json_object_get(report, "problems"), i, problem)
+                if (json_flag(report, "unitsCurrent") || problem_is(problem, PROBLEM_DAEMON))
+                        add_problem(&looking, problem);
         json_array_foreach (json_object_get(report, "recoveries"), i, problem)
                 add_recovery(&looking, problem);
         find_unknown(&looking);

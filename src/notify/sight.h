@@ -2,7 +2,7 @@
 /*
  * A sight is what one look at the cluster has shown. It is an object with these members:
  *
- *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if a reboot for an update explains it
+ *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if it is likely to end by itself
  *     unknown    "TOPIC" or "TOPIC/ID" → true, where the look cannot tell whether there is a problem
  *
  * The functions are pure, and return NULL without memory.
@@ -10,9 +10,17 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+/* What the subjects of a topic's problems are. */
+typedef enum NotifySubject {
+        NOTIFY_ABOUT_NAME,
+        NOTIFY_ABOUT_MACHINE,    /* a machine's name */
+        NOTIFY_ABOUT_MACHINE_ID, /* a machine's ID, or "" for all */
+        NOTIFY_ABOUT_ONE,        /* the topic stays one problem, whichever machine has tried last */
+} NotifySubject;
+
 typedef struct NotifyTopic {
         const char *name;
-        const char *kinds;         /* of the problems of "faering status" that belong to it, with blanks between them */
+        NotifySubject subject;
         const char *before;        /* a headline consists of this, the subject, and one of the next two */
         const char *lasts, *ended; /* "is down", "was down". Without `ended` it is news: told at once, and never over */
 } NotifyTopic;

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "notify/fields.h"
 #include "notify/sight.h"
+#include "status/model/problem.h"
 
 /* The text has apostrophes for quotation marks. */
 static json_t *parse(const char *text) {
@@ -46,7 +47,7 @@ static void test_reboot_explains_only_its_own_problems(void **state) {
 }
 
 static void test_each_part_of_offsite_is_a_problem_of_its_own(void **state) {
-        json_auto_t *facts = json_pack("{s:{s:s}}", "offsite", "unread", "no answer");
+        json_auto_t *facts = json_pack("{s:{s:s}}", "offsiteMark", "state", "unreadable");
         json_auto_t *report = json_pack("{s:b, s:[{s:s, s:s}, {s:s, s:s}]}", "unitsCurrent", true, "problems", "kind",
                                         "offsite", "part", "prune", "kind", "offsite", "subject", "m1");
         json_auto_t *sight = notify_sight_of_cluster(facts, report, "m1");
@@ -72,7 +73,7 @@ static void test_hidden_facts_are_unknown(void **state) {
 }
 
 static void test_networks_are_told_by_the_name_of_their_machine(void **state) {
-        json_auto_t *facts = parse("{'entrance':{}}");
+        json_auto_t *facts = parse("{'entrance':{},'network':{}}");
         json_auto_t *report =
                 parse("{'unitsCurrent':true,'machines':[{'name':'m1','id':'1'},{'name':'m2','id':'2','state':'down'}],"
                       "'problems':[{'kind':'links','subject':'1'},{'kind':'tunnel','subject':'1'},{'kind':'network'},"
@@ -98,8 +99,68 @@ static void test_old_facts_begin_and_end_nothing(void **state) {
         assert_false(notify_sight_knows(sight, "unit/c") || notify_sight_knows(sight, "machine/3"));
 }
 
+/* The name of the topic under which a problem of this kind is told, or "". */
+static const char *topic_for(const char *kind) {
+        json_auto_t *report =
+                json_pack("{s:b, s:[{s:s, s:s}]}", "unitsCurrent", true, "problems", "kind", kind, "subject", "shop");
+        json_auto_t *sight = notify_sight_of_cluster(NULL, report, "m1");
+        const char *key = json_object_iter_key(json_object_iter(json_object_get(sight, "problems")));
+
+        return key ? notify_topic_of(key)->name : "";
+}
+
+static void test_each_kind_is_told_unless_its_row_says_why_not(void **state) {
+        static const char *const lasting[] = {"writer", "transfer", "unfinished", "quota", "deploy-keys", "held"};
+
+        (void)state;
+        for (ProblemKind kind = 0; kind < PROBLEM_KIND_COUNT; kind++) {
+                const ProblemInfo *info = problem_info(kind);
+
+                assert_string_equal(topic_for(info->name), info->why_silent ? "" : info->topic ?: "other");
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(lasting); i++)
+                assert_string_not_equal(topic_for(lasting[i]), "");
+        assert_string_equal(topic_for("not-in-the-table"), "other");
+}
+
+static void test_no_problem_ends_while_its_fact_is_unreadable(void **state) {
+        json_auto_t *report = parse("{'unitsCurrent':true}");
+
+        (void)state;
+        for (Fact lost = 0; lost < FACT_USAGE; lost++) {
+                json_auto_t *facts = parse("{'entrance':{'certificates':{}}}"), *sight = NULL;
+
+                for (Fact one = 0; one < FACT_COUNT; one++)
+                        assert_int_equal(fact_mark(facts, one, one == lost ? FACT_UNREADABLE : FACT_KNOWN, NULL, NULL),
+                                         0);
+                sight = notify_sight_of_cluster(facts, report, "m1");
+                assert_true(notify_sight_knows(sight, "unit/a"));
+                for (ProblemKind kind = 0; kind < PROBLEM_KIND_COUNT; kind++) {
+                        _cleanup_free_ char *key = str_printf("%s/a", topic_for(problem_info(kind)->name));
+
+                        assert_false(problem_info(kind)->rests_on & FACT_BIT(lost) && notify_sight_knows(sight, key));
+                }
+        }
+}
+
+static void test_a_writer_is_not_gone_because_its_machine_is_silent(void **state) {
+        json_auto_t *sight =
+                look("{'volumes':{'volumes':[{'name':'a','machine':'1','present':true},{'name':'b','machine':'2'},"
+                     "{'name':'c','machine':'3','present':true},{'name':'d','machine':'4','present':true}]},"
+                     "'writers':{'1':{},'4':{'problem':'no engine'}},'writersMark':{'failures':{'3':'no'}}}",
+                     true);
+
+        (void)state;
+        assert_true(notify_sight_knows(sight, "writer/a"));
+        assert_false(notify_sight_knows(sight, "writer/b") || notify_sight_knows(sight, "writer/c") ||
+                     notify_sight_knows(sight, "writer/d"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_each_kind_is_told_unless_its_row_says_why_not),
+                cmocka_unit_test(test_no_problem_ends_while_its_fact_is_unreadable),
+                cmocka_unit_test(test_a_writer_is_not_gone_because_its_machine_is_silent),
                 cmocka_unit_test(test_reboot_explains_only_its_own_problems),
                 cmocka_unit_test(test_each_part_of_offsite_is_a_problem_of_its_own),
                 cmocka_unit_test(test_hidden_facts_are_unknown),

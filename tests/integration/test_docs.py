@@ -39,6 +39,13 @@ def quoted(text: str) -> list[str]:
     return re.findall(r"`([^`]+)`", text)
 
 
+def test_the_table_of_problems_has_the_kinds_and_topics_of_the_code() -> None:
+    rows = re.findall(r'\[PROBLEM_\w+\] =\s+\{"(.*?)"(.*?)\}', (ROOT / "src/status/model/problem.c").read_text(), re.S)
+    known = {kind: [] if ".why_silent" in rest else re.findall(r'\.topic = "(.*?)"', rest) or ["other"] for kind, rest in rows}
+    table = next(tables(dict(sections(PAGES["status"]))["Problems"]))
+    assert {kind: quoted(row[1]) for row in table for kind in quoted(row[0])} == known
+
+
 def test_the_table_of_fleet_options_has_those_of_the_code() -> None:
     source = (ROOT / "src/fleet/unit/fleet-options.c").read_text()
     known = {key for keys in re.findall(r"KeySpellings \w+ = \{\{(.*?)\}\}", source, re.S) for key in re.findall(r'"(.*?)"', keys)}

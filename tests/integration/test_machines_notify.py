@@ -14,6 +14,8 @@ from receivers import receiving
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
+STORE = "faering store --endpoint unix:///run/faering/store/client.sock"
+
 
 @contextlib.contextmanager
 def network_of(pid: int) -> Iterator[None]:
@@ -31,8 +33,11 @@ def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
         wait_for("all is well", lambda: machines.sh("m1", "faering status --check"))
         machines.sh("m1", f"faering notify add {receiver.url()} --after 4s")
         lost = "m3" if machines.sh("m2", "faering notify test").startswith("m2") else "m2"
+        machines.sh("m1", f"{STORE} set /_faering/applications/heads/broken rubbish")
         machines.write("m1", "/root/tied.service", f"[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineName={lost}\n")
         machines.sh("m1", "faering fleet start /root/tied.service")
+        assert "the store's record of broken cannot be read" in receiver.wait("problems", "status", "")["text"]
+        machines.sh("m1", f"! faering status --check && {STORE} rm /_faering/applications/heads/broken")
         machines.pull_plug(lost)
         receiver.wait("problems", "unit", "tied.service")
         receiver.wait("problems", "machine", lost)
