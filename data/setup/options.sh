@@ -89,8 +89,10 @@ check_repository() {
         http://?* | https://?*) REPOSITORY=${REPOSITORY%/} ;;
         *) refuse "--repository needs a URL that begins with https:// or http://. For a folder, use --packages" ;;
     esac
-    [ -f "$REPOSITORY_KEY" ] && [ -r "$REPOSITORY_KEY" ] || refuse "--repository-key needs a file on this computer, and \"$REPOSITORY_KEY\" cannot be read"
-    [ -n "$(repository_key)" ] || refuse "\"$REPOSITORY_KEY\" has no public key as text. Take the release's faering.asc, or use \"gpg --armor --export\""
+    [ ! -d "$REPOSITORY_KEY" ] && [ -r "$REPOSITORY_KEY" ] || refuse "--repository-key needs a file on this computer, and \"$REPOSITORY_KEY\" cannot be read"
+    repository_key >"$WORK/repository-key" # a pipe can be read only once
+    [ -s "$WORK/repository-key" ] || refuse "\"$REPOSITORY_KEY\" has no public key as text. Take the release's faering.asc, or use \"gpg --armor --export\""
+    REPOSITORY_KEY=$WORK/repository-key
 }
 
 check_arguments() {

@@ -13,7 +13,7 @@
 #include "boot/apply/unit-manager.h"
 #include "boot/config/parts.h"
 #include "boot/include.h"
-#include "os/file.h"
+#include "os/user-file.h"
 #include "unitfile/environment-file.h"
 
 #define ENVIRONMENT_PATH "/etc/environment"
@@ -217,7 +217,7 @@ int boot_session_fetch_metadata(BootSession *session, const Datasource *source, 
 
 int boot_session_read(BootSession *session, const char *file, Error *error) {
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
-        int r = file_read(file, CONFIG_TEXT_MAX, &bytes, error);
+        int r = user_file_read(file, CONFIG_TEXT_MAX, &bytes, error);
 
         if (r < 0)
                 return error_prefix(error, r, "user-data");

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "cluster/rules/paths.h"
+#include "os/user-file.h"
 
 /* A machine of a cluster shows its certificate where nothing else was said. */
 static int take_machine(TlsFiles *tls) {
@@ -26,8 +27,20 @@ static int take_machine(TlsFiles *tls) {
         return 0;
 }
 
+static int settle_files(TlsFiles *tls, Error *error) {
+        char **const paths[] = {&tls->cert_file, &tls->key_file, &tls->ca_file};
+
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+                const int r = user_file_settle(paths[i], FILE_SMALL_MAX, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return take_machine(tls);
+}
+
 int tls_files_open(TlsFiles *tls, Error *error) {
-        int r = take_machine(tls);
+        int r = settle_files(tls, error);
         const TlsSettings settings = {
                 .cert_file = tls->cert_file,
                 .key_file = tls->key_file,

@@ -10,6 +10,8 @@
 #include "base/error.h"
 #include "base/str.h"
 
+enum { COMPOSE_FILE_MAX = 8 * 1024 * 1024 };
+
 typedef struct ComposeDisk {
         /* Appends the file at the absolute `path` to `content`, which has a limit. -errno, such as -ENOENT or -EISDIR. */
         int (*read)(void *userdata, const char *path, Buffer *content);

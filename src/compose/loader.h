@@ -21,7 +21,6 @@
 #include "yaml/tree.h"
 
 enum {
-        COMPOSE_FILE_MAX = 8 * 1024 * 1024,
         COMPOSE_YAML_VALUES_MAX = 500000,      /* of one file, aliases counted each time */
         COMPOSE_VALUES_MAX = 1000000,          /* made for one project */
         COMPOSE_BYTES_MAX = 128 * 1024 * 1024, /* read and made for one project */

@@ -9,7 +9,7 @@
 #include "base/encode.h"
 #include "fleet/secrets/bundle-limits.h"
 #include "os/confined.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 CLEANUP_DEFINE(FTS, fts_close)
 
@@ -58,7 +58,7 @@ int files_gather_text(FilesGathered *gathered, Slice content, const char *path, 
 static int add_file(FilesGathered *gathered, const FTSENT *found, const char *path, Error *error) {
         const struct stat *status = found->fts_statp;
         _cleanup_buffer_ Buffer content = BUFFER_INIT;
-        int r = file_read(found->fts_path, BUNDLE_BYTES_MAX, &content, error);
+        int r = user_file_read_repeatably(found->fts_path, BUNDLE_BYTES_MAX, &content, error);
 
         if (r < 0)
                 return r == -EMSGSIZE ? fail_too_large(found->fts_path, error) : r;
@@ -91,7 +91,9 @@ static int add_found(FilesGathered *gathered, const FTSENT *found, const char *p
                 return add_file(gathered, found, path, error);
         case FTS_SL:
                 return add_link(gathered, found->fts_path, path, error);
-        case FTS_DEFAULT:
+        case FTS_DEFAULT: /* a pipe that merely lies in a folder may never get a writer */
+                if (found->fts_level == FTS_ROOTLEVEL && S_ISFIFO(status->st_mode))
+                        return add_file(gathered, found, path, error);
                 return error_set(error, -EINVAL, "%s is a socket, pipe or device, which cannot be sent to a machine",
                                  found->fts_path);
         default:

@@ -8,8 +8,8 @@
 #include "boot/config/logins.h"
 #include "boot/sources/fetch.h"
 #include "installer/printable.h"
-#include "os/file.h"
 #include "os/run-program.h"
+#include "os/user-file.h"
 
 enum { FINGERPRINT_WIDTH = 77 };
 
@@ -77,7 +77,7 @@ static int read_answer(const char *answer, Buffer *to, Error *error) {
         if (public_keys_are_remote(answer))
                 return download(answer, to, error);
         if (*answer == '/' || access(answer, F_OK) == 0)
-                return file_read(answer, FILE_SMALL_MAX, to, error);
+                return user_file_read(answer, FILE_SMALL_MAX, to, error);
         if (*answer == '-' || ssh_key_starts(slice_from(answer)))
                 return buffer_append_string(to, answer);
         return error_set(error, -EINVAL, "type gh:NAME, a URL with http:// or https://, a file, or a public key");

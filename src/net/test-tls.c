@@ -528,6 +528,10 @@ static void test_changed_files_are_taken_up_and_broken_ones_are_not(void **state
         assert_int_equal(unlink(certificates_path(&certificates, "live.pem")), 0);
         assert_shows(&pair, 9 * USEC_PER_SEC, "second");
         assert_int_equal(notes.bad, 2);
+        assert_int_equal(mkfifo(certificates_path(&certificates, "live.pem"), 0600), 0);
+        assert_shows(&pair, 10 * USEC_PER_SEC, "second");
+        assert_non_null(strstr(notes.last, "is a pipe"));
+        assert_int_equal(unlink(certificates_path(&certificates, "live.pem")), 0);
         copy_certificate("server", "live");
         assert_shows(&pair, 11 * USEC_PER_SEC, "server");
         assert_int_equal(notes.good, 2);

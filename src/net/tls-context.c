@@ -257,13 +257,24 @@ static void tell(const TlsContext *context, bool bad, const char *text) {
                 context->settings.note(context->settings.userdata, bad, text);
 }
 
+/* OpenSSL would wait for a writer, and so stop the daemon's loop. */
+static int check_no_pipes(const TlsContext *context, Error *error) {
+        struct stat status;
+
+        for (size_t i = 0; i < TLS_FILES; i++)
+                if (context->files[i] && stat(context->files[i], &status) == 0 && S_ISFIFO(status.st_mode))
+                        return error_set(error, -ESPIPE, "%s is a pipe, which is not read again: give a regular file",
+                                         context->files[i]);
+        return 0;
+}
+
 static void reload(TlsContext *context) {
         const TlsSettings *settings = &context->settings;
         char text[ERROR_TEXT_MAX + 128];
         Error error = ERROR_NONE;
         SSL_CTX *fresh;
 
-        if (load(context, &fresh, &error) < 0) {
+        if (check_no_pipes(context, &error) < 0 || load(context, &fresh, &error) < 0) {
                 (void)snprintf(text, sizeof(text), "%s; until then the previous files stay in use", error.text);
                 tell(context, true, text);
                 return;

@@ -6,7 +6,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "offsite/settings.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 void offsite_deinit(Offsite *offsite) {
         (void)system_free(offsite->system);
@@ -88,7 +88,7 @@ static int read_env_file(const char *path, json_t **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_string_list_ StringList warnings = {0};
         json_t *variables = NULL;
-        int r = file_read(path, FILE_SMALL_MAX, &text, error);
+        int r = user_file_read(path, FILE_SMALL_MAX, &text, error);
 
         if (r < 0)
                 return r;

@@ -41,6 +41,8 @@ int file_read(const char *path, size_t max, Buffer *to, Error *error) {
         }
         if (r < 0) {
                 buffer_truncate(to, before);
+                if (r == -EAGAIN)
+                        return error_set(error, r, "%s is a pipe whose writer has not finished. Give a regular file", path);
                 return r == -EMSGSIZE ? error_set(error, r, "%s is longer than %zu bytes", path, max)
                                       : error_set_errno(error, r, "cannot read %s", path);
         }

@@ -33,9 +33,10 @@ os_sources = files(
   'start-program.c',
   'tcp-abort.c',
   'unix-socket.c',
+  'user-file.c',
 )
 os_dependencies = [base_dep, libuv, library_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 
-unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'link-lease', 'neighbor', 'process', 'run-program', 'socket-holder', 'socket-owner', 'start-program']}]
+unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'link-lease', 'neighbor', 'process', 'run-program', 'socket-holder', 'socket-owner', 'start-program', 'user-file']}]

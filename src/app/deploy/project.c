@@ -2,7 +2,6 @@
 #include "app/deploy/project.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <fts.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,46 +11,15 @@
 #include "app/guard.h"
 #include "app/publish.h"
 #include "base/json.h"
+#include "os/user-file.h"
 
-/* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
+/* A project is read more than once. */
 static int read_file(void *userdata, const char *path, Buffer *content) {
-        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-        char piece[1 << 16];
-        ssize_t length = -1;
-
         (void)userdata;
-        while (fd >= 0 && (length = read(fd, piece, sizeof(piece))) > 0)
-                if (buffer_append(content, piece, (size_t)length) < 0)
-                        return buffer_failed(content);
-        return length < 0 ? -errno : 0;
+        return user_file_read_repeatably(path, COMPOSE_FILE_MAX, content, NULL);
 }
 
 static const ComposeDisk disk = {.read = read_file};
-
-static bool is_pipe(const char *path) {
-        struct stat status;
-
-        return str_equals(path, "/dev/stdin") || (stat(path, &status) == 0 && S_ISFIFO(status.st_mode));
-}
-
-/* A pipe can be read only once, so the project keeps what it has given. */
-static int read_repeatably(void *userdata, const char *path, Buffer *content) {
-        Project *project = userdata;
-        const json_t *kept = json_object_get(project->piped, path);
-        int r;
-
-        if (kept)
-                return buffer_append(content, json_string_value(kept), json_string_length(kept));
-        r = read_file(NULL, path, content);
-        if (r < 0 || !is_pipe(path))
-                return r;
-        if (!project->piped)
-                project->piped = json_object();
-        return json_object_set_new_nocheck(project->piped, path,
-                                           json_stringn_nocheck(buffer_text(content).data, buffer_length(content))) < 0
-                       ? -ENOMEM
-                       : 0;
-}
 
 static int measure_folder(const char *path, AppSource *source, Error *error) {
         FTS *walk =
@@ -93,7 +61,6 @@ void project_deinit(Project *project) {
         app_draft_deinit(&project->draft);
         compose_project_deinit(&project->compose);
         string_list_deinit(&project->old_placement);
-        json_decref(project->piped);
 }
 
 static int draft(Project *project, const AppKnown *known, Error *error) {
@@ -171,12 +138,12 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         if (!directory)
                 return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
         request->directory = directory;
-        r = compose_load(request, &(ComposeDisk){read_repeatably, project}, &project->compose, &error);
+        r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;
         return r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);
 }
 
-char *project_peek_name(const ComposeRequest *request, Project *project) {
+char *project_peek_name(const ComposeRequest *request) {
         _cleanup_free_ char *directory = get_current_dir_name();
         _cleanup_compose_project_ ComposeProject found = {0};
         ComposeRequest own = *request;
@@ -184,7 +151,7 @@ char *project_peek_name(const ComposeRequest *request, Project *project) {
         if (request->name && *request->name)
                 return strdup(request->name);
         own.directory = directory;
-        if (!directory || compose_find_name(&own, &(ComposeDisk){read_repeatably, project}, &found, &(Error){0}) < 0)
+        if (!directory || compose_find_name(&own, &disk, &found, &(Error){0}) < 0)
                 return NULL;
         return take_ptr(found.name);
 }
@@ -207,7 +174,9 @@ int project_read_variables(const Ui *ui, const char *path, json_t **ret) {
 
 /* Only a deploy may wait for a pipe, or use up standard input. */
 static int read_regular_file(void *userdata, const char *path, Buffer *content) {
-        return is_pipe(path) ? -ESPIPE : read_file(userdata, path, content);
+        if (str_equals(path, "/dev/stdin") || (user_file_is_stream(path) && !str_equals(path, "/dev/null")))
+                return -ESPIPE;
+        return read_file(userdata, path, content);
 }
 
 int project_find_name(Project *project, Error *error) {

@@ -9,7 +9,6 @@ typedef struct Project {
         bool deletes_files;       /* --delete-files */
         StringList old_placement; /* of AppKnown */
         size_t printed;           /* of its warnings */
-        json_t *piped;            /* path → what was read from that pipe; may be NULL */
 } Project;
 
 void project_deinit(Project *project);
@@ -18,7 +17,7 @@ void project_deinit(Project *project);
 int project_read(const Ui *ui, ComposeRequest *request, Project *project);
 
 /* The name that project_read() will find, which the caller frees. NULL: that will fail, and say why. */
-char *project_peek_name(const ComposeRequest *request, Project *project);
+char *project_peek_name(const ComposeRequest *request);
 
 /* Reads a file like .env into an object, which the caller releases. */
 int project_read_variables(const Ui *ui, const char *path, json_t **ret);

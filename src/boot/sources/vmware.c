@@ -5,6 +5,7 @@
 #include "boot/sources/datasource.h"
 #include "os/file.h"
 #include "os/run-program.h"
+#include "os/user-file.h"
 
 #define VENDOR_PATH "/sys/class/dmi/id/sys_vendor"
 
@@ -84,7 +85,7 @@ static int ovf_look(const Datasource *source, Fetch *fetch, Error *error) {
 
 static int read_properties(const Datasource *source, StringList *properties, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = file_read(source->location, METADATA_DOCUMENT_MAX, &text, error);
+        int r = user_file_read_repeatably(source->location, METADATA_DOCUMENT_MAX, &text, error);
 
         if (r < 0 || buffer_length(&text) == 0)
                 return r;

@@ -10,7 +10,7 @@
 #include "cli/app/change.h"
 #include "cli/app/verbs.h"
 #include "cli/store/store.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
@@ -34,7 +34,7 @@ static int read_value(const Ui *ui, const char *name, char **ret) {
         if (isatty(STDIN_FILENO)) {
                 printf("%s", name);
                 *ret = store_ask_password(": ");
-        } else if (file_read("/dev/stdin", FILE_SMALL_MAX, &input, &error) < 0 ||
+        } else if (user_file_read("/dev/stdin", FILE_SMALL_MAX, &input, &error) < 0 ||
                    text_file_read_password(buffer_text(&input), ret, &doubt, &error) < 0) {
                 return ui_fail(ui, "cannot take the value of %s from standard input: %s", name, error.text);
         }

@@ -11,7 +11,7 @@
 #include "cli/app/key-voters.h"
 #include "cli/app/verbs.h"
 #include "installer/keys.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 #define NOT_GIVEN UINT64_MAX
 
@@ -32,7 +32,7 @@ static DeployKey *find_key(const DeployKeys *keys, const char *application, cons
 static int read_key_file(const char *path, DeployKey *key, Error *error) {
         _cleanup_string_list_ StringList lines = {0};
         _cleanup_buffer_ Buffer file = BUFFER_INIT;
-        int r = file_read(str_equals(path, "-") ? "/dev/stdin" : path, FILE_SMALL_MAX, &file, error);
+        int r = user_file_read(str_equals(path, "-") ? "/dev/stdin" : path, FILE_SMALL_MAX, &file, error);
 
         if (r < 0)
                 return r;

@@ -9,6 +9,7 @@
 #include "cli/backup/backup.h"
 #include "os/file.h"
 #include "os/hidden-input.h"
+#include "os/user-file.h"
 
 enum { PASSPHRASE_MAX = 4096 };
 
@@ -46,7 +47,7 @@ static int read_file(const char *path, Buffer *ret, Buffer *ret_bytes, Error *er
         _cleanup_passphrase_ Buffer file = BUFFER_INIT, decoded = BUFFER_INIT;
         Error doubt = ERROR_NONE;
         Slice line, bytes;
-        int r = file_read(path, PASSPHRASE_MAX, &file, error);
+        int r = user_file_read(path, PASSPHRASE_MAX, &file, error);
 
         if (r < 0)
                 return r;

@@ -8,7 +8,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
 #include "cluster/clients.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 /* ---- list ---- */
 
@@ -95,7 +95,7 @@ static int check_access(const Self *self, Error *error) {
 
 static int revoke_file(System *system, const Self *self, const char *path, Client *ret, Error *error) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
-        int r = file_read(path, FILE_SMALL_MAX, &text, error);
+        int r = user_file_read(path, FILE_SMALL_MAX, &text, error);
 
         if (r < 0)
                 return r;

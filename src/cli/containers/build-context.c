@@ -16,6 +16,7 @@
 #include "os/confined.h"
 #include "os/file.h"
 #include "os/start-program.h"
+#include "os/user-file.h"
 
 enum { BLOCK = 512, TAR_MAGIC_AT = 257 };
 
@@ -176,6 +177,10 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
         if (dockerfile && str_equals(dockerfile, "-")) {
                 r = read_all(STDIN_FILENO, &text);
                 return r < 0 ? r : bring_dockerfile(context, buffer_slice(&text));
+        }
+        if (dockerfile && user_file_is_stream(dockerfile)) {
+                r = user_file_read_repeatably(dockerfile, DOCKERFILE_SIZE_MAX, &text, error);
+                return r < 0 ? r : bring_dockerfile(context, buffer_text(&text));
         }
         if (!own || !lower)
                 return -ENOMEM;

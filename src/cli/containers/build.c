@@ -8,6 +8,7 @@
 #include "dockerclient/docker-config.h"
 #include "dockerclient/lines.h"
 #include "os/file.h"
+#include "os/user-file.h"
 
 enum { SECRETS_MAX = 40 * 1024 }; /* in base64, they must fit into the 64 KiB of a request's head */
 
@@ -162,7 +163,7 @@ static int read_secret(const BuildFlags *flags, json_t *secret, Buffer *contents
                 return error_set(error, -EINVAL, "expected id=ID[,src=FILE|,env=VARIABLE]");
         if (variable[0] || str_equals(type, "env") || (!type[0] && !source[0] && find_variable(flags, id)))
                 return buffer_append_string(contents, find_variable(flags, variable[0] ? variable : name) ?: "");
-        return file_read(name, SECRETS_MAX, contents, error);
+        return user_file_read_repeatably(name, SECRETS_MAX, contents, error);
 }
 
 static int add_secrets(const BuildFlags *flags, Buffer *headers, Error *error) {

@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/ether.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +9,7 @@
 #include "base/json.h"
 #include "base/text-file.h"
 #include "dockerclient/env-file.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 enum { ENVIRONMENT_FILE_MAX = 16 << 20 };
 
@@ -184,22 +183,13 @@ static int append_variable(json_t *array, const char *text) {
         return pair ? json_array_append_new(array, json_string(pair)) : -1;
 }
 
-/* It may be a pipe, which file_read() does not wait for. */
 static int read_environment_file(json_t *array, const char *path, Error *error) {
-        _cleanup_buffer_ Buffer bytes = BUFFER_INIT_LIMIT(ENVIRONMENT_FILE_MAX);
+        _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
         _cleanup_string_list_ StringList variables = {0}, warnings = {0};
-        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
-        char piece[4096];
-        ssize_t n;
-        int r;
+        int r = user_file_read_repeatably(path, ENVIRONMENT_FILE_MAX, &bytes, error);
 
-        if (fd < 0)
-                return error_set_errno(error, -errno, "--env-file: cannot open %s", path);
-        while ((n = read(fd, piece, sizeof(piece))) > 0)
-                if (buffer_append(&bytes, piece, (size_t)n) < 0)
-                        return error_set(error, -EINVAL, "--env-file: %s is longer than %d bytes", path, ENVIRONMENT_FILE_MAX);
-        if (n < 0)
-                return error_set_errno(error, -errno, "--env-file: cannot read %s", path);
+        if (r < 0)
+                return error_prefix(error, r, "--env-file");
         r = env_file_parse(buffer_text(&bytes), ENV_FILE_TOLERANT, &variables, &warnings, error);
         if (r < 0)
                 return error_prefix(error, r, "--env-file %s", path);
@@ -237,7 +227,7 @@ static int add_label_files(const StringList *files, json_t *labels, Error *error
 
         for (size_t i = 0; i < files->length; i++) {
                 _cleanup_buffer_ Buffer bytes = BUFFER_INIT, text = BUFFER_INIT;
-                int r = file_read(files->items[i], FILE_SMALL_MAX, &bytes, error);
+                int r = user_file_read_repeatably(files->items[i], FILE_SMALL_MAX, &bytes, error);
                 Slice rest, line;
 
                 if (r < 0)
@@ -524,7 +514,7 @@ static int build_security(const StringList *options, json_t **ret, Error *error)
                         continue;
                 }
                 (void)buffer_append_string(&text, "seccomp=");
-                r = file_read(path, FILE_SMALL_MAX, &text, error);
+                r = user_file_read_repeatably(path, FILE_SMALL_MAX, &text, error);
                 if (r < 0)
                         return r;
                 (void)json_array_append_new(*ret, json_string(buffer_string(&text) ?: ""));

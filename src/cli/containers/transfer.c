@@ -6,6 +6,7 @@
 
 #include "cli/containers/containers.h"
 #include "dockerclient/lines.h"
+#include "os/user-file.h"
 
 enum { LINE_MAX_BYTES = 65536 };
 
@@ -73,7 +74,7 @@ int containers_verb_pull(void *userdata, VerbCall *call) {
 static int send_file(ContainersGroup *group, const char *target, const char *path, const char *type, Lines *lines) {
         int code;
 
-        lines->file = str_equals(path, "-") ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+        lines->file = str_equals(path, "-") ? STDIN_FILENO : user_file_open(path);
         if (lines->file < 0)
                 return cli_fail(group->program, "cannot open %s: %s", path, strerror(errno));
         code = lines_post(lines, target, type);

@@ -55,7 +55,7 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, const StringList *
         if (list_own(group, given, &own) < 0)
                 return fleet_fail(group, "out of memory");
         request->environment = own.items;
-        name = asks_cluster ? project_peek_name(request, project) : NULL;
+        name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
                 r = app_variables_load(&group->client, name, &stored, &problem);
         if (list_stored(&stored, &all) < 0 || string_list_add_all(&all, &own) < 0)

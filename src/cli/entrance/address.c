@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/listing.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 #define RESOURCE "entrance-addresses"
 
@@ -87,7 +87,7 @@ static int add(FleetGroup *group, const char *address, const char *path) {
         bool is_new;
         int code;
 
-        if (path && file_read(path, ADDRESS_SCRIPT_MAX, &bytes, &error) < 0)
+        if (path && user_file_read(path, ADDRESS_SCRIPT_MAX, &bytes, &error) < 0)
                 return fleet_fail(group, "%s", error.text);
         if (path && (text_file_decode(buffer_text(&bytes), &text, NULL) < 0 || !utf8_is_valid(buffer_text(&text))))
                 return fleet_fail(group, "%s must be a script in UTF-8", path);

@@ -9,7 +9,7 @@
 #include "cli/entrance/verbs.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 enum { PEM_MAX = 28 << 10, RENEW_SECONDS = 600, POLL_USEC = 250000 }; /* two such files fit into a request */
 
@@ -19,7 +19,7 @@ enum { PEM_MAX = 28 << 10, RENEW_SECONDS = 600, POLL_USEC = 250000 }; /* two suc
 
 static int read_pem(const char *path, Buffer *to, Error *error) {
         _cleanup_secret_ Buffer raw = BUFFER_INIT;
-        int r = file_read(path, PEM_MAX, &raw, error);
+        int r = user_file_read_repeatably(path, PEM_MAX, &raw, error);
 
         if (r < 0)
                 return r;

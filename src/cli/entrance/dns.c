@@ -7,14 +7,14 @@
 #include "cli/entrance/verbs.h"
 #include "dockerclient/env-file.h"
 #include "entrance/domain.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 enum { ENV_FILE_MAX = 28 << 10 }; /* so that it fits into a request */
 
 static int read_variables(const Ui *ui, const char *path, json_t *variables, Error *error) {
         _cleanup_string_list_ StringList lines = {0}, warnings = {0};
         _cleanup_secret_ Buffer text = BUFFER_INIT;
-        int r = file_read(path, ENV_FILE_MAX, &text, error);
+        int r = user_file_read(path, ENV_FILE_MAX, &text, error);
 
         if (r < 0)
                 return r;

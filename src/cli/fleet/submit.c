@@ -7,30 +7,16 @@
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
 #include "fleetclient/batch.h"
+#include "os/user-file.h"
 
 enum { UNIT_FILE_MAX = 1 << 20 };
 
 int fleet_read_file(const char *path, char **ret_text) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT_LIMIT(UNIT_FILE_MAX);
-        FILE *file = fopen(path, "re");
-        size_t got = 0;
-        int r = 0;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const int r = user_file_read_repeatably(path, UNIT_FILE_MAX, &text, NULL);
 
-        if (!file)
-                return -errno;
-        do {
-                char *to = buffer_reserve(&text, 4096);
-
-                if (!to)
-                        break;
-                got = fread(to, 1, 4096, file);
-                buffer_commit(&text, got);
-        } while (got > 0);
-        if (ferror(file)) /* a folder */
-                r = -errno;
-        (void)fclose(file);
-        if (r < 0 || buffer_failed(&text))
-                return r < 0 ? r : buffer_failed(&text);
+        if (r < 0)
+                return r;
         *ret_text = buffer_string(&text) ? buffer_steal_string(&text, NULL) : NULL;
         return *ret_text ? 0 : -ENOMEM;
 }

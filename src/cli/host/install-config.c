@@ -6,7 +6,7 @@
 #include "base/utf16.h"
 #include "cli/boot/boot.h"
 #include "installer/keys.h"
-#include "os/file.h"
+#include "os/user-file.h"
 
 #define OEM_CONFIG "/usr/share/oem/cloud-config.yml"
 #define NO_LOGIN "nobody can log in" /* begins the warning of plan_login_check() */
@@ -20,7 +20,7 @@ int install_config_read(const char *source, Buffer *to, Error *error) {
         if (r < 0)
                 return r;
         if (!strstr(source, "://"))
-                r = file_read(source, CONFIG_TEXT_MAX, &bytes, error);
+                r = user_file_read(source, CONFIG_TEXT_MAX, &bytes, error);
         else if (isatty(STDIN_FILENO))
                 r = fetch_once(curl_fetch_base(fetch), source, NULL, CONFIG_TEXT_MAX, &bytes, error);
         else /* nobody is there to try again when the network is up */

@@ -7,6 +7,7 @@
 #include "cli/local/local.h"
 #include "machine/disk.h"
 #include "os/file.h"
+#include "os/user-file.h"
 
 enum { MACHINES_DEFAULT = 3, READY_SEC = 15, READY_LOOK_MSEC = 50 };
 
@@ -115,7 +116,7 @@ static int read_cloud_config(Up *up) {
         int r;
 
         if (up->cloud_config) {
-                r = file_read(up->cloud_config, DISK_USER_DATA_MAX, &up->user_data, &error);
+                r = user_file_read(up->cloud_config, DISK_USER_DATA_MAX, &up->user_data, &error);
         } else {
                 r = read_example(&up->user_data);
                 if (r >= 0)

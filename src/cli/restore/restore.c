@@ -17,6 +17,7 @@
 #include "cluster/system.h"
 #include "fleet/secrets/store.h"
 #include "os/file.h"
+#include "os/user-file.h"
 #include "store/log/data-directory.h"
 #include "store/log/disk-directory.h"
 
@@ -98,7 +99,7 @@ static int read_backup(const char *path, Slice passphrase, Slice bytes, Restored
         _cleanup_(backup_reader_freep) BackupReader *contents = NULL;
         _cleanup_(sealed_reader_freep) SealedReader *sealed = NULL;
         bool is_input = str_equals(path, "-");
-        _cleanup_close_ int fd = is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) : open(path, O_RDONLY | O_CLOEXEC);
+        _cleanup_close_ int fd = is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) : user_file_open(path);
         int r;
 
         if (fd < 0)

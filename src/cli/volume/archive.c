@@ -14,6 +14,7 @@
 #include "cli/volume/archive-link.h"
 #include "cli/volume/volume.h"
 #include "os/file.h"
+#include "os/user-file.h"
 
 enum { LISTED_SEC = 15, LOOK_MSEC = 50 };
 
@@ -161,7 +162,7 @@ int volume_verb_export(void *group, VerbCall *call) {
 static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
         struct stat info;
 
-        *ret_fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY) : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
+        *ret_fd = path ? user_file_open(path) : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
         if (*ret_fd < 0 || fstat(*ret_fd, &info) < 0)
                 return fleet_fail(group, "cannot read %s: %m", path ?: "standard input");
         if (S_ISDIR(info.st_mode))
