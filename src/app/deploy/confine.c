@@ -16,6 +16,7 @@
 void confinement_deinit(Confinement *confinement) {
         (void)version_unref(confinement->granted);
         json_decref(confinement->containers);
+        json_decref(confinement->running);
         string_list_deinit(&confinement->images);
 }
 
@@ -85,7 +86,8 @@ int app_find_root(App *app, Error *why) {
 int confinement_read(App *app, Confinement *confinement) {
         Error root = ERROR_NONE;
 
-        if (read_granted(app, confinement, &root) != 0)
+        if (read_granted(app, confinement, &root) != 0 ||
+            read_containers(app, app->state.current, NULL, &confinement->running) != 0)
                 return UI_FAILED;
         if (*root.text && !app->key->amounts_to_root)
                 return ui_fail(app->ui,
@@ -110,6 +112,7 @@ static int check(App *app, const Confinement *confinement, const Version *versio
         if (reach_check_version(&(ReachCheck){.key = app->key,
                                               .app = &app->state,
                                               .granted = {confinement->granted, confinement->containers},
+                                              .running = {app->state.current, confinement->running},
                                               .wanted = {version, containers},
                                               .project = project ? &project->compose : NULL,
                                               .shared = shared,

@@ -10,6 +10,7 @@
 typedef struct Confinement {
         Version *granted;   /* NULL: no deploy with full access has succeeded */
         json_t *containers; /* service → its container.json in that version */
+        json_t *running;    /* the same for the current version */
         StringList images;  /* for ImageWishes.confined */
 } Confinement;
 

@@ -101,6 +101,11 @@ typedef struct Pairing {
         bool is_new; /* then the granted one is another service */
 } Pairing;
 
+/* A new service need not keep a restriction that it cannot be given. */
+static bool is_open_to_new(const Use *use) {
+        return !(use->flags & (USE_GRANTED | USE_ROOT)) || (use->flags & USE_COPIABLE);
+}
+
 static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *error) {
         const Uses *wanted = pairing->wanted, *granted = pairing->granted;
 
@@ -116,7 +121,7 @@ static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *er
         }
         for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
-                    !(pairing->is_new && (use->flags & USE_ROOT)))
+                    (!pairing->is_new || is_open_to_new(use)))
                         return reach_refuse(
                                 check, (Refusal){pairing->service, use->key, use->entry, NULL, false}, error,
                                 pairing->is_new ? "add %s without %s, since it must be restricted like one of the "
@@ -255,7 +260,10 @@ int reach_check_version(const ReachCheck *check, Error *error) {
         if (!check->shared)
                 return 0;
         r = reach_check_shared(check, error);
-        return r < 0 ? r : reach_check_data(check, error);
+        if (r < 0)
+                return r;
+        r = reach_check_data(check, error);
+        return r < 0 ? r : reach_check_extent(check, error);
 }
 
 int reach_find_root(ReachVersion version, Error *why) {

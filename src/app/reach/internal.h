@@ -73,5 +73,8 @@ int reach_refuse(const ReachCheck *check, Refusal refusal, Error *error, const c
 /* shared.c: what the version as a whole gives to other applications, and takes from the cluster. */
 int reach_check_shared(const ReachCheck *check, Error *error);
 
+/* extent.c: no mount may show more than was granted, or lead a service away from its data. */
+int reach_check_extent(const ReachCheck *check, Error *error);
+
 /* data.c: no data may be left behind, and no copies may get weaker. */
 int reach_check_data(const ReachCheck *check, Error *error);

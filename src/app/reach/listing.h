@@ -6,10 +6,17 @@
 typedef struct UseListing {
         const Version *version;
         const Service *service;
+        const json_t *containers; /* of the whole version */
         const json_t *container, *body, *host;
         bool is_granted;
         Uses *uses;
 } UseListing;
+
+/* It has no `uses` yet. */
+UseListing uses_listing_of(ReachVersion version, const Service *service);
+
+/* The service that has the container "APP.SERVICE.N", which ":MODE" may follow. NULL: the version has none. */
+const Service *uses_find_service(const Version *version, const char *container);
 
 /* What uses_add() needs besides the phrase. Each pointer may be NULL. */
 typedef struct UseFinding {
@@ -27,6 +34,8 @@ void uses_add_sharing(const UseListing *listing, const char *key, const char *co
 
 /* uses-mounts.c */
 void uses_add_mounts(const UseListing *listing);
+bool uses_is_of_project(const UseListing *listing, const char *source);
+bool uses_is_own_volume(const UseListing *listing, const char *name);
 
 /* uses-networks.c */
 void uses_add_networks(const UseListing *listing);

@@ -1,7 +1,9 @@
 app_reach_sources = files(
   'check.c',
   'data.c',
+  'extent.c',
   'keys.c',
+  'mounts.c',
   'shared.c',
   'uses-mounts.c',
   'uses-networks.c',

@@ -22,7 +22,7 @@ typedef struct ReachVersion {
 typedef struct ReachCheck {
         const DeployKey *key;
         const Application *app;
-        ReachVersion granted, wanted;
+        ReachVersion granted, running, wanted;
         const ComposeProject *project; /* that the wanted version is drafted from; NULL for a rollback */
         /* The networks that others are in, too. NULL: this is a first look at a draft, which lacks its images and units. */
         const StringList *shared;

@@ -373,6 +373,41 @@ static void test_data_and_copies_stay(void **state) {
         expect_each(cases, ARRAY_SIZE(cases));
 }
 
+#define THEIRS(mounts) "volumes: {vol: {external: true}}\n" WEB "    volumes: [" mounts "]\n"
+#define PART(path) "{type: volume, source: vol, target: /v, read_only: true, volume: {subpath: " path "}}"
+#define OWN(mounts) "volumes: {vol: }\n" WEB "    volumes: [" mounts "]\n"
+#define NFS(mounts)                                                                                                    \
+        "volumes: {vol: {driver_opts: {type: nfs, o: addr=a, device: ':/'}}}\n" WEB "    volumes: [" mounts "]\n"
+#define HEIR OTHER "    volumes_from: [web]\n    volumes: [/v]\n"
+
+static void test_grants_have_an_extent(_unused_ void **state) {
+        static const Case cases[] = {
+                {THEIRS(PART("a")), THEIRS("'vol:/v:ro'"),
+                 .refusal = "compose.yaml:5:15: the key ci cannot give web more of vol"},
+                {THEIRS(PART("a")), THEIRS(PART("a/link")), .refusal = "more of vol"},
+                {THEIRS(PART("a")), THEIRS(PART("./a/")), .refusal = NULL},
+                {THEIRS("'vol:/v:ro'"), THEIRS(PART("a")), .refusal = NULL},
+                {THEIRS("vol:/v") "    tmpfs: [/v/private]\n", THEIRS("vol:/v"), .refusal = "more of vol"},
+                {THEIRS("'vol:/v:ro'") "    tmpfs: [/v/a/b]\n", THEIRS("'vol:/w:ro'") "    tmpfs: [/w/a]\n",
+                 .refusal = NULL},
+                {THEIRS("'vol:/v:ro'") HEIR, THEIRS("'vol:/w:ro'") HEIR, .refusal = "give other more of vol"},
+                {NFS("'vol:/v:ro'"), NFS("vol:/v"), .refusal = "more of project_vol"},
+                {NFS(PART("a")), OWN("vol:/v"), .refusal = "without its driver_opts"},
+                {OWN(PART("a")), OWN("vol:/v"), .refusal = NULL},
+                {OWN("./pg:/d"), OWN("./data/pg:/d"), .refusal = "take the data at /d away from web"},
+                {OWN("vol:/d"), OWN("vol:/e"), .refusal = "take the data at /d away"},
+                {OWN("vol:/d"), OWN("vol:/d, /d/base"), .refusal = "take the data at /d/base away"},
+                {OWN("./data/pg:/d/pg"), OWN("./data:/d/"), .refusal = NULL},
+                {OWN("/d") "    scale: 2\n", OWN("/d"), .refusal = "remove instance 2 of web"},
+                {WEB "    ulimits: {nproc: 9}\n", WEB, .refusal = "without this setting of \"ulimits\""},
+                {WEB "    ulimits: {memlock: -1}\n", WEB, .refusal = NULL},
+                {WEB "    network_mode: none\n" OTHER "    network_mode: service:web\n",
+                 WEB "    network_mode: none\n" OTHER, .refusal = "run other without its isolation"},
+        };
+
+        expect_each(cases, ARRAY_SIZE(cases));
+}
+
 static void test_paths_lie_in_the_archive(void **state) {
         static const char *const files[] = {
                 WEB "    volumes: ['../bank:/b']\n",
@@ -427,6 +462,7 @@ int main(void) {
                 cmocka_unit_test(test_restrictions_stay),
                 cmocka_unit_test(test_instances_and_limits_have_bounds),
                 cmocka_unit_test(test_data_and_copies_stay),
+                cmocka_unit_test(test_grants_have_an_extent),
                 cmocka_unit_test(test_paths_lie_in_the_archive),
                 cmocka_unit_test(test_keys_off_the_list_are_refused),
         };

@@ -49,14 +49,20 @@ static inline ReachVersion side_version(const Side *side) {
         return (ReachVersion){side->draft.version, side->containers};
 }
 
-static inline int side_check(const Side *granted, const Side *wanted, DeployBounds bounds, const StringList *shared,
-                             Error *error) {
+static inline int side_check_after(const Side *granted, const Side *running, const Side *wanted, DeployBounds bounds,
+                                   const StringList *shared, Error *error) {
         char name[] = "ci";
         const DeployKey key = {.name = name, .bounds = bounds};
-        const Application app = {.name = wanted->project.name, .current = granted->draft.version};
-        const ReachCheck check = {&key,   &app, side_version(granted), side_version(wanted), &wanted->project,
-                                  shared, NULL};
+        const Application app = {.name = wanted->project.name, .current = running->draft.version};
+        const ReachCheck check = {
+                &key,   &app, side_version(granted), side_version(running), side_version(wanted), &wanted->project,
+                shared, NULL};
         const int r = reach_check_project(&wanted->project, "/project", error);
 
         return r < 0 ? r : reach_check_version(&check, error);
+}
+
+static inline int side_check(const Side *granted, const Side *wanted, DeployBounds bounds, const StringList *shared,
+                             Error *error) {
+        return side_check_after(granted, granted, wanted, bounds, shared, error);
 }

@@ -8,7 +8,7 @@
 #define CLOCK_PATHS "/etc/localtime /etc/timezone /usr/share/zoneinfo"
 
 /* Links inside of a bundle's folder may lead anywhere. The runner keeps those of the folder volume within that. */
-static bool is_of_project(const UseListing *listing, const char *source) {
+bool uses_is_of_project(const UseListing *listing, const char *source) {
         if (slice_find_word(slice_from(source), '/', slice_from("..")) >= 0)
                 return false;
         if (str_starts_with(source, APP_IN_BUNDLE "files/"))
@@ -28,7 +28,7 @@ static void add_path(const UseListing *listing, const char *path, bool is_read_o
         const bool is_clock = is_read_only && is_listed(CLOCK_PATHS, slice_from(path));
         const UseFinding finding = {is_clock ? USE_GRANTED | USE_COPIABLE : USE_ROOT, .key = "volumes", .entry = path};
 
-        if (!is_of_project(listing, path))
+        if (!uses_is_of_project(listing, path))
                 add_access(listing, finding, "the machine's path", is_read_only);
 }
 
@@ -36,7 +36,7 @@ static void add_path(const UseListing *listing, const char *path, bool is_read_o
  * A name that the file has chosen is never the application's own, whatever it looks like. Only Compose's default is, and that
  * of an unnamed volume, whose body has no label of Compose. An external volume has no body.
  */
-static bool is_own_volume(const UseListing *listing, const char *name) {
+bool uses_is_own_volume(const UseListing *listing, const char *name) {
         const json_t *body;
         bool is_own = false;
         size_t i;
@@ -54,7 +54,7 @@ static bool is_own_volume(const UseListing *listing, const char *name) {
 static void add_volume(const UseListing *listing, const char *name, bool is_read_only) {
         const UseFinding finding = {USE_GRANTED, .key = "volumes", .entry = name};
 
-        if (!is_own_volume(listing, name))
+        if (!uses_is_own_volume(listing, name))
                 add_access(listing, finding, "the foreign volume", is_read_only);
 }
 
@@ -79,7 +79,8 @@ static void add_tied(const UseListing *listing) {
         for (size_t i = 0; *service->unit && i < service->volumes.length; i++) {
                 const char *name = service->volumes.items[i];
 
-                if (!is_own_volume(listing, name) && !str_equals(name, app_folder_volume(listing->version->name).text))
+                if (!uses_is_own_volume(listing, name) &&
+                    !str_equals(name, app_folder_volume(listing->version->name).text))
                         uses_add(listing,
                                  (UseFinding){volume_is_path(name) ? USE_ROOT : USE_GRANTED, .key = "volumes",
                                               .entry = name},
@@ -87,14 +88,18 @@ static void add_tied(const UseListing *listing) {
         }
 }
 
-/* A mount there can hide what the engine has set up to guard the machine. */
-static void add_target(const UseListing *listing, const char *target, const char *key) {
+/*
+ * A mount there can hide what the engine has set up to guard the machine. One that `is_mask` brings nothing of the machine,
+ * so its purpose is to hide a part of the kernel.
+ */
+static void add_target(const UseListing *listing, const char *target, const char *key, bool is_mask) {
         _cleanup_free_ char *path = path_resolve("/", target);
+        const bool is_kernel = path && (volume_contains("/proc", path) || volume_contains("/sys", path));
+        const UseFlags flags = is_kernel && is_mask ? USE_GRANTED | USE_KEPT : USE_GRANTED;
 
         listing->uses->lacks_memory |= !path;
-        if (path && (volume_contains("/proc", path) || volume_contains("/sys", path) ||
-                     (volume_contains("/dev", path) && !volume_contains("/dev/shm", path))))
-                uses_add(listing, (UseFinding){USE_GRANTED, .key = key, .entry = target}, "a mount at %s", path);
+        if (is_kernel || (path && volume_contains("/dev", path) && !volume_contains("/dev/shm", path)))
+                uses_add(listing, (UseFinding){flags, .key = key, .entry = target}, "a mount at %s", path);
 }
 
 static void add_mount(const UseListing *listing, const char *source, const char *target, bool is_read_only) {
@@ -102,7 +107,8 @@ static void add_mount(const UseListing *listing, const char *source, const char 
                 add_path(listing, source, is_read_only);
         else
                 add_volume(listing, source, is_read_only);
-        add_target(listing, target, "volumes");
+        add_target(listing, target, "volumes",
+                   source[0] != '/' || uses_is_of_project(listing, source) || str_equals(source, "/dev/null"));
 }
 
 /* SOURCE:TARGET:MODE, where the mode begins with ro or rw. */
@@ -132,7 +138,7 @@ static void add_long_mount(const UseListing *listing, const json_t *mount) {
                 uses_add(listing, (UseFinding){USE_ROOT, .key = "volumes", .entry = target},
                          "the propagation %s for %s", json_text(bind, "Propagation"), source);
         if (str_equals(json_text(mount, "Type"), "tmpfs"))
-                add_target(listing, target, "volumes");
+                add_target(listing, target, "volumes", true);
         else
                 add_mount(listing, source, target, is_read_only);
 }
@@ -154,7 +160,7 @@ void uses_add_mounts(const UseListing *listing) {
         json_object_foreach (json_object_get(listing->host, "Tmpfs"), target, value) {
                 Slice rest = json_as_slice(value), option, name;
 
-                add_target(listing, target, "tmpfs");
+                add_target(listing, target, "tmpfs", true);
                 while (slice_split(&rest, ',', &option))
                         if (slice_split(&option, '=', &name) && name.length > 0 && !is_listed(TMPFS_OPTIONS, name))
                                 uses_add(listing, (UseFinding){USE_ROOT, .key = "tmpfs"}, "the option %.*s of a tmpfs",

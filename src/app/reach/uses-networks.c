@@ -93,7 +93,8 @@ static void add_bridge(const UseListing *listing, const json_t *body) {
                  "the bridge %s with these settings", name);
 }
 
-void uses_add_networks(const UseListing *listing) {
+/* Returns whether the service has a way out. */
+static bool add_all(const UseListing *listing) {
         const Service *service = listing->service;
         const AppName unit = app_unit_pattern(listing->version->name, service->name);
         json_t *endpoints = json_object_get(json_object_get(listing->body, "NetworkingConfig"), "EndpointsConfig");
@@ -105,7 +106,7 @@ void uses_add_networks(const UseListing *listing) {
 
         listing->uses->lacks_memory |= !own;
         if (!own)
-                return;
+                return true;
         if (str_starts_with(mode, "container:"))
                 uses_add_sharing(listing, "network_mode", mode + strlen("container:"));
         else if (!str_equals(mode, own))
@@ -118,8 +119,38 @@ void uses_add_networks(const UseListing *listing) {
                         add_bridge(listing, json_object_get(value, "create"));
         for (i = 0; i < service->n_cluster; i++)
                 has_way_out |= add_cluster_network(listing, &service->cluster[i]);
-        if (!has_way_out)
+        return has_way_out;
+}
+
+/* The service whose network namespace this one ends up in. The bound ends a circle. */
+static UseListing find_holder(const UseListing *listing) {
+        UseListing holder = *listing;
+
+        for (size_t steps = 0; steps < listing->version->n_services; steps++) {
+                const char *mode = json_text(holder.host, "NetworkMode");
+                const Service *other = NULL;
+
+                if (str_starts_with(mode, "container:"))
+                        other = uses_find_service(listing->version, mode + strlen("container:"));
+                if (!other)
+                        break;
+                holder = uses_listing_of((ReachVersion){listing->version, listing->containers}, other);
+        }
+        return holder;
+}
+
+/* A service is as isolated as the holder of its namespace, whose grants do not become its own. */
+void uses_add_networks(const UseListing *listing) {
+        UseListing holder = find_holder(listing);
+        _cleanup_uses_ Uses theirs = {0};
+
+        (void)add_all(listing);
+        holder.uses = &theirs;
+        if (!add_all(&holder))
                 uses_add(listing, (UseFinding){USE_KEPT, .key = "networks"}, "its isolation from the outside");
+        if (theirs.length == 0)
+                uses_add(listing, (UseFinding){USE_KEPT, .key = "networks"}, "its isolation from all networks");
+        listing->uses->lacks_memory |= theirs.lacks_memory;
 }
 
 void uses_add_ports(const UseListing *listing) {

@@ -99,6 +99,14 @@ void uses_add(const UseListing *listing, UseFinding finding, const char *format,
 
 /* ---- plain fields ---- */
 
+/* These fields can give more than the default, or less. */
+static bool is_restriction(const char *field, const json_t *value) {
+        for (size_t i = 0; str_equals(field, "Ulimits") && i < json_array_size(value); i++)
+                if (json_int(json_array_get(value, i), "Hard") >= 0)
+                        return true;
+        return str_equals(field, "OomScoreAdj") && json_integer_value(value) > 0;
+}
+
 static void add_field(const UseListing *listing, const char *field, const json_t *value) {
         UseFinding finding = {.flags = USE_ROOT, .detail = value};
         const json_t *item;
@@ -112,6 +120,8 @@ static void add_field(const UseListing *listing, const char *field, const json_t
                 if (strncmp(field, host_fields[i].field, length + !host_fields[i].field[length]) == 0)
                         finding = (UseFinding){host_fields[i].flags, host_fields[i].key, .detail = value};
         }
+        if (is_restriction(field, value))
+                finding.flags |= USE_KEPT;
         if (!str_equals(field, "Devices")) {
                 uses_add(listing, finding, "this setting of \"%s\"", finding.key ?: field);
                 return;
@@ -157,13 +167,14 @@ static void add_privileges(const UseListing *listing) {
         const json_t *added = json_object_get(listing->host, "CapAdd"),
                      *dropped = json_object_get(listing->host, "CapDrop");
         const json_t *options = json_object_get(listing->host, "SecurityOpt");
+        const json_t *exceptions = json_has_text(added, "ALL") ? dropped : NULL;
         Slice rest = slice_from(DEFAULT_CAPABILITIES), word;
         bool gains_none = false;
 
         for (size_t i = 0; i < json_array_size(added); i++)
                 if (!is_listed(DEFAULT_CAPABILITIES, slice_from(json_item(added, i))))
-                        uses_add(listing, (UseFinding){USE_ROOT, .key = "cap_add"}, "the capability %s",
-                                 json_item(added, i));
+                        uses_add(listing, (UseFinding){USE_ROOT, .key = "cap_add", .detail = exceptions},
+                                 "the capability %s", json_item(added, i));
         while (slice_split(&rest, ' ', &word)) {
                 char name[sizeof("CAP_NET_BIND_SERVICE")];
 
@@ -271,13 +282,31 @@ static void read_amounts(const json_t *body, uint64_t amounts[static AMOUNTS]) {
         amounts[AMOUNT_STOP] = json_int(body, "StopTimeout") < 0 ? AMOUNT_UNLIMITED : json_amount(body, "StopTimeout");
 }
 
-int uses_list(ReachVersion version, const Service *service, bool is_granted, Uses *uses) {
-        UseListing listing = {version.version, service, json_object_get(version.containers, service->name),
-                              .is_granted = is_granted, .uses = uses};
+const Service *uses_find_service(const Version *version, const char *container) {
+        const char *name, *end;
 
+        if (!is_named_after(version->name, container, '.'))
+                return NULL;
+        name = container + strlen(version->name) + 1;
+        end = strrchr(name, '.');
+        return end ? map_get(&version->by_name, (Slice){name, (size_t)(end - name)}) : NULL;
+}
+
+UseListing uses_listing_of(ReachVersion version, const Service *service) {
+        UseListing listing = {.version = version.version, .service = service, .containers = version.containers};
+
+        listing.container = json_object_get(version.containers, service->name);
         listing.body = json_object_get(listing.container, "create");
         listing.host = json_object_get(listing.body, "HostConfig");
         assert(listing.host);
+        return listing;
+}
+
+int uses_list(ReachVersion version, const Service *service, bool is_granted, Uses *uses) {
+        UseListing listing = uses_listing_of(version, service);
+
+        listing.is_granted = is_granted;
+        listing.uses = uses;
         uses_add_mounts(&listing);
         uses_add_fields(&listing, listing.body, OWN_FIELDS);
         uses_add_fields(&listing, listing.host, OWN_HOST_FIELDS);
