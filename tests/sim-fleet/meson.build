@@ -33,3 +33,5 @@ sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: sour
 test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)
 test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-recovery', sim_fleet, args: ['--recovery', '--seeds', '1-1'], suite: 'unit', timeout: 120)
+# This seed cuts the old home off in the middle of a move.
+test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)

@@ -35,7 +35,6 @@ typedef struct Kernel {
         Usec renewed;       /* in the world's time: when the renewal behind the last lease was sent */
         Usec patient_since; /* 0: nothing was promised */
         bool has_slept;
-        bool has_given_away; /* a move has taken the group from this machine, and it has not been the home since */
 } Kernel;
 
 struct Guards {
@@ -73,8 +72,7 @@ size_t guards_count_answering(const Machine *machine) {
         return count;
 }
 
-/* A unit without data has no generation of its own. It must not answer on one machine while it does on another.
- * Only a move does not wait for it, as docs/recovery.md says. */
+/* A unit without data has no generation of its own. It must not answer on one machine while it does on another. */
 static void check_program(World *world, const Kernel *kernel, size_t unit) {
         const Program *program = &kernel->programs[unit];
 
@@ -85,7 +83,6 @@ static void check_program(World *world, const Kernel *kernel, size_t unit) {
                               guarded_units[unit], kernel->machine->id, program->generation, world->guards->answered);
         for (const Kernel *other = world->guards->kernels; other < kernel; other++)
                 if (program->is_guarded && other->programs[unit].is_guarded && !other->has_slept &&
-                    (unit < GROUP_UNITS || (!kernel->has_given_away && !other->has_given_away)) &&
                     answers(other, &other->programs[unit]))
                         world_violate(world, "%s answers on %.4s and on %.4s", guarded_units[unit], kernel->machine->id,
                                       other->machine->id);
@@ -192,26 +189,9 @@ static void check_recovery(World *world, const Transfer *transfer) {
                 world_violate(world, "a recovery follows another whose units have never run");
 }
 
-static void watch_moves(World *world) {
-        const RegistryVolume *volume = registry_volume(world->seen, group_volumes[0]);
-        const int home = volume ? world_machine(world, volume->record.machine) : NOBODY;
-
-        if (home == NOBODY)
-                return;
-        map_foreach (registry_transfers(world->seen), entry) {
-                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
-
-                if (transfer->kind == TRANSFER_MOVE && transfer->step == STEP_SWITCHING)
-                        world->guards->kernels[world_machine(world, transfer_former_home(transfer))].has_given_away =
-                                true;
-        }
-        world->guards->kernels[home].has_given_away = false;
-}
-
 void guards_watch_store(World *world) {
         if (!world->guards)
                 return;
-        watch_moves(world);
         for (size_t i = 0; i < world->plan.machines; i++) {
                 const RegistryMachine *machine = registry_machine(world->seen, world->machines[i].id);
                 Kernel *kernel = &world->guards->kernels[i];

@@ -138,6 +138,58 @@ void agent_fence_announce_leave(Agent *agent) {
         }
 }
 
+/* ---- moves ---- */
+
+/*
+ * A move does not wait for the end of the leases, but for this machine's answer to the hold. The machine may be cut off
+ * right after that answer, so the group's units without data must have stopped by then, too.
+ */
+static bool is_going_away(const Agent *agent, const RegistryVolume *volume) {
+        if (!volume || volume->record.state != VOLUME_HELD || !str_equals(volume->record.machine, agent->machine))
+                return false;
+        map_foreach (registry_transfers(agent->registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (transfer->json && transfer_is_under_way(transfer) && transfer_replaces_data(transfer) &&
+                    transfer->step != STEP_QUEUED && !str_equals(transfer->to, agent->machine) &&
+                    json_object_get(transfer->volumes, volume->name))
+                        return true;
+        }
+        return false;
+}
+
+bool agent_fence_evicts(Agent *agent, const char *name) {
+        const bool may_move = agent->fence.kernel && registry_transfers(agent->registry)->length > 0;
+        const Picture *picture = may_move ? cluster_picture(agent->fence.cluster) : NULL;
+        const PictureUnit *unit = picture ? picture_unit(picture, name) : NULL;
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (!unit || unit->requirements->copying.recover_after == 0 || copy_group_of_unit(picture, name, &group) < 0)
+                return false;
+        for (size_t i = 0; i < group.volumes.length; i++)
+                if (is_going_away(agent, registry_volume(agent->registry, group.volumes.items[i])))
+                        return true;
+        return false;
+}
+
+bool agent_fence_delays_answer(Agent *agent, const RegistryVolume *volume) {
+        _cleanup_copy_group_ CopyGroup group = {0};
+        const Picture *picture;
+
+        if (!agent->fence.kernel || !is_going_away(agent, volume))
+                return false;
+        picture = cluster_picture(agent->fence.cluster);
+        if (!picture || copy_group_of(picture, volume->name, &group) < 0)
+                return true;
+        map_foreach (&agent->units, entry) {
+                const AgentUnit *unit = entry->value;
+
+                if (unit->loaded && unit->network.keys.is_guarded && is_of_group(unit, &group))
+                        return true;
+        }
+        return false;
+}
+
 /* ---- starting ---- */
 
 static bool has_declared_volume(const AgentUnit *unit) {

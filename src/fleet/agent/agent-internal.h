@@ -291,6 +291,10 @@ void agent_fence_revoke(AgentUnit *unit);
 /* Fills the zeroed `fence` for the report on a volume whose home this machine is. */
 void agent_fence_declare(Agent *agent, const RegistryVolume *volume, VolumeFence *fence);
 void agent_fence_announce_leave(Agent *agent);
+/* Whether the unit is guarded, and must leave this machine because its group is going to another. */
+bool agent_fence_evicts(Agent *agent, const char *name);
+/* Whether the volume is going to another machine, and a guarded unit of its group could still answer here. */
+bool agent_fence_delays_answer(Agent *agent, const RegistryVolume *volume);
 /* As agent_network_holds(). */
 bool agent_fence_holds(AgentUnit *unit, char **ret_progress);
 

@@ -155,7 +155,8 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         told = registry_answer(agent->registry, self, volume);
         if (told && report_equals(told, &report))
                 return;
-        if (!home && agent_uses_volume(agent, volume->name)) { /* the answer would let the next home start */
+        /* The answer would let the next home start. */
+        if (!home && (agent_uses_volume(agent, volume->name) || agent_fence_delays_answer(agent, volume))) {
                 agent->volumes.withheld = true;
                 return;
         }

@@ -181,7 +181,7 @@ static void add_desired(Agent *agent, const RegistryUnit *unit, Comparison *comp
         ReconcileDesired *one = &comparison->desired[comparison->n_desired];
         const char *hash;
 
-        if (!agent_wants(agent, unit) || !agent_has_volumes_of(agent, unit))
+        if (!agent_wants(agent, unit) || !agent_has_volumes_of(agent, unit) || agent_fence_evicts(agent, unit->name))
                 return;
         hash = registry_unit_hash_on(agent->registry, unit, agent->machine);
         if (unit_hash_from_hex(slice_from(hash), &one->hash) < 0)
