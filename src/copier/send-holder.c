@@ -1,6 +1,6 @@
 /*
  * Chooses the machine for a copy. The one with the last copy keeps the task while it has room, since only changes go
- * there. Otherwise it is the one that has most room left afterwards. Machines that could not take a guarded group over
+ * there. Otherwise it is the one that has most room left afterwards. Machines that could not take the group over
  * come after all others.
  */
 #include <errno.h>

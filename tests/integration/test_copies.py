@@ -198,6 +198,17 @@ def backdate(site: Site, copy: dict, ages: dict[str, float]) -> None:
         (shelf / ".next").rename(shelf / name)
 
 
+@pytest.mark.parametrize("state", ["started", pytest.param("unloaded", marks=pytest.mark.variant)])
+def test_a_first_copy_goes_where_its_group_can_run(site: Site, state: str) -> None:
+    for fit, holders in (("m2", ["m2"]), ("m3", ["m3"]), ("m1", ["m2", "m3"])):
+        name = f"{state}-{fit}"
+        site.seed("m1", name)
+        with site.unit(name, f"Volume={name}", f"MachineName=m1 {fit}"):
+            if state == "unloaded":
+                site.faering(f"fleet unload {name}")
+            assert site.copy(name)["hostname"] in holders
+
+
 def test_old_copies_are_thinned_out(site: Site) -> None:
     site.seed("m1", "thinned")
     with site.unit("thinned", "Volume=thinned", "CopyEvery=1h", "CopyKeep=5d"):

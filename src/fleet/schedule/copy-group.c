@@ -140,3 +140,22 @@ int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const
         }
         return 0;
 }
+
+bool copy_group_could_run(const Picture *picture, const CopyGroup *group, const char *machine) {
+        _cleanup_picture_ Picture started = {0};
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+        if (picture_copy(picture, &started) < 0)
+                return false;
+        for (size_t i = 0; i < group->users.length; i++) {
+                const PictureUnit *unit = group->users.items[i];
+                UnitRequirements asks = {0};
+
+                if (unit->desired != UNIT_INACTIVE)
+                        continue;
+                if (picture_unit_requirements(unit, &asks) < 0 ||
+                    picture_put_unit(&started, picture_unit_name(unit), &asks, UNIT_LAUNCHED, unit->order) < 0)
+                        return false;
+        }
+        return copy_group_find_misfit(&started, group, machine, &why) == 0;
+}

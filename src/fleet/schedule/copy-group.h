@@ -27,3 +27,6 @@ enum { MISFIT_OTHER = 1, MISFIT_APART /* it is an application's, and is kept apa
 
 /* One of those: a wanted unit of the group could not run if the volumes were on the machine, and `why` says so. -ENOMEM. */
 int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const char *machine, Buffer *why);
+
+/* Whether the group could run on the machine, also those of its units that are stopped now. False without memory. */
+bool copy_group_could_run(const Picture *picture, const CopyGroup *group, const char *machine);

@@ -36,22 +36,26 @@ static bool suits(const JobView *view, const CopyGroup *group, const RegistryMac
         return str_equals(machine->id, view->machine) ? is_alone(view) : machine->cordon == CORDON_NONE;
 }
 
-/* Whether the group is guarded, and could not recover on the machine. */
-static bool is_unfit(const JobView *view, const CopyGroup *group, const RegistryMachine *machine) {
+/*
+ * Whether the machine comes last because the group could not recover there. A person can recover a group elsewhere, so
+ * one that is not guarded stays with the machine that has its copies.
+ */
+static bool is_unfit(const JobView *view, const CopyGroup *group, const RegistryMachine *machine, bool has_copy) {
+        const bool is_home = str_equals(machine->id, view->machine);
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
 
-        return group->recover_after > 0 &&
-               (machine->record.applications < APPLICATIONS_RECOVER || str_equals(machine->id, view->machine) ||
-                copy_group_find_misfit(view->picture, group, machine->id, &why) != 0);
+        if (group->recover_after == 0)
+                return !has_copy && (is_home || !copy_group_could_run(view->picture, group, machine->id));
+        return machine->record.applications < APPLICATIONS_RECOVER || is_home ||
+               copy_group_find_misfit(view->picture, group, machine->id, &why) != 0;
 }
 
 /* Only a machine that a person has named may be a worker. */
-static int add_holder(const JobView *view, const RegistryMachine *machine, bool named, bool has_copy, bool unfit,
-                      json_t *holders) {
-        return json_array_append_new(holders, json_pack("{ss,ss,ss,sb,sb,sb}", "id", machine->id, "name",
-                                                        registry_hostname(view->registry, machine), "url",
-                                                        machine->record.logs ?: "", "named", named, "hasCopy", has_copy,
-                                                        "unfit", unfit));
+static int add_holder(const JobView *view, const RegistryMachine *machine, bool named, bool has_copy, json_t *holders) {
+        return json_array_append_new(holders,
+                                     json_pack("{ss,ss,ss,sb,sb}", "id", machine->id, "name",
+                                               registry_hostname(view->registry, machine), "url",
+                                               machine->record.logs ?: "", "named", named, "hasCopy", has_copy));
 }
 
 /* `or_home`: the copy need not outlive its home. */
@@ -64,16 +68,36 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
         map_foreach (registry_machines(view->registry), entry) {
                 const RegistryMachine *machine = entry->value;
                 const bool is_home = str_equals(machine->id, view->machine);
+                const bool has_copy = latest && str_equals(latest->machine, machine->id);
 
                 if (!machine->present || machine->record.applications < APPLICATIONS_KEYS ||
                     !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine) || (or_home && is_home)))
                         continue;
-                if (add_holder(view, machine, *chosen || group->to.length > 0,
-                               latest && str_equals(latest->machine, machine->id),
-                               !*chosen && !or_home && is_unfit(view, group, machine), holders) < 0)
+                if (add_holder(view, machine, *chosen || group->to.length > 0, has_copy, holders) < 0)
                         return NULL;
         }
         return take_ptr(holders);
+}
+
+int job_rank_holders(const JobView *view, json_t *job) {
+        const char *volume = json_object_iter_key(json_object_iter(json_object_get(job, "volumes")));
+        json_t *holders = json_object_get(job, "holders"), *holder;
+        _cleanup_copy_group_ CopyGroup group = {0};
+        size_t i;
+
+        if (!volume || json_array_size(holders) < 2 ||
+            str_equals(json_text(job, "reason"), copy_reason_names[COPY_EXPORT]))
+                return 0;
+        if (copy_group_of(view->picture, volume, &group) < 0)
+                return -ENOMEM;
+        json_array_foreach (holders, i, holder) {
+                const RegistryMachine *machine = registry_machine(view->registry, json_text(holder, "id"));
+                const bool unfit = is_unfit(view, &group, machine, json_flag(holder, "hasCopy"));
+
+                if (json_object_set_new(holder, "unfit", json_boolean(unfit)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 /* What the job fails with if it has no holders. */

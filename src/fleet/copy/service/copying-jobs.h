@@ -26,6 +26,9 @@ Usec job_time_to_copy(const JobView *view, const CopyGroup *group, bool only_pre
 /* That copy. NULL without memory. */
 json_t *job_for_schedule(const JobView *view, const CopyGroup *group);
 
+/* Marks the holders on which the group could not run. That takes a plan for each, so call it only for a job that starts. -ENOMEM. */
+int job_rank_holders(const JobView *view, json_t *job);
+
 /* The deletion of those of the machine's `copies` (ID → manifest) that nobody needs. `spared` is an array of IDs.
  * NULL: there are none. */
 json_t *job_for_thinning(const JobView *view, json_t *copies, const json_t *spared);

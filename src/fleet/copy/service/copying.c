@@ -353,7 +353,8 @@ static void try_copy(Task *task, json_t *job, const JobView *view) {
             json_object_set_new(job, "pauseMsec", json_integer((json_int_t)(permit.bound / USEC_PER_MSEC))) < 0)
                 return;
         task->pause = (AttemptPause){.bound = permit.bound, .is_shortened = permit.bound < bound};
-        try_job(task, job);
+        if (!must_queue(task->copying, task, job) && job_rank_holders(view, job) >= 0)
+                try_job(task, job);
 }
 
 /* ---- what is wanted ---- */
