@@ -12,13 +12,27 @@ static void judge_ports(Judge *judge, const json_t *machine) {
         const json_t *port;
         size_t i;
 
-        json_array_foreach (json_object_get(machine, "takenPorts"), i, port)
+        json_array_foreach (json_object_get(machine, "takenPorts"), i, port) {
+                _cleanup_free_ char *host = str_printf(":%lld", (long long)json_integer_value(port));
+                const char *unit = host ? json_text(json_object_get(machine, "sshdPorts"), host) : "";
+
+                if (*unit) {
+                        judge_add_problem(judge, PROBLEM_ENTRANCE, name,
+                                          str_printf("%s does not answer at the published port %s, since sshd is set "
+                                                     "to listen there.",
+                                                     name, host + 1),
+                                          str_printf("Publish another port, or move sshd. If that machine needs no "
+                                                     "sshd, mask its unit %s.",
+                                                     unit));
+                        continue;
+                }
                 judge_add_problem(judge, PROBLEM_ENTRANCE, name,
                                   str_printf("%s does not answer at the published port %lld, since another program has "
                                              "it or a unit reserves it.",
                                              name, (long long)json_integer_value(port)),
                                   strdup("\"ss -ltnp\" there names a program that listens. Free the port, or publish "
                                          "another one."));
+        }
 }
 
 static void judge_redirects(Judge *judge, const json_t *entrance) {

@@ -55,9 +55,10 @@ static json_t *describe_machine(const FleetApi *api, const PictureUnit *unit, co
                 word = "stopped";
         else if (holder || problem)
                 word = holder ? "displaced" : "failed";
-        return json_pack("{ss,ss,ss,ss,sO*,sO*,so*}", "id", machine->id, "name", machine->hostname ?: machine->id,
+        return json_pack("{ss,ss,ss,ss,sO*,sO*,sO*,so*}", "id", machine->id, "name", machine->hostname ?: machine->id,
                          "address", machine->address ?: "", "state", word, "takenPorts",
-                         is_placed ? json_object_get(report, "takenPorts") : NULL, "errors",
+                         is_placed ? json_object_get(report, "takenPorts") : NULL, "sshdPorts",
+                         is_placed ? json_object_get(report, "sshdPorts") : NULL, "errors",
                          is_placed ? json_object_get(report, "errors") : NULL, "why",
                          holder ? json_sprintf("%s has port 80 or 443 there", picture_unit_name(holder))
                                 : json_string(problem));

@@ -15,6 +15,7 @@ enum {
         PATIENT_FAILURES = 3,      /* before one is logged */
         READ_USEC_PER_NAME = 2000, /* between readings, so that many orders do not keep all machines reloading */
         REBIND_SECONDS = 2,        /* HAProxy makes its sockets again at each reload */
+        SSHD_SECONDS = 15,         /* between looks at sshd's settings */
         WALL_SECONDS_MAX = 60,     /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
 };
 
@@ -181,8 +182,9 @@ int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
 }
 
 static void set_report(Entrance *entrance, const char *problem, const json_t *taken_ports) {
-        json_auto_t *report = json_pack("{si,ss*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
-                                        "errors", entrance->errors);
+        json_auto_t *report =
+                json_pack("{si,ss*,sO*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
+                          "sshdPorts", taken_ports ? entrance->sshd_ports : NULL, "errors", entrance->errors);
 
         if (!report || json_equal(report, entrance->report))
                 return;
@@ -261,6 +263,10 @@ static void on_loaded(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
 
         entrance->loading = NULL;
+        if (json_object_get(result, "sshdPorts")) {
+                json_decref(entrance->sshd_ports);
+                entrance->sshd_ports = json_incref(json_object_get(result, "sshdPorts"));
+        }
         if (entrance->pid > 0 && !json_object_get(result, "problem"))
                 set_ports(entrance, json_object_get(result, "ports"));
         entrance->needs_steering = true; /* a new worker has the instances of when the load began */
@@ -295,14 +301,39 @@ static void load(Entrance *entrance) {
         if (!entrance->needs_load || entrance->loading || !json_object_get(entrance->state, "authority") ||
             !entrance_may(entrance, &entrance->load))
                 return;
-        input = json_pack("{sO,so,so}", "state", entrance->state, "routes",
+        input = json_pack("{sO,so,so,sO*,si}", "state", entrance->state, "routes",
                           entrance_add_redirects(entrance_routes(entrance), entrance->state), "reservedPorts",
-                          find_reserved_ports(entrance));
+                          find_reserved_ports(entrance), "sshdPorts", entrance->sshd_ports, "pid", entrance->pid);
         entrance->needs_load = entrance->load_has_waited = false;
+        entrance->ask_sshd.not_before = entrance->now + SSHD_SECONDS * USEC_PER_SEC;
         entrance->has_files = true;
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
             0)
                 note_load(entrance, error.text, NULL);
+}
+
+static void on_sshd_asked(void *userdata, const json_t *result) {
+        Entrance *entrance = userdata;
+
+        entrance->asking_sshd = NULL;
+        if (!json_equal(json_object_get(result, "sshdPorts"), entrance->sshd_ports)) {
+                entrance->needs_load = true;
+                entrance->load.not_before = 0;
+        }
+        entrance->config.wake(entrance->config.userdata);
+}
+
+/* Nothing announces that sshd was set to a port that HAProxy has. */
+static void watch_sshd(Entrance *entrance) {
+        json_auto_t *input = NULL;
+
+        if (entrance->asking_sshd || !entrance_may(entrance, &entrance->ask_sshd))
+                return;
+        input = json_pack("{sO*}", "sshdPorts", entrance->sshd_ports);
+        entrance->ask_sshd.not_before = entrance->now + SSHD_SECONDS * USEC_PER_SEC;
+        if (entrance_task_start(entrance->config.loop, "sshd", input, on_sshd_asked, entrance, &entrance->asking_sshd,
+                                NULL) < 0)
+                on_sshd_asked(entrance, NULL); /* a load looks, too, and reports its failure */
 }
 
 static void note_steering(Entrance *entrance, const char *problem) {
@@ -425,8 +456,10 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
         if (!entrance->state)
                 return;
         make_plan(entrance);
-        if (is_placed && entrance->pid > 0)
+        if (is_placed && entrance->pid > 0) {
                 load(entrance);
+                watch_sshd(entrance);
+        }
         if (!leads || entrance->is_stale || entrance->reading || entrance_check(entrance, NULL) < 0)
                 return;
         entrance_lead_certificates(entrance);
@@ -483,6 +516,7 @@ void entrance_close(Entrance *entrance) {
         entrance->report_call = store_call_cancel(entrance->report_call);
         entrance->loading = entrance_task_cancel(entrance->loading);
         entrance->steering = entrance_task_cancel(entrance->steering);
+        entrance->asking_sshd = entrance_task_cancel(entrance->asking_sshd);
         entrance->ordering = entrance_task_cancel(entrance->ordering);
         uv_close((uv_handle_t *)&entrance->timer, NULL);
 }
@@ -492,6 +526,7 @@ Entrance *entrance_free(Entrance *entrance) {
                 return NULL;
         entrance_plan_deinit(&entrance->plan);
         json_decref(entrance->order);
+        json_decref(entrance->sshd_ports);
         json_decref(entrance->ports);
         json_decref(entrance->errors);
         json_decref(entrance->report);

@@ -34,9 +34,10 @@ struct Entrance {
         bool needs_load, load_has_waited, needs_steering, has_files;
         pid_t pid, listening_pid; /* of its master; of the last one whose socket was seen */
         json_t *ports;            /* the published TCP ports that it has; may be NULL */
-        EntranceTask *loading, *steering;
+        json_t *sshd_ports;       /* as the last task has found them; may be NULL */
+        EntranceTask *loading, *steering, *asking_sshd;
         Attempt restart; /* its pause runs while the master's socket is missing */
-        Attempt load, steer, reporting;
+        Attempt load, steer, reporting, ask_sshd;
         Error steering_problem; /* empty unless it lasts */
         json_t *report;         /* what the store should have, together with `holding`; NULL: nothing */
         bool needs_report;

@@ -11,6 +11,7 @@ fleet_entrance_sources = files(
   'task-acme.c',
   'task-claim.c',
   'task-load.c',
+  'task-sshd.c',
   'task-steer.c',
   'task.c',
 )

@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <openssl/sha.h>
 #include <pwd.h>
+#include <signal.h>
 #include <sys/socket.h>
 
 #include "base/encode.h"
@@ -31,6 +32,7 @@ enum {
         NOBODY = 65534,
         LOAD_SECONDS = 20,
         LOAD_MSEC_PER_ROUTE = 100,
+        RELEASE_SECONDS = 5,
         POLL_USEC = 20000,
 };
 
@@ -76,8 +78,9 @@ static int check_ports(Error *error) {
 }
 
 /* HAProxy would refuse the whole configuration for one TCP port that it cannot get. A port that a unit reserves counts as
- * taken, or HAProxy would get it while that unit restarts. Fills `taken`, and the result's arrays. */
-static int sort_ports(const json_t *routes, const json_t *reserved, json_t *taken, json_t *result) {
+ * taken, or HAProxy would get it while that unit restarts. One that sshd wants counts so even if HAProxy has it, and is
+ * then added to `yielded`. Fills `taken`, and the result's arrays. */
+static int sort_ports(const json_t *routes, const json_t *reserved, json_t *taken, json_t *yielded, json_t *result) {
         _cleanup_buffer_ Buffer own = BUFFER_INIT;
         const json_t *route;
         size_t i;
@@ -86,11 +89,14 @@ static int sort_ports(const json_t *routes, const json_t *reserved, json_t *take
         json_array_foreach (routes, i, route) {
                 const char *host = json_text(route, "host"), *list = "ports";
                 const uint16_t port = entrance_host_port(host);
+                const bool is_own = slice_find_word(buffer_text(&own), '\n', slice_from(host)) >= 0;
+                json_t *sshd = json_object_get(json_object_get(result, "sshdPorts"), host);
 
                 if (port == 0)
                         continue;
-                if (slice_find_word(buffer_text(&own), '\n', slice_from(host)) < 0 &&
-                    (json_object_get(reserved, host) || is_taken(port))) {
+                if (sshd && is_own && json_object_set(yielded, host, sshd) < 0)
+                        return -ENOMEM;
+                if (sshd || (!is_own && (json_object_get(reserved, host) || is_taken(port)))) {
                         list = "takenPorts";
                         if (json_object_set_new(taken, host, json_true()) < 0)
                                 return -ENOMEM;
@@ -274,8 +280,36 @@ static int load(HaproxySite site, Error *error) {
         return r;
 }
 
+/* ---- sshd ---- */
+
+/* HAProxy cannot run without the ports 80 and 443. Without the link, its unit waits. */
+static int yield_web_ports(const json_t *sshd_ports, pid_t master, json_t *yielded, Error *error) {
+        const char *host = json_object_get(sshd_ports, ":80") ? ":80" : ":443";
+        json_t *unit = json_object_get(sshd_ports, host);
+        char mark[MARK_SIZE];
+
+        if (!unit)
+                return 0;
+        (void)point_at("", NULL);
+        if (master > 0 && ask_mark(mark) && kill(master, SIGTERM) == 0 && json_object_set(yielded, host, unit) < 0)
+                return -ENOMEM;
+        return error_set(error, -EADDRINUSE, "sshd is set to listen on port %s (%s)", host + 1, json_as_text(unit));
+}
+
+static void hand_over(json_t *yielded) {
+        const Usec deadline = clock_monotonic() + RELEASE_SECONDS * USEC_PER_SEC;
+        const json_t *unit;
+        const char *host;
+
+        json_object_foreach (yielded, host, unit) {
+                while (is_taken(entrance_host_port(host)) && clock_monotonic() < deadline)
+                        (void)usleep(POLL_USEC);
+                entrance_task_revive_sshd(json_as_text(unit));
+        }
+}
+
 int entrance_task_load(const json_t *input, json_t *result, Error *error) {
-        json_auto_t *taken = json_object();
+        json_auto_t *taken = json_object(), *yielded = json_object();
         const HaproxySite site = {.state = json_object_get(input, "state"),
                                   .routes = json_object_get(input, "routes"),
                                   .taken_ports = taken,
@@ -284,10 +318,13 @@ int entrance_task_load(const json_t *input, json_t *result, Error *error) {
         int r;
 
         /* After a reload, stuck requests would be out of reach. */
-        if (entrance_task_end_stuck() < 0 ||
-            sort_ports(site.routes, json_object_get(input, "reservedPorts"), taken, result) < 0)
+        if (entrance_task_end_stuck() < 0 || entrance_task_sshd(input, result) < 0 ||
+            sort_ports(site.routes, json_object_get(input, "reservedPorts"), taken, yielded, result) < 0)
                 return -ENOMEM;
-        r = load(site, error);
+        r = yield_web_ports(json_object_get(result, "sshdPorts"), (pid_t)json_int(input, "pid"), yielded, error);
+        if (r == 0)
+                r = load(site, error);
+        hand_over(yielded);
         remove_unused();
         return r;
 }

@@ -87,6 +87,8 @@ int entrance_task_main(const char *name) {
                 r = entrance_task_load(input, result, &error);
         else if (str_equals(name, "steer"))
                 r = entrance_task_steer(input, result, &error);
+        else if (str_equals(name, "sshd"))
+                r = entrance_task_sshd(input, result);
         else if (str_equals(name, "claim"))
                 r = entrance_task_claim(input, &error);
         else

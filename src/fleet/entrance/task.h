@@ -33,8 +33,15 @@ EntranceTask *entrance_task_cancel(EntranceTask *task);
 int entrance_task_main(const char *name);
 
 /* "load" gets "state", "routes" and "reservedPorts". It reloads HAProxy unless that runs what they lead to, or can take it at run time.
- * It gives the TCP ports that it serves as "ports", and those that it had to leave out as "takenPorts". */
+ * It gives the TCP ports that it serves as "ports", and those that it had to leave out as "takenPorts".
+ * It begins with all that "sshd" does, and ends HAProxy's master "pid" if sshd wants port 80 or 443. */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
+
+/* "sshd" gives "sshdPorts", as entrance/sshd.h has them. It gets the last ones, which hold while systemd does not answer. */
+int entrance_task_sshd(const json_t *input, json_t *result);
+
+/* For a task that has given a port up: starts that unit of sshd if it has failed. Debian's does not try again. */
+void entrance_task_revive_sshd(const char *unit);
 
 /* "steer" gets "routes", and changes the instances of the running HAProxy. It never waits for a load, which takes
  * milliseconds for each certificate and would come too late for an instance that is about to stop. */
