@@ -7,12 +7,10 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
-
 #include "base/json.h"
 #include "base/shell-word.h"
-#include "fleet/agent/disk-room.h"
 #include "fleet/unit/resources.h"
+#include "os/disk-reserve.h"
 #include "os/file.h"
 #include "os/folder.h"
 
@@ -150,15 +148,9 @@ void shelf_find_existing(const char *path, char ret[static PATH_MAX]) {
 
 uint64_t shelf_room(const char *path) {
         char existing[PATH_MAX];
-        struct statvfs disk;
-        uint64_t available, reserve;
 
         shelf_find_existing(path, existing);
-        if (statvfs(existing, &disk) < 0 || disk.f_favail < disk_reserve_files(disk.f_files) * 3 / 2)
-                return 0;
-        available = (uint64_t)disk.f_bavail * disk.f_frsize;
-        reserve = disk_reserve((uint64_t)disk.f_blocks * disk.f_frsize) * 3 / 2;
-        return available > reserve ? available - reserve : 0;
+        return disk_room_beyond(existing, DISK_MARGIN_COPIES);
 }
 
 dev_t shelf_device(const char *path) {

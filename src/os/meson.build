@@ -12,6 +12,7 @@ os_sources = files(
   'cgroup-place.c',
   'cgroup.c',
   'confined.c',
+  'disk-reserve.c',
   'file.c',
   'folder.c',
   'freezer.c',

@@ -3,21 +3,6 @@
 
 #include "fleet/unit/resources.h"
 
-#define RESERVE_MIN ((uint64_t)256 << 20)
-#define RESERVE_MAX ((uint64_t)5 << 30)
-#define RESERVE_FILES_MAX ((uint64_t)20000)
-
-uint64_t disk_reserve(uint64_t size) {
-        uint64_t tenth = min_of(size / 10, RESERVE_MAX);
-        uint64_t least = min_of(size / 4, RESERVE_MIN);
-
-        return max_of(tenth, least);
-}
-
-uint64_t disk_reserve_files(uint64_t files) {
-        return min_of(files / 20, RESERVE_FILES_MAX);
-}
-
 static uint64_t to_recover(uint64_t reserve) {
         return reserve + reserve / 4;
 }

@@ -1,6 +1,7 @@
 #pragma once
 /* How much room a machine's file systems have, and when that is too little for more units. Pure. */
 #include "base/buffer.h"
+#include "os/disk-reserve.h"
 
 enum { DISKS_MAX = 8, DISK_PATH_MAX = 256 };
 
@@ -17,12 +18,6 @@ typedef struct Disks {
         DiskRoom items[DISKS_MAX];
         size_t length;
 } Disks;
-
-/* A file system of this size is nearly full with fewer free bytes than this. */
-uint64_t disk_reserve(uint64_t size);
-
-/* The same for inodes. */
-uint64_t disk_reserve_files(uint64_t files);
 
 /* Sets `nearly_full` of each. A disk that was nearly full `before` needs a quarter more than its reserve to recover. */
 void disks_judge(Disks *disks, const Disks *before);

@@ -2,13 +2,11 @@
 #include "fleet/api/readiness.h"
 
 #include <errno.h>
-#include <sys/statvfs.h>
-
 #include "base/encode.h"
 #include "base/text.h"
 #include "fleet/agent/bounded-call.h"
-#include "fleet/agent/disk-room.h"
 #include "fleet/agent/rsync-path.h"
+#include "os/disk-reserve.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
@@ -19,15 +17,10 @@
 
 enum { TIMER_KNOWN_SEC = 5 };
 
-/* As copier/shelf.c, which leaves one and a half times the reserve. */
 static bool has_room_for_copies(const char *state_dir) {
         _cleanup_free_ char *shelf = str_printf("%s/copies", state_dir);
-        struct statvfs disk;
 
-        if (!shelf || (statvfs(shelf, &disk) < 0 && statvfs(state_dir, &disk) < 0))
-                return false;
-        return disk.f_favail >= disk_reserve_files(disk.f_files) * 3 / 2 &&
-               (uint64_t)disk.f_bavail * disk.f_frsize > disk_reserve((uint64_t)disk.f_blocks * disk.f_frsize) * 3 / 2;
+        return shelf && disk_room_beyond(access(shelf, F_OK) == 0 ? shelf : state_dir, DISK_MARGIN_COPIES) > 0;
 }
 
 /* 1 if the timer runs, otherwise 0. The answer is kept for a moment, since the usage may be asked for each second. */
