@@ -204,6 +204,9 @@ static int fetch_manifest(Fetch *fetch, const char *reference, Buffer *text, Man
                         memcpy(ret_named, ret->digest, sizeof(ret->digest));
                 if (r < 0 || !ret->is_list)
                         return r;
+                /* Other machines ask for the list. A full disk must not fail the pull of an image that is here. */
+                if (!content_has(fetch->content, ret->digest, NULL))
+                        (void)content_put(fetch->content, buffer_slice(text), (char[DIGEST_TEXT_MAX]){0}, NULL);
                 (void)snprintf(wanted, sizeof(wanted), "%s", ret->chosen.digest);
         }
         return error_set(error, -EBADMSG, "a list of manifests names a list");
@@ -422,7 +425,7 @@ static int pull_from_cluster(ImageJob *job, const Pull *pull, Error *error) {
 /* What a tag means is the registry's to say: a peer's word counts only when no registry answers. A digest means the same
  * bytes everywhere. */
 static int pull_one(ImageJob *job, const Pull *pull, Error *error) {
-        bool by_digest = pull->reference.digest[0];
+        bool by_digest = pull->reference.digest[0], is_away;
         _cleanup_free_ char *why = NULL;
         Fetched fetched;
         int r;
@@ -433,7 +436,9 @@ static int pull_one(ImageJob *job, const Pull *pull, Error *error) {
 
         if (r < 0)
                 r = fetch_from_registry(job, pull, &fetched, error);
-        if (r == -EHOSTUNREACH && !pull->present[0] && !by_digest && fetch_from_peers(job, pull, &fetched, NULL) >= 0) {
+        /* A unit must also start while its registry is overloaded. A deploy must not pin an older image then. */
+        is_away = r == -EHOSTUNREACH || (r == -EREMOTEIO && !pull->lends);
+        if (is_away && !pull->present[0] && !by_digest && fetch_from_peers(job, pull, &fetched, NULL) >= 0) {
                 why = str_printf("No registry answers (%s): another machine's image of that name is taken", error->text);
                 image_job_say(job, "", why ?: "", 0, 0);
                 fetched.named[0] = '\0'; /* with a digest, it would pass for an image that the registry has */

@@ -65,12 +65,11 @@ static void serve_manifest(ImageStore *store, HttpRequest *request, const ServeP
         Image *image = find_image(store, request, path);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         char headers[HEADERS_MAX];
+        /* A digest may be that of the image's list of platforms. */
+        const char *digest = !image || digest_is_valid(slice_from(path->reference)) ? path->reference : image->manifest;
         Slice body;
 
-        /* An image is also known by the digest of its list of platforms, but that list is not kept. */
-        if (image && digest_is_valid(slice_from(path->reference)) && !str_equals(path->reference, image->manifest))
-                image = NULL;
-        if (!image || content_read(image_store_content(store), image->manifest, MANIFEST_SIZE_MAX, &text, NULL) < 0) {
+        if (!image || content_read(image_store_content(store), digest, MANIFEST_SIZE_MAX, &text, NULL) < 0) {
                 refuse(request, 404, "MANIFEST_UNKNOWN", "this machine has no such image");
                 return;
         }
@@ -78,7 +77,7 @@ static void serve_manifest(ImageStore *store, HttpRequest *request, const ServeP
         (void)snprintf(
                 headers, sizeof(headers),
                 "Content-Type: %s\r\nDocker-Content-Digest: %s\r\nDocker-Distribution-Api-Version: registry/2.0\r\n",
-                manifest_media_type(body), image->manifest);
+                manifest_media_type(body), digest);
         http_respond(request, 200, headers, body);
 }
 

@@ -362,6 +362,17 @@ static int collect_layer(const char *diff_id, StringList *contents, StringList *
         return r < 0 ? r : string_list_add_slice(layers, (Slice){digest_hex(diff_id), LAYER_NAME_LENGTH});
 }
 
+/* The lists of platforms by which the image was pulled. It is whole without them. */
+static int collect_lists(const Image *image, StringList *contents) {
+        for (size_t i = 0; i < image->digests.length; i++) {
+                const char *colon = strrchr(image->digests.items[i], ':');
+
+                if (colon && string_list_add(contents, colon + 1) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int collect_needed(const ImageStore *store, StringList *contents, StringList *layers) {
         int r = 0;
 
@@ -373,6 +384,8 @@ static int collect_needed(const ImageStore *store, StringList *contents, StringL
                         r = collect_layer(store->drafts[i]->config.diff_ids.items[k], contents, layers);
         for (size_t i = 0; r >= 0 && i < store->length; i++)
                 r = collect_image(store, store->images[i], contents, layers);
+        for (size_t i = 0; r >= 0 && i < store->length; i++)
+                r = collect_lists(store->images[i], contents);
         return r;
 }
 

@@ -235,7 +235,8 @@ const char *manifest_media_type(Slice json) {
         static const char *const known[] = {MANIFEST_TYPE_DOCKER, MANIFEST_TYPE_DOCKER_LIST, MANIFEST_TYPE_OCI,
                                             MANIFEST_TYPE_OCI_INDEX};
         json_t *root = json_loadb(json.data, json.length, 0, NULL);
-        const char *says = json_string_value(json_object_get(root, "mediaType")), *found = MANIFEST_TYPE_OCI;
+        const char *says = json_string_value(json_object_get(root, "mediaType"));
+        const char *found = json_object_get(root, "manifests") ? MANIFEST_TYPE_OCI_INDEX : MANIFEST_TYPE_OCI;
 
         for (size_t i = 0; says && i < ARRAY_SIZE(known); i++)
                 if (str_equals(says, known[i]))
