@@ -36,5 +36,8 @@
 /* The directory of the store in which each engine that serves images says which of the applications' it has. */
 #define APPLICATION_IMAGE_HOLDERS "/_faering/containers/holders"
 
+/* The code in the last line of a pull with ?spare=1 if the disk has no room for that image. */
+enum { APPLICATION_IMAGE_NO_ROOM = 507 };
+
 /* How often an engine renews that key, and the one with its address. */
 enum { APPLICATION_ANNOUNCE_SEC = 20 };

@@ -24,21 +24,15 @@ static void flush_nothing(void) {
 
 /* An application's image gets the application's tag, so that it is removed with its version. */
 static int pull(const json_t *image, Error *error) {
-        const char *use = json_text(image, "use"), *tag = json_text(image, "tag");
-        const char *platform = json_text(image, "platform");
+        const DockerKeptImage kept = {json_text(image, "use"), json_text(image, "tag"), json_text(image, "platform"),
+                                      .is_spare = true};
         const Complaints complaints = {{.write = note_complaint, .flush = flush_nothing}, error};
-        _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
         DockerClient engine;
         bool has_it;
 
-        if (!action || docker_client_init(&engine, &complaints.ui) < 0)
+        if (docker_client_init(&engine, &complaints.ui) < 0)
                 return job_out_of_memory(error);
-        engine.lends = *tag;
-        has_it = docker_connect(&engine, error) >= 0 &&
-                 docker_pull(&engine, use, *platform ? platform : NULL, false, true, stderr) == 0;
-        if (has_it && *tag && !str_equals(use, tag))
-                has_it = docker_ask_about(&engine, "POST", "images", use, action, NULL, &answer) == 0;
+        has_it = docker_connect(&engine, error) >= 0 && docker_pull_kept(&engine, &kept, true, stderr) == 0;
         docker_client_deinit(&engine);
         return has_it ? 0 : JOB_TEMPORARY;
 }

@@ -74,6 +74,18 @@ static inline const char *docker_label(const json_t *thing, const char *label) {
 /* Gets an image; its progress goes to `out`. 0 or UI_FAILED. */
 int docker_pull(DockerClient *client, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out);
 
+/* The image of a service, as its version names it (docs/formats/applications.md). No text is NULL. */
+typedef struct DockerKeptImage {
+        const char *use, *tag, *platform;
+        bool is_spare; /* the machine only keeps it, and so must not fill its disk with it */
+} DockerKeptImage;
+
+/* Sets *ret if the engine has the image. It then also gets its tag, unless that is empty. 0 or UI_FAILED. */
+int docker_find_kept(DockerClient *client, const DockerKeptImage *image, bool *ret);
+
+/* Pulls it, from other machines if they have it, and gives it its tag. 0, UI_FAILED or APPLICATION_IMAGE_NO_ROOM. */
+int docker_pull_kept(DockerClient *client, const DockerKeptImage *image, bool quiet, FILE *out);
+
 /* Lets the engine ask the registry for the digest that a tag has now, which the caller frees. Errors with `error`. */
 int docker_look_up(DockerClient *client, const char *name, char **ret_digest, Error *error);
 

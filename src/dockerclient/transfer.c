@@ -28,20 +28,61 @@ int docker_run_job(DockerClient *client, const char *target, const char *image, 
         return code;
 }
 
-int docker_pull(DockerClient *client, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out) {
+static void write_pull_target(const char *name, const char *platform, bool all_tags, Buffer *target) {
         const char *version = docker_find_version(name);
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        int code;
 
-        (void)buffer_append_string(&target, "/images/create?fromImage=");
-        (void)url_encode(&target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
-        docker_add_query(&target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
-        docker_add_query(&target, "platform", platform);
-        docker_add_query(&target, "lend", client->lends ? "1" : NULL);
-        code = buffer_string(&target) ? docker_run_job(client, buffer_string(&target), name, quiet, out) : UI_FAILED;
+        (void)buffer_append_string(target, "/images/create?fromImage=");
+        (void)url_encode(target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
+        docker_add_query(target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
+        docker_add_query(target, "platform", platform);
+}
+
+static int run_pull(DockerClient *client, Buffer *target, const char *name, bool quiet, FILE *out) {
+        const int code =
+                buffer_string(target) ? docker_run_job(client, buffer_string(target), name, quiet, out) : UI_FAILED;
+
         if (code != 0 && docker_in_unit()) /* fleet reads the unit's log, and tries again */
                 ui_complain(client->ui, UNIT_CLIENT_PULL_FAILED);
         return code;
+}
+
+int docker_pull(DockerClient *client, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+
+        write_pull_target(name, platform, all_tags, &target);
+        docker_add_query(&target, "lend", client->lends ? "1" : NULL);
+        return run_pull(client, &target, name, quiet, out);
+}
+
+/* The tag keeps the image from being pruned, and lets a later deploy collect it. */
+int docker_find_kept(DockerClient *client, const DockerKeptImage *image, bool *ret) {
+        _cleanup_free_ char *action = str_printf("/tag?repo=%s", image->tag);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (!action)
+                return ui_fail(client->ui, "out of memory");
+        if (docker_ask_about(client, "GET", "images", image->use, "/json", NULL, &answer) != 0)
+                return UI_FAILED;
+        *ret = answer.status == 200;
+        if (!*ret || !*image->tag || json_has_text(json_object_get(answer.json, "RepoTags"), image->tag))
+                return 0;
+        return docker_ask_about(client, "POST", "images", image->use, action, NULL, &answer);
+}
+
+int docker_pull_kept(DockerClient *client, const DockerKeptImage *image, bool quiet, FILE *out) {
+        const bool is_pinned = *image->tag && !str_equals(image->use, image->tag);
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        bool is_there;
+        int code;
+
+        write_pull_target(image->use, *image->platform ? image->platform : NULL, false, &target);
+        docker_add_query(&target, "lend", *image->tag ? "1" : NULL);
+        docker_add_query(&target, "pin", is_pinned ? image->tag : NULL);
+        docker_add_query(&target, "spare", image->is_spare ? "1" : NULL);
+        code = run_pull(client, &target, image->use, quiet, out);
+        if (code != 0 || !is_pinned)
+                return code;
+        return docker_find_kept(client, image, &is_there); /* an engine that ignores "pin" has not given the tag */
 }
 
 int docker_look_up(DockerClient *client, const char *name, char **ret_digest, Error *error) {

@@ -28,9 +28,9 @@ DockerClient *app_engine_try(const App *app, const char *machine) {
         return engine;
 }
 
-int app_pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
+int app_pull_image(DockerClient *engine, const char *name, const char *platform) {
         engine->lends = true;
-        return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
+        return docker_pull(engine, name, *platform ? platform : NULL, false, !isatty(STDOUT_FILENO), stdout);
 }
 
 /* Appends the machines that are on, and either only vote or do not. */

@@ -11,7 +11,7 @@ int app_engine_open(const App *app, const char *machine, DockerClient **ret);
 DockerClient *app_engine_try(const App *app, const char *machine);
 
 /* The image goes with the last application that uses it. `platform` may be empty. */
-int app_pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet);
+int app_pull_image(DockerClient *engine, const char *name, const char *platform);
 
 /* Appends the IDs of the machines that are on, without those that only vote. */
 int app_list_machines(const App *app, StringList *ids);

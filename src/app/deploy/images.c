@@ -1,6 +1,7 @@
 /*
- * An image from a registry is fixed to the digest of its list of platforms, which every machine can pull. Any other exists
- * only in the cluster: it gets a tag with its ID, under which machines fetch it from each other, and a second copy.
+ * An image from a registry is fixed to the digest of its list of platforms, so that each machine gets the one
+ * for its architecture. Any other is fixed to its ID. Both get a tag of the application, under which machines fetch them
+ * from each other, and a second copy.
  */
 #include "app/deploy/images.h"
 
@@ -52,14 +53,12 @@ static int tag(DockerClient *engine, const char *name, const char *as) {
         return answer.status >= 400 ? docker_complain(engine, &answer) : 0;
 }
 
-int app_provide_image(DockerClient *engine, const char *use, const char *platform) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code;
+int app_provide_image(DockerClient *engine, const ServiceImage *image) {
+        const DockerKeptImage kept = {.use = image->use, .tag = image->tag, .platform = image->platform};
+        bool is_there = false;
+        const int code = docker_find_kept(engine, &kept, &is_there);
 
-        code = inspect(engine, use, &answer);
-        if (code != 0)
-                return code;
-        return answer.status == 200 ? 0 : app_pull_image(engine, use, platform, true);
+        return code != 0 || is_there ? code : docker_pull_kept(engine, &kept, true, stdout);
 }
 
 /* The machine that built last has the cache, and only a build from the cache gives the same image again. */
@@ -99,31 +98,48 @@ static const char *find_digest(const json_t *found, const char *name) {
 }
 
 static int copy_to(Resolver *resolver, const char *holder, const char *machine, const json_t *image) {
+        const DockerKeptImage kept = {json_text(image, "use"), json_text(image, "tag"), json_text(image, "platform"),
+                                      .is_spare = true};
         _cleanup_docker_ DockerClient *engine = NULL;
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        const char *use = json_text(image, "use");
+        bool is_there;
 
-        if (app_engine_open(resolver->app, machine, &engine) != 0 || inspect(engine, use, &answer) != 0)
+        if (app_engine_open(resolver->app, machine, &engine) != 0 || docker_find_kept(engine, &kept, &is_there) != 0)
                 return UI_FAILED;
-        if (answer.status == 200)
+        if (is_there)
                 return 0;
         if (!str_equals(resolver->awaited ?: "", holder) && app_await_image_server(resolver->app, holder) != 0)
                 return UI_FAILED;
         resolver->awaited = holder;
-        return app_pull_image(engine, use, json_text(image, "platform"), true);
+        return docker_pull_kept(engine, &kept, true, stdout);
 }
 
-/* `holder` is the machine that has the image. Another one that is on must get it, if there is one. */
+/* `holder` is the machine that has the image. Unless a registry has it too, another machine must take it if one has room. */
 static int copy_to_second(Resolver *resolver, const char *holder, const json_t *image) {
+        const bool is_pinned = !str_equals(json_text(image, "use"), json_text(image, "tag"));
         const StringList *servers = &resolver->servers;
+        bool lacks_room = false;
 
-        for (size_t i = 0; i < servers->length; i++)
-                if (!str_equals(servers->items[i], holder) && copy_to(resolver, holder, servers->items[i], image) == 0)
+        for (size_t i = 0; i < servers->length; i++) {
+                int code;
+
+                if (str_equals(servers->items[i], holder))
+                        continue;
+                code = copy_to(resolver, holder, servers->items[i], image);
+                if (code == 0)
                         return 0;
-        if (servers->length >= 2)
+                lacks_room |= code == APPLICATION_IMAGE_NO_ROOM;
+                ui_remark(resolver->app->ui, "So %s has not taken a copy of the image %s.\n",
+                          fleet_machine_label(servers->items[i]).text, json_text(image, "name"));
+        }
+        if (servers->length >= 2 && !is_pinned && !lacks_room)
                 return ui_fail(resolver->app->ui, "no second machine has taken the image %s. Nothing was changed",
                                json_text(image, "name"));
-        if (!fleet_has_one_machine())
+        if (servers->length >= 2)
+                ui_complain(resolver->app->ui,
+                            "warning: only %s has the image %s so far. The other machines keep trying, and \"faering "
+                            "status\" reports it if they fail",
+                            fleet_machine_label(holder).text, json_text(image, "name"));
+        else if (!is_pinned && !fleet_has_one_machine())
                 ui_complain(resolver->app->ui,
                             "warning: the image %s exists only on %s, since no other machine serves images",
                             json_text(image, "name"), holder);
@@ -161,8 +177,7 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
                                                                    : "NONE"));
         if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
                 return app_out_of_memory(resolver->app);
-        if (!resolver->is_dry &&
-            (tag(engine, id, own) != 0 || (!digest && copy_to_second(resolver, holder, image) != 0)))
+        if (!resolver->is_dry && (tag(engine, id, own) != 0 || copy_to_second(resolver, holder, image) != 0))
                 return UI_FAILED;
         *ret = take_ptr(image);
         return 0;
@@ -204,7 +219,7 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
                 return ui_fail(resolver->app->ui, "no machine has the image %s, and its pull_policy is never", name);
         ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         resolver->app->ui->flush();
-        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
+        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform")) == 0) {
                 code = inspect(resolver->engine, name, &answer);
                 if (code != 0)
                         return code;

@@ -28,4 +28,4 @@ int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes);
 int app_pull_again(App *app, const ServiceImage *image, json_t **ret);
 
 /* Makes sure that the engine has an image of a version. */
-int app_provide_image(DockerClient *engine, const char *use, const char *platform);
+int app_provide_image(DockerClient *engine, const ServiceImage *image);

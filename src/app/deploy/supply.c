@@ -16,24 +16,24 @@ static int open_engine(const App *app, const char *machine, DockerClient **ret) 
 
 /* `machine` may be NULL. `done` has those that were seen to. */
 static int supply(const App *app, const Service *service, const char *machine, StringList *done) {
-        const ServiceImage *image = &service->image;
+        const DockerKeptImage image = {
+                .use = service->image.use, .tag = service->image.tag, .platform = service->image.platform};
         const MachineLabel label = fleet_machine_label(machine ? machine : "the cluster");
-        _cleanup_free_ char *key = str_printf("%s %s", label.text, image->use);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_free_ char *key = str_printf("%s %s", label.text, image.use);
         _cleanup_docker_ DockerClient *engine = NULL;
+        bool is_there;
 
         if (key && string_list_contains(done, key))
                 return 0;
         if (string_list_take(done, take_ptr(key)) < 0)
                 return app_out_of_memory(app);
-        if (open_engine(app, machine, &engine) == 0 &&
-            docker_ask_about(engine, "GET", "images", image->use, "/json", NULL, &answer) == 0) {
-                if (answer.status == 200)
+        if (open_engine(app, machine, &engine) == 0 && docker_find_kept(engine, &image, &is_there) == 0) {
+                if (is_there)
                         return 0;
                 ui_remark(app->ui, "Fetching the image of %s%s%s\n", service->name, machine ? " on " : "",
                           machine ? label.text : "");
                 app->ui->flush();
-                if (app_pull_image(engine, image->use, image->platform, true) == 0)
+                if (docker_pull_kept(engine, &image, true, stdout) == 0)
                         return 0;
         }
         return ui_fail(app->ui, "%s cannot get the image of %s of %s, so nothing was stopped", label.text,

@@ -113,7 +113,7 @@ static int app_copy_to_volume(App *app, DockerClient *engine, const ServiceImage
                           true, "Labels", APPLICATION_LABEL, app->name);
         _cleanup_json_answer_ JsonAnswer created = {0}, answer = {0};
         _cleanup_free_ char *target = NULL;
-        int code = body ? app_provide_image(engine, image->use, image->platform) : app_out_of_memory(app);
+        int code = body ? app_provide_image(engine, image) : app_out_of_memory(app);
 
         code = code ?: docker_request(engine, "POST", "/containers/create", body, &created);
         if (code != 0)

@@ -36,26 +36,17 @@ static int out_of_memory(const Making *making) {
         return ui_fail(making->engine->ui, "out of memory");
 }
 
-/* The tag keeps the image from being pruned, and lets a later deploy collect it. */
 int runner_provide_image(DockerClient *engine, const json_t *plan) {
-        const json_t *image = json_object_get(plan, "image");
-        const char *use = json_text(json_object_get(plan, "create"), "Image"), *tag = json_text(image, "tag");
-        const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
-        _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = action ? docker_ask_about(engine, "GET", "images", use, "/json", NULL, &answer)
-                          : ui_fail(engine->ui, "out of memory");
+        const DockerKeptImage image = {.use = json_text(json_object_get(plan, "create"), "Image"),
+                                       .tag = json_text(json_object_get(plan, "image"), "tag"),
+                                       .platform = json_text(json_object_get(plan, "image"), "platform")};
+        bool is_there = false;
+        const int code = docker_find_kept(engine, &image, &is_there);
 
-        if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
+        if (code != 0 || is_there)
                 return code;
-        if (answer.status == 404) {
-                ui_remark(engine->ui, "Unable to find image '%s' locally\n", use);
-                engine->lends = true;
-                code = docker_pull(engine, use, platform, false, false, stderr);
-        }
-        return code != 0 || str_equals(use, tag)
-                       ? code
-                       : docker_ask_about(engine, "POST", "images", use, action, NULL, &answer);
+        ui_remark(engine->ui, "Unable to find image '%s' locally\n", image.use);
+        return docker_pull_kept(engine, &image, false, stderr);
 }
 
 /* ---- volumes and files ---- */

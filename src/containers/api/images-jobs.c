@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/encode.h"
+#include "base/app-labels.h"
 #include "base/json-write.h"
 #include "containers/api/filters.h"
 #include "containers/api/images-internal.h"
@@ -32,6 +33,7 @@ typedef struct ImageRequest {
         PeersQuery *query;
         bool begun;        /* the answer's head is out */
         bool stream_lines; /* progress goes out as "stream", as load's does, not as "status" */
+        bool is_spare;     /* the image is pulled only to be kept */
         int file;          /* what comes in (import, load) or goes out (save); -1 */
         Upload upload;
         void (*received_all)(struct ImageRequest *one);
@@ -115,10 +117,10 @@ static void on_progress(void *userdata, const char *id, const char *status, uint
         send_line(one, &text);
 }
 
-static void send_error_line(ImageRequest *one, const char *message) {
+static void send_error_line(ImageRequest *one, int r, const char *message) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        images_write_failure(&text, message, 0);
+        images_write_failure(&text, message, one->is_spare && r == -ENOSPC ? APPLICATION_IMAGE_NO_ROOM : 0);
         send_line(one, &text);
 }
 
@@ -133,7 +135,7 @@ static void on_done(void *userdata, int r, const Error *error, Image *image) {
                 return;
         }
         if (one->request && r < 0)
-                send_error_line(one, error->text);
+                send_error_line(one, r, error->text);
         if (one->request && !one->begun)
                 http_respond(one_detach(one), 200, JSON_HEADER, slice_from(""));
         else if (one->request)
@@ -145,13 +147,23 @@ static const ImageJobEvents job_events = {on_progress, on_done};
 
 /* ---- pulling ---- */
 
+/* An application's tag is pulled without "lend" for an off-site archive. No registry has such an image, so it may take more. */
+static DiskMargin margin_for(const ImageRequest *one, bool lends) {
+        if (str_starts_with(one->name, APPLICATION_TAG_PREFIX))
+                return one->is_spare || !lends ? DISK_MARGIN_RESERVE : DISK_MARGIN_NONE;
+        return one->is_spare ? DISK_MARGIN_COPIES : DISK_MARGIN_NONE;
+}
+
 static void pull_begin(ImageRequest *one, const StringList *peers) {
         json_t *credentials = images_read_header(one->request, "X-Registry-Auth");
         _cleanup_free_ char *platform = images_query(one->request, "platform");
         _cleanup_free_ char *lends = images_query(one->request, "lend");
+        _cleanup_free_ char *pin = images_query(one->request, "pin");
         const PullOptions options = {
                 .platform = platform,
                 .lends = lends,
+                .pin.tag = pin,
+                .margin = margin_for(one, lends),
                 .all_tags = true,
                 .name = one->name,
                 .peers = peers,
@@ -175,6 +187,7 @@ static void on_peers(void *userdata, const StringList *urls) {
 }
 
 static void handle_pull(ImageRequest *one) {
+        _cleanup_free_ char *spare = images_query(one->request, "spare");
         const StringList none = {0};
         Reference reference;
         Error error = ERROR_NONE;
@@ -184,6 +197,7 @@ static void handle_pull(ImageRequest *one) {
                 one_fail(one, r, &error);
                 return;
         }
+        one->is_spare = spare;
         if (one->api->peers)
                 one->query = peers_find(one->api->peers, on_peers, one);
         if (!one->query)

@@ -76,6 +76,8 @@ int content_write(ContentWriter *writer, Slice bytes, Error *error) {
         if (bytes.length > writer->limit - writer->size)
                 return error_set(error, -EMSGSIZE, "it is larger than the %llu bytes that are allowed",
                                  (unsigned long long)writer->limit);
+        if (disk_check_room(writer->path, writer->margin, bytes.length, error) < 0)
+                return -ENOSPC;
         digester_add(&writer->digester, bytes.data, bytes.length);
         while (bytes.length > 0) {
                 ssize_t n = write(writer->fd, bytes.data, bytes.length);

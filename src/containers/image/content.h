@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "base/error.h"
 #include "containers/image/digest.h"
+#include "os/disk-reserve.h"
 
 /* What will be synced goes to the disk in pieces of this size, so that the disk does not idle until then. */
 #define CONTENT_WRITE_BACK (UINT64_C(8) << 20)
@@ -33,6 +34,7 @@ typedef struct ContentWriter {
         int fd;
         uint64_t size;
         uint64_t limit;
+        DiskMargin margin; /* may be set after content_write_begin() */
 } ContentWriter;
 
 /* `limit`: most bytes it may have. */

@@ -51,6 +51,7 @@ struct ImageJob {
         StringList manifests, names; /* results, pair by pair; "" for no name */
         const char *event;           /* NULL: none */
         bool lends;
+        DiskMargin margin;
         ImageStep step;
         atomic_ullong unpacked;
         StringList transfers; /* id, name and digest of each */
@@ -109,6 +110,14 @@ void image_job_set_event(ImageJob *job, const char *action) {
 
 void image_job_set_lending(ImageJob *job) {
         job->lends = true;
+}
+
+void image_job_set_margin(ImageJob *job, DiskMargin margin) {
+        job->margin = margin;
+}
+
+DiskMargin image_job_margin(const ImageJob *job) {
+        return job->margin;
 }
 
 void image_job_set_step(ImageJob *job, const ImageStep *step) {
@@ -202,7 +211,8 @@ static int new_layer_unpack(NewLayer *layer, Error *error) {
         if (r >= 0 && (layer->folder = open(layer->temporary, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
                 return error_set_errno(error, -errno, "cannot open %s", layer->temporary);
         return r < 0 ? r
-                     : layer_unpack(layer->archive, layer->temporary, LAYER_WHITEOUTS_TRANSLATE, &layer->result, error);
+                     : layer_unpack_within(layer->archive, layer->temporary, LAYER_WHITEOUTS_TRANSLATE, job->margin,
+                                           &layer->result, error);
 }
 
 static int new_layer_keep(const NewLayer *layer, const char *archive_digest, char *diff_id, Error *error) {

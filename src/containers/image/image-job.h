@@ -63,6 +63,10 @@ void image_job_set_event(ImageJob *job, const char *action);
 /* The names that are registered are lent, unless a user has given them before (see image_store_lend()). */
 void image_job_set_lending(ImageJob *job);
 
+/* The job fails with -ENOSPC rather than cut into this margin of the disk. */
+void image_job_set_margin(ImageJob *job, DiskMargin margin);
+DiskMargin image_job_margin(const ImageJob *job);
+
 /* What is registered is the result of this step of a build. */
 void image_job_set_step(ImageJob *job, const ImageStep *step);
 

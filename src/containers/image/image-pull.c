@@ -41,6 +41,9 @@ typedef struct Pull {
         bool all_tags, lends, peers_are_outdated;
         bool is_anonymous; /* `full` is then the only tag that it gets */
         StringList fence;
+        PullPin pin;
+        char pin_tag[REFERENCE_TEXT_MAX]; /* `pin` points to it */
+        DiskMargin margin;
 } Pull;
 
 /* One attempt at one place. */
@@ -95,6 +98,7 @@ static int fetch_blob_once(Fetch *fetch, Registry *registry, const ManifestPart 
         char digest[DIGEST_TEXT_MAX];
         int r = content_write_begin(&writer, fetch->content, part->size, error);
 
+        writer.margin = image_job_margin(fetch->job);
         if (r >= 0)
                 r = registry_get_blob(registry, fetch->repository, part->digest, part->size, &writer,
                                       tell ? on_progress : NULL, fetch, error);
@@ -218,6 +222,16 @@ static void say_pulling(const Fetch *fetch, const char *reference) {
         image_job_say(fetch->job, "", text ?: "", 0, 0);
 }
 
+/* A layer takes room as an archive, and at least as much again as files. The writers watch over the rest. */
+static int check_room(const Fetch *fetch, const Manifest *manifest, Error *error) {
+        uint64_t missing = 0;
+
+        for (size_t i = 0; i < manifest->layer_count; i++)
+                if (!content_has(fetch->content, manifest->layers[i].digest, NULL))
+                        missing += manifest->layers[i].size;
+        return missing > 0 ? disk_check_room(fetch->content->directory, image_job_margin(fetch->job), 2 * missing, error) : 0;
+}
+
 static int fetch_image(Fetch *fetch, const char *reference, Fetched *ret, Error *error) {
         _cleanup_image_config_ ImageConfig config = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT, config_text = BUFFER_INIT;
@@ -233,6 +247,9 @@ static int fetch_image(Fetch *fetch, const char *reference, Fetched *ret, Error 
                 memcpy(ret->manifest, manifest.digest, sizeof(manifest.digest));
                 return 0;
         }
+        r = check_room(fetch, &manifest, error);
+        if (r < 0)
+                return r;
         r = fetch_blob(fetch, &manifest.config, false, error);
         if (r >= 0)
                 r = content_read(fetch->content, manifest.config.digest, MANIFEST_SIZE_MAX, &config_text, error);
@@ -259,14 +276,14 @@ static int fetch_image(Fetch *fetch, const char *reference, Fetched *ret, Error 
 
 /* ---- places ---- */
 
-static const char *wanted_version(const Pull *pull) {
-        return pull->reference.digest[0] ? pull->reference.digest : pull->reference.tag;
+static const char *wanted_version(const Reference *reference) {
+        return reference->digest[0] ? reference->digest : reference->tag;
 }
 
-static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry **ret, Error *error) {
+static int peer_new(ImageJob *job, const Pull *pull, const char *url, const char *space, Registry **ret, Error *error) {
         _cleanup_buffer_ Buffer authorities = BUFFER_INIT;
         RegistryOptions options = {.url = url,
-                                   .space = pull->reference.host,
+                                   .space = space,
                                    .is_peer = true,
                                    .client = {.cert_file = pull->certificates.cert_file,
                                               .key_file = pull->certificates.key_file,
@@ -284,27 +301,29 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
         return image_registry_new(&options, ret, error);
 }
 
-/* 0: one of them had it. What a peer could not give is no error yet. `doubt` may be NULL, and gets the last failure other than "not here". */
-static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret, Error *doubt) {
-        /* Under a registry's tag, a peer has the image for its own architecture. A digest, or an application's tag, names one image. */
-        const bool is_exact = pull->reference.digest[0] || str_equals(pull->reference.host, APPLICATION_REGISTRY);
+typedef enum Foreign { FOREIGN_REFUSED, FOREIGN_TAKEN } Foreign;
 
+/* 0: one of them had it; -ENOSPC; else -ENOENT. `doubt` may be NULL, and gets the last failure other than "not here". */
+static int fetch_from_peers_as(ImageJob *job, const Pull *pull, const Reference *reference, Foreign foreign,
+                               Fetched *ret, Error *doubt) {
         for (size_t i = 0; i < pull->peers.length && !image_job_is_cancelled(job); i++) {
                 _cleanup_(image_registry_freep) Registry *registry = NULL;
                 Fetch fetch = {.job = job,
-                               .repository = pull->reference.path,
+                               .repository = reference->path,
                                .name = pull->brief,
                                .present = pull->present,
                                .platform = pull->platform,
-                               .refuses_foreign = !is_exact && !pull->platform[0],
+                               .refuses_foreign = foreign == FOREIGN_REFUSED && !pull->platform[0],
                                .content = image_store_content(image_job_store(job))};
                 _cleanup_free_ char *text = NULL;
                 Error error = ERROR_NONE;
-                int r = peer_new(job, pull, pull->peers.items[i], &registry, &error);
+                int r = peer_new(job, pull, pull->peers.items[i], reference->host, &registry, &error);
 
                 fetch.registry = registry;
                 if (r >= 0)
-                        r = fetch_image(&fetch, wanted_version(pull), ret, &error);
+                        r = fetch_image(&fetch, wanted_version(reference), ret, &error);
+                if (r == -ENOSPC)
+                        return error_set(doubt, r, "%s", error.text);
                 text = r >= 0 ? str_printf("Fetched from the machine at %s", pull->peers.items[i])
                               : str_printf("Not from the machine at %s: %s", pull->peers.items[i], error.text);
                 if (text && r != -ENOENT)
@@ -315,6 +334,13 @@ static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret, Error
                         (void)error_set(doubt, r, "from the machine at %s: %s", pull->peers.items[i], error.text);
         }
         return -ENOENT;
+}
+
+static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret, Error *doubt) {
+        /* Under a registry's tag, a peer has the image for its own architecture. A digest, or an application's tag, names one image. */
+        const bool is_exact = pull->reference.digest[0] || str_equals(pull->reference.host, APPLICATION_REGISTRY);
+
+        return fetch_from_peers_as(job, pull, &pull->reference, is_exact ? FOREIGN_TAKEN : FOREIGN_REFUSED, ret, doubt);
 }
 
 typedef struct Attempt {
@@ -357,13 +383,13 @@ static int fetch_with_peers(Registry *registry, void *userdata, Error *error) {
         int r = find_known(registry, pull, attempt->fetched, error);
 
         if (r > 0)
-                say_pulling(&fetch, wanted_version(pull));
+                say_pulling(&fetch, wanted_version(&pull->reference));
         if (r != 0)
                 return min_of(r, 0);
         for (size_t i = 0; i < pull->peers.length; i++)
-                if (peer_new(attempt->job, pull, pull->peers.items[i], &fetch.peers[fetch.n_peers], NULL) >= 0)
+                if (peer_new(attempt->job, pull, pull->peers.items[i], pull->reference.host, &fetch.peers[fetch.n_peers], NULL) >= 0)
                         fetch.n_peers++;
-        r = fetch_image(&fetch, wanted_version(pull), attempt->fetched, error);
+        r = fetch_image(&fetch, wanted_version(&pull->reference), attempt->fetched, error);
         for (size_t i = 0; i < fetch.n_peers; i++)
                 (void)image_registry_free(fetch.peers[i]);
         return r;
@@ -409,17 +435,70 @@ static int pull_end(ImageJob *job, const Pull *pull, const Fetched *fetched, Err
         return 0;
 }
 
-static int pull_from_cluster(ImageJob *job, const Pull *pull, Error *error) {
-        Error doubt = ERROR_NONE;
-        Fetched fetched;
-
-        if (fetch_from_peers(job, pull, &fetched, &doubt) >= 0)
-                return pull_end(job, pull, &fetched, error);
-        if (doubt.text[0])
-                return error_set(error, -EHOSTUNREACH, "cannot fetch the image %s %s", pull->brief, doubt.text);
+/* `r` and `doubt` are those of fetch_from_peers(). */
+static int explain_peers(const Pull *pull, int r, const Error *doubt, Error *error) {
+        if (r == -ENOSPC)
+                return error_set(error, r, "%s", doubt->text);
+        if (doubt->text[0])
+                return error_set(error, -EHOSTUNREACH, "cannot fetch the image %s %s", pull->brief, doubt->text);
         if (pull->peers_are_outdated)
                 return error_set(error, -EHOSTUNREACH, "the store does not say which machines may have the image %s", pull->brief);
         return error_set(error, -EHOSTUNREACH, "no machine that is on has the image %s", pull->brief);
+}
+
+static int pull_from_cluster(ImageJob *job, const Pull *pull, Error *error) {
+        Error doubt = ERROR_NONE;
+        Fetched fetched;
+        const int r = fetch_from_peers(job, pull, &fetched, &doubt);
+
+        return r < 0 ? explain_peers(pull, r, &doubt, error) : pull_end(job, pull, &fetched, error);
+}
+
+/* The peers are asked for the digest first, because that answer can be verified. */
+static int fetch_pinned(ImageJob *job, const Pull *pull, const Reference *tag, Fetched *ret, Error *error) {
+        Error doubt = ERROR_NONE;
+        int r;
+
+        if (pull->present[0]) {
+                TEXT_COPY(ret->manifest, pull->present);
+                TEXT_COPY(ret->id, pull->present_id);
+                return 0;
+        }
+        r = fetch_from_peers(job, pull, ret, &doubt);
+        if (r == -ENOENT)
+                r = fetch_from_peers_as(job, pull, tag, FOREIGN_REFUSED, ret, &doubt);
+        if (r == -ENOENT && !pull->pin.skips_registry)
+                return fetch_from_registry(job, pull, ret, error);
+        return r < 0 ? explain_peers(pull, r, &doubt, error) : 0;
+}
+
+static int give_pin_tag(ImageJob *job, const Pull *pull, const Fetched *fetched, Error *error) {
+        const int r = image_job_add(job, fetched->manifest, pull->pin.tag);
+
+        return r < 0 ? error_set_errno(error, r, "cannot keep the image") : 0;
+}
+
+static int pull_pinned(ImageJob *job, const Pull *pull, Error *error) {
+        Fetched fetched;
+        Reference tag;
+        int r = reference_parse(pull->pin.tag, &tag, error);
+
+        if (r < 0)
+                return r;
+        r = fetch_pinned(job, pull, &tag, &fetched, error);
+        if (r < 0 && r != -ENOSPC && pull->pin.takes_foreign) {
+                const int other = fetch_from_peers_as(job, pull, &tag, FOREIGN_TAKEN, &fetched, error);
+
+                if (other >= 0)
+                        return give_pin_tag(job, pull, &fetched, error);
+                if (other == -ENOSPC)
+                        return other;
+        }
+        if (r < 0)
+                return r;
+        TEXT_COPY(fetched.named, pull->reference.digest);
+        r = give_pin_tag(job, pull, &fetched, error);
+        return r < 0 ? r : pull_end(job, pull, &fetched, error);
 }
 
 /* What a tag means is the registry's to say: a peer's word counts only when no registry answers. A digest means the same
@@ -430,6 +509,8 @@ static int pull_one(ImageJob *job, const Pull *pull, Error *error) {
         Fetched fetched;
         int r;
 
+        if (pull->pin.tag)
+                return pull_pinned(job, pull, error);
         if (str_equals(pull->reference.host, APPLICATION_REGISTRY))
                 return pull_from_cluster(job, pull, error);
         r = by_digest && !pull->present[0] ? fetch_from_peers(job, pull, &fetched, NULL) : -ENOENT;
@@ -472,6 +553,7 @@ static int pull_run(ImageJob *job, void *input, Error *error) {
 
         if (pull->lends)
                 image_job_set_lending(job);
+        image_job_set_margin(job, pull->margin);
         if (tags.length == 0 && (r >= 0 || r == -ENOENT || r == -EHOSTUNREACH)) {
                 pull->all_tags = false; /* without a list there is still "latest", here or on another machine */
                 return pull_one(job, pull, error);
@@ -542,10 +624,34 @@ static int list_known(const ImageStore *store, Pull *pull) {
         return r;
 }
 
+static int take_pin(Pull *pull, const PullPin *pin, Error *error) {
+        const char *digits = strrchr(pin->tag, '.');
+
+        if (!str_starts_with(pin->tag, APPLICATION_TAG_PREFIX) || !pull->reference.digest[0] || !digits[1] ||
+            !str_starts_with(digest_hex(pull->reference.digest), digits + 1))
+                return error_set(error, -EINVAL, "%s is not an application's tag for that digest", pin->tag);
+        TEXT_COPY(pull->pin_tag, pin->tag);
+        pull->pin = *pin;
+        pull->pin.tag = pull->pin_tag;
+        pull->pin.skips_registry |= str_equals(pull->reference.host, APPLICATION_REGISTRY);
+        return 0;
+}
+
+/* The image that the name stands for on this machine, or NULL. */
+static const Image *find_present(const ImageStore *store, const Pull *pull) {
+        Image *image;
+
+        if (image_store_find(store, pull->full, &image, NULL) >= 0)
+                return image;
+        if (!pull->pin.tag || image_store_find(store, pull->pin.tag, &image, NULL) < 0)
+                return NULL;
+        return pull->platform[0] || !platform_is_foreign(&image->config) ? image : NULL;
+}
+
 int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJobEvents *events, void *userdata,
                      ImageJob **ret, Error *error) {
         Pull *pull = calloc(1, sizeof(*pull));
-        Image *present;
+        const Image *present;
         int r;
 
         if (!pull)
@@ -555,6 +661,9 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
                 r = string_list_add(&pull->peers, options->peers->items[i]);
         pull->certificates = options->certificates;
         pull->lends = options->lends;
+        pull->margin = options->margin;
+        if (r >= 0 && options->pin.tag)
+                r = take_pin(pull, &options->pin, error);
         pull->is_anonymous = options->only_tag != NULL;
         if (r >= 0)
                 r = string_list_add_all(&pull->fence, options->fence);
@@ -572,8 +681,8 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
         if (pull->is_anonymous)
                 TEXT_COPY(pull->full, options->only_tag);
         reference_format_short(&pull->reference, pull->brief);
-        if (image_store_find(store, pull->full, &present, NULL) >= 0 &&
-            platform_check(pull->platform, &present->config, pull->brief, NULL) >= 0) {
+        present = find_present(store, pull);
+        if (present && platform_check(pull->platform, &present->config, pull->brief, NULL) >= 0) {
                 memcpy(pull->present, present->manifest, sizeof(pull->present));
                 memcpy(pull->present_id, present->id, sizeof(pull->present_id));
         }

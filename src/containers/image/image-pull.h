@@ -14,11 +14,23 @@ typedef struct PeerCertificates {
         const char *cert_file, *key_file; /* what we show */
 } PeerCertificates;
 
+/*
+ * An application holds the image of a digest under a tag of its own. That tag finds the image where its list of platforms
+ * is missing: release 0.4.0 kept no lists, and an off-site archive has none.
+ */
+typedef struct PullPin {
+        const char *tag;     /* in full; the image gets it, too. NULL: no application asks */
+        bool skips_registry;
+        bool takes_foreign;  /* as a last resort, the tag alone goes to the image of another architecture */
+} PullPin;
+
 typedef struct PullOptions {
         const char *name;                /* as people write it */
         const char *platform;            /* "linux/arm64"; NULL: this machine's */
         bool all_tags;                   /* if the name has none */
         bool lends;                      /* it is a deploy's: see image_store_lend() */
+        PullPin pin;
+        DiskMargin margin;               /* for an image that is only kept, and not about to run */
         const StringList *peers;         /* base URLs of engines that serve images; may be empty */
         bool peers_are_outdated;         /* the store could not say which there are now */
         PeerCertificates certificates;

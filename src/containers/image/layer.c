@@ -26,6 +26,7 @@ typedef struct Unpack {
         int input;
         const char *directory;
         LayerWhiteouts whiteouts;
+        DiskMargin margin;
         LayerResult *result;
         Error *error;
         int r;
@@ -303,6 +304,8 @@ static int put_entries(Unpack *unpack) {
                 if (++unpack->entries > LAYER_ENTRIES_MAX)
                         return error_set(unpack->error, -EMSGSIZE, "the layer has more than %d files",
                                          LAYER_ENTRIES_MAX);
+                if (disk_check_room("/", unpack->margin, (uint64_t)archive_entry_size(entry), unpack->error) < 0)
+                        return -ENOSPC;
                 r = put_entry(unpack, entry);
                 if (r < 0)
                         return r;
@@ -369,8 +372,14 @@ void layer_load_tables(void) {
 }
 
 int layer_unpack(int archive, const char *directory, LayerWhiteouts whiteouts, LayerResult *ret, Error *error) {
+        return layer_unpack_within(archive, directory, whiteouts, DISK_MARGIN_NONE, ret, error);
+}
+
+int layer_unpack_within(int archive, const char *directory, LayerWhiteouts whiteouts, DiskMargin margin,
+                        LayerResult *ret, Error *error) {
         Unpack unpack = {
-                .input = archive, .directory = directory, .whiteouts = whiteouts, .result = ret, .error = error};
+                .input = archive, .directory = directory, .whiteouts = whiteouts, .margin = margin,
+                .result = ret, .error = error};
         pthread_t thread;
         int r;
 

@@ -8,6 +8,7 @@
  */
 #include "base/error.h"
 #include "containers/image/digest.h"
+#include "os/disk-reserve.h"
 
 #define LAYER_ENTRIES_MAX 16000000
 #define LAYER_BYTES_MAX (UINT64_C(1) << 40)
@@ -30,3 +31,7 @@ void layer_load_tables(void);
  * not compressed, `diff_id` stays empty: it is the file's own digest, which the caller has anyway.
  * -EBADMSG: no such archive; with the entry's name in `error`. What was unpacked stays: the caller removes it. */
 int layer_unpack(int archive, const char *directory, LayerWhiteouts whiteouts, LayerResult *ret, Error *error);
+
+/* The same, but it ends with -ENOSPC before a file that would cut into the disk's margin. */
+int layer_unpack_within(int archive, const char *directory, LayerWhiteouts whiteouts, DiskMargin margin,
+                        LayerResult *ret, Error *error);
