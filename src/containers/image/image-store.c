@@ -309,6 +309,12 @@ typedef struct Rubbish {
         char *path;
 } Rubbish;
 
+static unsigned rubbish_count; /* under way, which may outlast its store */
+
+bool image_store_is_at_rest(const ImageStore *store) {
+        return store->jobs == 0 && rubbish_count == 0;
+}
+
 static void rubbish_work(uv_work_t *work) {
         (void)file_remove_tree(((Rubbish *)work->data)->path, NULL); /* what stays goes with tmp/ at the next start */
 }
@@ -317,6 +323,7 @@ static void rubbish_done(uv_work_t *work, int status) {
         Rubbish *rubbish = work->data;
 
         (void)status;
+        rubbish_count--;
         free(rubbish->path);
         free(rubbish);
 }
@@ -333,6 +340,7 @@ void image_store_discard(ImageStore *store, const char *path) {
                 return;
         }
         rubbish->work.data = rubbish;
+        rubbish_count++;
         if (uv_queue_work(store->loop, &rubbish->work, rubbish_work, rubbish_done) < 0)
                 rubbish_done(&rubbish->work, 0);
 }

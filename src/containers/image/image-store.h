@@ -138,6 +138,9 @@ void image_store_job_begin(ImageStore *store);
 /* `give_back`: the disk is full, so what the job has written is not kept for another attempt. */
 void image_store_job_end(ImageStore *store, bool give_back);
 
+/* Whether all that was removed has left the disk, and no job would hold back the files of a further removal. */
+bool image_store_is_at_rest(const ImageStore *store);
+
 /* A file or folder, with all in it, is gone at once and removed a little later. It lies on the store's disk. */
 void image_store_discard(ImageStore *store, const char *path);
 

@@ -1,23 +1,28 @@
 /*
  * Nobody leads. Each engine that serves images announces which of the kept ones it has, and follows the announcements of
- * the others. They run out when a machine dies, and the next engine in the order of kept-images.h then fetches what has
+ * the others. They run out when a machine dies, and the next engine in the order of holders.h then fetches what has
  * too few holders. A third copy does no harm, and goes with its version.
+ *
+ * An engine that is short of room announces that, and gives an image up only after it has read its own announcement back.
+ * So two engines never both rely on the other's copy.
  */
 #include "containers/peers/custodian.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "base/vote-only.h"
 #include "containers/peers/announcement.h"
+#include "containers/peers/eviction.h"
 #include "containers/peers/follower.h"
-#include "containers/peers/kept-images.h"
 
 #define ENGINE_KEYS "/_faering/containers"
 
 #define SETTLE (2 * USEC_PER_SEC) /* for the others to announce what they have */
 #define RETRY (15 * USEC_PER_SEC)
+#define RETRY_MAX (3600 * USEC_PER_SEC) /* a registry may count each attempt against a quota */
 #define COLLECT_FIRST USEC_PER_SEC
 #define COLLECT_MAX (600 * USEC_PER_SEC)
 
@@ -27,9 +32,16 @@ enum { LOOK_MSEC = 1000 }; /* images are loaded and removed without a word to th
 typedef struct Want {
         char *tag;
         Usec due;
-        unsigned holders; /* when the last attempt failed */
-        char *problem;    /* of that attempt; NULL: there was none */
+        Usec pause; /* after the last attempt that may have asked the registry */
+
+        /* Of the last attempt: */
+        unsigned holders;
+        uint64_t room; /* at its beginning */
+        bool lacked_room;
+        char *problem; /* NULL: none has failed */
 } Want;
+
+typedef enum Room { ROOM_ENOUGH, ROOM_SHORT, ROOM_SHORT_ANNOUNCED } Room;
 
 struct Custodian {
         CustodianOptions options;
@@ -37,12 +49,15 @@ struct Custodian {
         Announcement own;
         uv_timer_t look;
         KeptImages kept;
-        json_t *holders; /* machine → the record of another engine */
-        Map wants;       /* tag → Want */
+        Holders holders;
+        Map wants; /* tag → Want */
         Usec collect_pause;
+        Room room;
+        Usec eviction_due;
 
         /* The one fetch under way: */
         char *fetching;
+        bool may_ask_registry;
         PeersQuery *query;
         ImageJob *job;
 
@@ -67,14 +82,34 @@ static void release(Custodian *custodian) {
                 return;
         kept_images_deinit(&custodian->kept);
         forget_wants(&custodian->wants);
-        json_decref(custodian->holders);
+        json_decref(custodian->holders.others);
         free(custodian->fetching);
         free(custodian);
+}
+
+static uint64_t room_beyond(const Custodian *custodian, DiskMargin margin) {
+        return disk_room_beyond(image_store_content(custodian->options.images)->directory, margin);
 }
 
 /* ---- fetching ---- */
 
 static void look(Custodian *custodian);
+
+static DiskMargin margin_for(const KeptImage *image) {
+        if (!kept_image_is_in_use(image))
+                return DISK_MARGIN_AMPLE;
+        return kept_image_is_in_no_registry(image) ? DISK_MARGIN_RESERVE : DISK_MARGIN_COPIES;
+}
+
+/* The want outlasts a success that has brought another architecture's image. */
+static void note_attempt(Want *want, bool may_have_asked_registry, int r, const Error *error) {
+        free(want->problem);
+        want->problem = r < 0 ? strdup(error->text) : NULL;
+        want->lacked_room = r == -ENOSPC;
+        if (may_have_asked_registry)
+                want->pause = min_of(max_of(2 * want->pause, RETRY), RETRY_MAX);
+        want->due = clock_monotonic() + (may_have_asked_registry ? want->pause : RETRY);
+}
 
 static void on_fetched(void *userdata, int r, const Error *error, Image *image) {
         Custodian *custodian = userdata;
@@ -93,34 +128,47 @@ static void on_fetched(void *userdata, int r, const Error *error, Image *image) 
                 text = str_printf("cannot fetch %s, which too few machines have: %s", tag, error->text);
         if (text)
                 custodian->options.note(text);
-        if (r < 0 && want) {
-                free(want->problem);
-                want->problem = strdup(error->text);
-                want->holders = kept_images_count_holders(custodian->holders, tag);
-                want->due = clock_monotonic() + RETRY;
-        }
+        if (want)
+                note_attempt(want, custodian->may_ask_registry, r, error);
         look(custodian);
 }
 
-static void on_peers(void *userdata, const StringList *urls) {
+static int start_pull(Custodian *custodian, const StringList *urls, Error *error) {
         static const ImageJobEvents events = {.done = on_fetched};
-        Custodian *custodian = userdata;
         const KeptImage *image = map_get(&custodian->kept.by_tag, slice_from(custodian->fetching));
-        const PullOptions options = {.name = custodian->fetching,
-                                     .platform = image ? image->platform : NULL,
-                                     .peers = urls,
-                                     .certificates = custodian->options.certificates};
+        PullOptions options = {.peers = urls, .certificates = custodian->options.certificates, .lends = true};
+        Image *here;
+
+        if (!image)
+                return error_set(error, -ENOENT, "its version is no longer kept");
+        options.name = image->use;
+        options.platform = image->platform;
+        options.margin = margin_for(image);
+        if (!kept_image_is_in_no_registry(image)) {
+                options.pin.tag = image->tag;
+                options.pin.skips_registry = !custodian->may_ask_registry;
+                options.pin.takes_foreign = holders_count_all(&custodian->holders, image) < HOLDERS_WANTED &&
+                                            image_store_find(custodian->options.images, image->tag, &here, NULL) < 0;
+        }
+        return image_pull_start(custodian->options.images, &options, &events, custodian, &custodian->job, error);
+}
+
+static void on_peers(void *userdata, const StringList *urls) {
+        Custodian *custodian = userdata;
         Error error = ERROR_NONE;
-        const int r =
-                image_pull_start(custodian->options.images, &options, &events, custodian, &custodian->job, &error);
+        const int r = start_pull(custodian, urls, &error);
 
         custodian->query = NULL;
         if (r < 0)
                 on_fetched(custodian, r, &error, NULL);
 }
 
-static void fetch(Custodian *custodian, const char *tag) {
-        custodian->fetching = strdup(tag);
+static void fetch(Custodian *custodian, const KeptImage *image, Want *want) {
+        want->holders = holders_count_all(&custodian->holders, image);
+        want->room = room_beyond(custodian, margin_for(image));
+        custodian->may_ask_registry =
+                !kept_image_is_in_no_registry(image) && holders_count_alike(&custodian->holders, image) == 0;
+        custodian->fetching = strdup(image->tag);
         if (custodian->fetching)
                 custodian->query = peers_find(custodian->options.peers, on_peers, custodian);
         if (!custodian->query)
@@ -143,54 +191,97 @@ static Want *keep_wanting(Custodian *custodian, const char *tag, Map *wants) {
         return NULL;
 }
 
-/* Returns what is to be announced of an image that this machine lacks, or NULL. */
-static json_t *look_at_missing(Custodian *custodian, const KeptImage *image, Map *wants) {
-        const unsigned holders = kept_images_count_holders(custodian->holders, image->tag);
-        const Want *want = holders < KEPT_HOLDERS ? keep_wanting(custodian, image->tag, wants) : NULL;
-        bool is_due;
+/* An image that did not fit is not fetched again and again, unless the room has grown by a tenth. */
+static bool is_due(const Custodian *custodian, const KeptImage *image, const Want *want) {
+        const Usec now = clock_monotonic();
 
-        if (!want)
-                return NULL;
-        is_due = clock_monotonic() >= want->due || (want->problem && holders > want->holders);
-        if (is_due && !custodian->fetching && custodian->others.is_current &&
-            (want->problem || kept_images_is_turn_of(custodian->holders, image->tag, custodian->options.machine)))
-                fetch(custodian, image->tag);
-        return want->problem ? json_pack("{s:s}", "problem", want->problem) : NULL;
+        if (!want->problem)
+                return now >= want->due && holders_is_own_turn(&custodian->holders, image);
+        if (!want->lacked_room)
+                return now >= want->due || holders_count_all(&custodian->holders, image) > want->holders;
+        if (room_beyond(custodian, margin_for(image)) > want->room + want->room / 10)
+                return now >= want->due;
+        return now >= want->due + RETRY_MAX;
 }
 
-/* A cluster without such images has no announcement. Nor has a machine that only votes, so it never is its turn. */
+static Holding holding_of(const KeptImage *image, const Image *here) {
+        if (!here)
+                return HOLDING_NONE;
+        if (kept_image_is_in_no_registry(image) || *image->platform || str_ends_with(image->use, here->manifest))
+                return HOLDING_RIGHT; /* its name stands for one image only */
+        return platform_is_foreign(&here->config) ? HOLDING_FOREIGN : HOLDING_RIGHT;
+}
+
+/* Fetches the image if that is due, and adds what is to be announced of it to the record. */
+static void look_at(Custodian *custodian, const KeptImage *image, Map *wants, json_t *record) {
+        json_auto_t *entry = json_object();
+        Image *here = NULL;
+        Want *want = NULL;
+        Holding holding;
+
+        (void)image_store_find(custodian->options.images, image->tag, &here, NULL);
+        holding = holding_of(image, here);
+        if (holders_lack(&custodian->holders, image, holding))
+                want = keep_wanting(custodian, image->tag, wants);
+        if (want && !custodian->fetching && custodian->others.is_current && is_due(custodian, image, want))
+                fetch(custodian, image, want);
+
+        if (here)
+                (void)json_object_update_new(
+                        entry, json_pack("{s:b, s:s}", "has", true, "architecture", platform_name_of(&here->config)));
+        if (holding == HOLDING_FOREIGN)
+                (void)json_object_set_new(entry, "foreign", json_true());
+        if (want && want->problem)
+                (void)json_object_set_new(entry, "problem", json_string(want->problem));
+        if (json_object_size(entry) == 0)
+                return;
+        (void)json_object_set_new(entry, "services", json_from_list(&image->services));
+        (void)json_object_set(json_object_get(record, holders_section(image)), image->tag, entry);
+}
+
+/* Locks are not watched, so an image is given up only right after a reading of the records. */
+static void look_at_room(Custodian *custodian, bool announces) {
+        if (room_beyond(custodian, DISK_MARGIN_COPIES) > 0)
+                custodian->room = ROOM_ENOUGH;
+        else if (!announces)
+                custodian->room = ROOM_SHORT_ANNOUNCED; /* nobody relies on this machine */
+        else if (custodian->room == ROOM_ENOUGH)
+                custodian->room = ROOM_SHORT;
+        if (custodian->room != ROOM_SHORT_ANNOUNCED || clock_monotonic() < custodian->eviction_due ||
+            !image_store_is_at_rest(custodian->options.images))
+                return;
+        custodian->eviction_due = clock_monotonic() + RETRY;
+        follower_read_again(&custodian->records, 0);
+}
+
+/* A cluster without applications has no announcement. Nor has a machine that only votes, so it never is its turn. */
 static void look(Custodian *custodian) {
-        json_auto_t *images = json_object(),
-                    *record = json_pack("{s:i, s:O}", "format", KEPT_HOLDERS_FORMAT, "images", images);
+        json_auto_t *record = json_pack("{s:i, s:s, s:{}, s:{}}", "format", HOLDERS_FORMAT, "architecture",
+                                        custodian->holders.architecture, "images", "pinned");
+        const bool has_any = custodian->kept.by_tag.length > 0;
+        const bool announces = has_any && custodian->options.machine && access(VOTE_ONLY_MARK_PATH, F_OK) != 0;
         _cleanup_free_ char *text = NULL;
-        const bool only_votes = access(VOTE_ONLY_MARK_PATH, F_OK) == 0;
-        bool has_any = false;
         Map wants = {0};
 
-        map_foreach (&custodian->kept.by_tag, entry) {
-                const KeptImage *image = entry->value;
-                json_t *told;
-                Image *here;
-
-                if (!kept_image_is_in_no_registry(image))
-                        continue;
-                has_any = true;
-                if (only_votes)
-                        break;
-                told = image_store_find(custodian->options.images, image->tag, &here, NULL) >= 0
-                               ? json_pack("{s:b}", "has", true)
-                               : look_at_missing(custodian, image, &wants);
-                (void)json_object_set_new(told, "services", json_from_list(&image->services));
-                if (told)
-                        (void)json_object_set_new(images, image->tag, told);
-        }
+        /* The images that are in use are fetched first. */
+        map_foreach (&custodian->kept.by_tag, entry)
+                if (announces && kept_image_is_in_use(entry->value))
+                        look_at(custodian, entry->value, &wants, record);
+        map_foreach (&custodian->kept.by_tag, entry)
+                if (announces && !kept_image_is_in_use(entry->value))
+                        look_at(custodian, entry->value, &wants, record);
         forget_wants(&custodian->wants);
         custodian->wants = wants;
+
+        if (has_any)
+                look_at_room(custodian, announces);
+        else
+                (void)uv_timer_stop(&custodian->look);
+        if (custodian->room != ROOM_ENOUGH)
+                (void)json_object_set_new(record, "short", json_true());
         text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
         if (text)
-                (void)announcement_set(&custodian->own, has_any && !only_votes ? text : NULL);
-        if (!has_any)
-                (void)uv_timer_stop(&custodian->look);
+                (void)announcement_set(&custodian->own, announces ? text : NULL);
 }
 
 static void on_look(uv_timer_t *timer) {
@@ -220,6 +311,27 @@ static bool collect(const Custodian *custodian) {
         return stays;
 }
 
+/* Removes one tag. The next look tells whether that has made enough room. */
+static void evict(Custodian *custodian) {
+        _cleanup_string_list_ StringList removed = {0};
+        ImageStore *store = custodian->options.images;
+        _cleanup_free_ char *text = NULL;
+        const char *tag;
+        Fallback least;
+
+        if (custodian->room != ROOM_SHORT_ANNOUNCED || !custodian->others.is_current ||
+            !image_store_is_at_rest(store) || room_beyond(custodian, DISK_MARGIN_COPIES) > 0)
+                return;
+        least = room_beyond(custodian, DISK_MARGIN_RESERVE) > 0 ? FALLBACK_MACHINE : FALLBACK_REGISTRY;
+        tag = eviction_choose(store, &custodian->kept, &custodian->holders, least);
+        if (!tag || image_store_remove(store, tag, (ImageRemoval){0}, &removed, NULL) < 0)
+                return;
+        custodian->eviction_due = 0;
+        text = str_printf("removed %s of an earlier version, because the disk is short of room", tag);
+        if (text)
+                custodian->options.note(text);
+}
+
 /* ---- the store ---- */
 
 static void on_records(void *userdata, const StoreNode *node) {
@@ -237,15 +349,15 @@ static void on_records(void *userdata, const StoreNode *node) {
                 collect(custodian) ? min_of(max_of(2 * custodian->collect_pause, COLLECT_FIRST), COLLECT_MAX) : 0;
         if (custodian->collect_pause > 0)
                 follower_read_again(&custodian->records, custodian->collect_pause);
-        if (custodian->options.machine)
-                (void)uv_timer_start(&custodian->look, on_look, 0, LOOK_MSEC);
+        evict(custodian);
+        (void)uv_timer_start(&custodian->look, on_look, 0, LOOK_MSEC);
 }
 
 static bool head_matters(void *userdata, const StoreNode *node) {
         const Custodian *custodian = userdata;
         json_auto_t *head = json_loads(node->value ? node->value : "", 0, NULL);
 
-        return custodian->options.machine || json_flag(head, "removed");
+        return custodian->options.machine || custodian->kept.by_tag.length == 0 || json_flag(head, "removed");
 }
 
 /* An engine that ends takes its address away at once, and its record counts no longer. Nor does that of a later release. */
@@ -253,14 +365,17 @@ static void on_others(void *userdata, const StoreNode *node) {
         const StoreNode *records = store_node_child(node, "holders"), *servers = store_node_child(node, "images");
         Custodian *custodian = userdata;
 
-        (void)json_object_clear(custodian->holders);
+        (void)json_object_clear(custodian->holders.others);
         for (size_t i = 0; records && i < records->node_count; i++) {
                 const char *machine = store_node_name(&records->nodes[i]), *text = records->nodes[i].value;
                 json_auto_t *record = json_loads(text ? text : "", 0, NULL);
 
-                if (json_int(record, "format") == KEPT_HOLDERS_FORMAT && store_node_child(servers, machine) &&
-                    !str_equals(machine, custodian->options.machine))
-                        (void)json_object_set(custodian->holders, machine, record);
+                if (json_int(record, "format") != HOLDERS_FORMAT || !store_node_child(servers, machine))
+                        continue;
+                if (!str_equals(machine, custodian->holders.machine))
+                        (void)json_object_set(custodian->holders.others, machine, record);
+                else if (custodian->room == ROOM_SHORT && json_flag(record, "short"))
+                        custodian->room = ROOM_SHORT_ANNOUNCED;
         }
 }
 
@@ -268,21 +383,20 @@ Custodian *custodian_new(uv_loop_t *loop, const CustodianOptions *options) {
         static const FollowerSpec records = {APPLICATION_RECORDS, APPLICATION_RECORDS "/heads", on_records,
                                              head_matters};
         static const FollowerSpec others = {ENGINE_KEYS, ENGINE_KEYS, on_others, NULL};
+        const char *machine = options->machine ? options->machine : "";
         StoreClient *client = peers_store(options->peers);
         Custodian *custodian = calloc(1, sizeof(*custodian));
 
         if (!custodian)
                 return NULL;
-        *custodian = (Custodian){.options = *options, .holders = json_object(), .open = 1};
+        *custodian = (Custodian){
+                .options = *options, .holders = {json_object(), machine, manifest_architecture()}, .open = 4};
         follower_init(&custodian->records, loop, client, &records, custodian);
-        if (!options->machine)
-                return custodian;
         follower_init(&custodian->others, loop, client, &others, custodian);
-        announcement_init(&custodian->own, loop, client, str_printf(APPLICATION_IMAGE_HOLDERS "/%s", options->machine));
+        announcement_init(&custodian->own, loop, client, str_printf(APPLICATION_IMAGE_HOLDERS "/%s", machine));
         (void)uv_timer_init(loop, &custodian->look);
         custodian->look.data = custodian;
         uv_unref((uv_handle_t *)&custodian->look);
-        custodian->open += 3;
         return custodian;
 }
 
@@ -301,8 +415,6 @@ Custodian *custodian_free(Custodian *custodian) {
                 image_job_cancel(custodian->job);
         }
         follower_close(&custodian->records, on_closed, custodian);
-        if (!custodian->options.machine)
-                return NULL;
         follower_close(&custodian->others, on_closed, custodian);
         announcement_close(&custodian->own, on_closed, custodian);
         uv_close((uv_handle_t *)&custodian->look, on_closed);

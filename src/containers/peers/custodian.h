@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Looks after the images of applications on this machine. It removes those of applications that were removed. On a machine
- * that serves images, it also keeps those that no registry has on two such machines (docs/formats/images.md).
+ * Looks after the images of applications on this machine. It removes those of applications that were removed, and those of
+ * earlier versions when room is short. On a machine that serves images, it also keeps all of them on two such machines
+ * (docs/formats/images.md).
  */
 #include "containers/image/image-pull.h"
 #include "containers/peers/peers.h"

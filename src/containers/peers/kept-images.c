@@ -5,7 +5,6 @@
 
 #include "base/app-labels.h"
 #include "base/json.h"
-#include "base/siphash.h"
 
 enum { RECORD_FORMAT = 1 };
 
@@ -54,10 +53,18 @@ static KeptImage *add_image(KeptImages *kept, const json_t *record) {
         return take_ptr(image);
 }
 
-static int add_version(KeptImages *kept, const StoreNode *versions, const char *app, json_int_t number,
-                       bool is_in_use) {
+static json_t *parse_version(const StoreNode *versions, const char *app, json_int_t number) {
         _cleanup_free_ char *key = str_printf("%s@%lld", app, (long long)number);
-        json_auto_t *version = key ? parse_record(store_node_child(versions, key)) : NULL;
+
+        return key ? parse_record(store_node_child(versions, key)) : NULL;
+}
+
+typedef enum VersionUse { VERSION_EARLIER, VERSION_PREVIOUS, VERSION_IN_USE } VersionUse;
+
+/* The oldest version is added first. */
+static int add_version(KeptImages *kept, const StoreNode *versions, const char *app, json_int_t number, VersionUse use,
+                       unsigned age) {
+        json_auto_t *version = parse_version(versions, app, number);
         const json_t *record;
         const char *service;
 
@@ -66,9 +73,11 @@ static int add_version(KeptImages *kept, const StoreNode *versions, const char *
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 KeptImage *image = add_image(kept, json_object_get(record, "image"));
 
-                if (!image || (is_in_use && !string_list_contains(&image->services, service) &&
+                if (!image || (use == VERSION_IN_USE && !string_list_contains(&image->services, service) &&
                                string_list_add(&image->services, service) < 0))
                         return -ENOMEM;
+                image->age = age;
+                image->is_previous |= use == VERSION_PREVIOUS;
         }
         return 0;
 }
@@ -76,6 +85,7 @@ static int add_version(KeptImages *kept, const StoreNode *versions, const char *
 static int add_application(KeptImages *kept, const StoreNode *versions, const StoreNode *node) {
         const char *app = store_node_name(node);
         json_auto_t *head = parse_record(node);
+        json_auto_t *current = parse_version(versions, app, json_int(head, "current"));
         const json_t *numbers = json_object_get(head, "versions");
         const json_int_t pending = json_int(head, "pending");
 
@@ -85,11 +95,16 @@ static int add_application(KeptImages *kept, const StoreNode *versions, const St
                 return string_list_add(&kept->removed, app);
         for (size_t i = 0; i < json_array_size(numbers); i++) {
                 const json_int_t number = json_integer_value(json_array_get(numbers, i));
+                VersionUse use = VERSION_EARLIER;
 
-                if (add_version(kept, versions, app, number, number == json_int(head, "current")) < 0)
+                if (number == json_int(head, "current"))
+                        use = VERSION_IN_USE;
+                else if (number == json_int(current, "previous"))
+                        use = VERSION_PREVIOUS;
+                if (add_version(kept, versions, app, number, use, (unsigned)(json_array_size(numbers) - 1 - i)) < 0)
                         return -ENOMEM;
         }
-        return pending > 0 ? add_version(kept, versions, app, pending, true) : 0;
+        return pending > 0 ? add_version(kept, versions, app, pending, VERSION_IN_USE, 0) : 0;
 }
 
 int kept_images_read(const StoreNode *records, KeptImages *ret) {
@@ -109,37 +124,4 @@ Slice kept_images_application(const char *name) {
                 return slice_from("");
         name += strlen(APPLICATION_TAG_PREFIX);
         return (Slice){name, strcspn(name, ".")};
-}
-
-/* ---- who fetches ---- */
-
-static const json_t *entry_of(const json_t *record, const char *tag) {
-        return json_object_get(json_object_get(record, "images"), tag);
-}
-
-unsigned kept_images_count_holders(const json_t *holders, const char *tag) {
-        const char *machine;
-        unsigned count = 0;
-        json_t *record;
-
-        json_object_foreach ((json_t *)holders, machine, record)
-                count += json_flag(entry_of(record, tag), "has");
-        return count;
-}
-
-/* An application's images share most layers, so the same machines come first for all of them. */
-static uint64_t rank_of(const char *tag, const char *machine) {
-        const Slice app = kept_images_application(tag);
-
-        return siphash24(machine, strlen(machine), (SipKey){siphash24(app.data, app.length, (SipKey){0}), 0});
-}
-
-bool kept_images_is_turn_of(const json_t *holders, const char *tag, const char *machine) {
-        unsigned ahead = kept_images_count_holders(holders, tag);
-        const char *other;
-        json_t *record;
-
-        json_object_foreach ((json_t *)holders, other, record)
-                ahead += !entry_of(record, tag) && rank_of(tag, other) < rank_of(tag, machine);
-        return ahead < KEPT_HOLDERS;
 }

@@ -1,19 +1,16 @@
 #pragma once
-/*
- * What the store's records of applications (docs/formats/applications.md) say about images, and which engine fetches one
- * that has too few holders. Pure.
- */
+/* What the store's records of applications (docs/formats/applications.md) say about images. Pure. */
 #include <jansson.h>
 
 #include "base/map.h"
 #include "storeclient/storeclient.h"
 
-enum { KEPT_HOLDERS = 2, KEPT_HOLDERS_FORMAT = 1 };
-
 /* The image of a service in a kept or pending version. */
 typedef struct KeptImage {
         char *tag, *use, *platform;
         StringList services; /* that use it in the current or the pending version */
+        unsigned age;        /* how many kept versions are newer than its newest one */
+        bool is_previous;    /* a plain rollback needs it */
 } KeptImage;
 
 /* Zeroed is empty. */
@@ -35,12 +32,9 @@ static inline bool kept_image_is_in_no_registry(const KeptImage *image) {
         return str_equals(image->tag, image->use);
 }
 
+static inline bool kept_image_is_in_use(const KeptImage *image) {
+        return image->services.length > 0;
+}
+
 /* The application in a tag that begins with APPLICATION_TAG_PREFIX. For any other name it is empty. */
 Slice kept_images_application(const char *name);
-
-/* `holders` has the record of each other engine that serves images, by its machine. */
-unsigned kept_images_count_holders(const json_t *holders, const char *tag);
-
-/* Whether that machine, which lacks the image, is one of those that make up for the missing holders. All engines agree
- * on their order. One that has failed to fetch the image is passed over. */
-bool kept_images_is_turn_of(const json_t *holders, const char *tag, const char *machine);

@@ -1,4 +1,4 @@
-/* Which images the records keep, and which engines fetch one. */
+/* Which images the records keep. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -59,45 +59,28 @@ static void test_only_a_head_that_says_so_counts_as_removed(void **state) {
         assert_true(string_list_contains(&kept.locked, "new"));
 }
 
-enum { LACKS, HOLDS, HAS_FAILED, STATES, MACHINES = 5 };
-
-static json_t *record_of(unsigned state) {
-        if (state == LACKS)
-                return json_pack("{s:{}}", "images");
-        return json_pack("{s:{s:{s:b}}}", "images", TAG("1"), state == HOLDS ? "has" : "problem", true);
-}
-
-/* For all states of five machines. */
-static void test_just_as_many_fetch_as_are_missing(void **state) {
-        static const char *const names[MACHINES] = {"a", "b", "c", "d", "e"};
+static void test_an_image_is_as_old_as_its_newest_version(void **state) {
+        StoreNode heads[] = {LEAF("shop", "{\"format\":1,\"current\":4,\"versions\":[1,2,3,4]}")};
+        StoreNode versions[] = {
+                LEAF("shop@1", VERSION(TAG("1"), TAG("1"))), LEAF("shop@2", VERSION(TAG("2"), TAG("2"))),
+                LEAF("shop@3", VERSION(TAG("1"), TAG("1"))), LEAF("shop@4", "{\"format\":1,\"previous\":2}")};
+        StoreNode folders[] = {FOLDER("heads", heads), FOLDER("versions", versions)};
+        const StoreNode records = FOLDER("applications", folders);
+        _cleanup_kept_images_ KeptImages kept = {0};
 
         (void)state;
-        for (unsigned all = 0; all < STATES * STATES * STATES * STATES * STATES; all++) {
-                json_auto_t *records = json_object();
-                unsigned states[MACHINES], counts[STATES] = {0}, fetching = 0;
-
-                for (unsigned i = 0, rest = all; i < MACHINES; i++, rest /= STATES) {
-                        states[i] = rest % STATES;
-                        counts[states[i]]++;
-                        assert_int_equal(json_object_set_new(records, names[i], record_of(states[i])), 0);
-                }
-                for (unsigned i = 0; i < MACHINES; i++) {
-                        json_auto_t *others = json_copy(records);
-
-                        assert_int_equal(json_object_del(others, names[i]), 0);
-                        fetching += states[i] == LACKS && kept_images_is_turn_of(others, TAG("1"), names[i]);
-                }
-                assert_int_equal(fetching, counts[HOLDS] >= KEPT_HOLDERS
-                                                   ? 0
-                                                   : min_of(KEPT_HOLDERS - counts[HOLDS], counts[LACKS]));
-        }
+        assert_int_equal(kept_images_read(&records, &kept), 0);
+        assert_int_equal(find(&kept, TAG("1"))->age, 1);
+        assert_int_equal(find(&kept, TAG("2"))->age, 2);
+        assert_false(find(&kept, TAG("1"))->is_previous);
+        assert_true(find(&kept, TAG("2"))->is_previous);
 }
 
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_kept_and_pending_versions_count_and_abandoned_ones_do_not),
                 cmocka_unit_test(test_only_a_head_that_says_so_counts_as_removed),
-                cmocka_unit_test(test_just_as_many_fetch_as_are_missing),
+                cmocka_unit_test(test_an_image_is_as_old_as_its_newest_version),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
