@@ -10,7 +10,7 @@ typedef struct Judge {
         bool has_majority;
         size_t voters, answering;
         MachineNames names;
-        json_t *problems, *notes, *images, *recoveries;
+        json_t *problems, *notes, *images, *pinned_images, *recoveries;
         bool lacks_memory;
 } Judge;
 
@@ -45,8 +45,8 @@ void judge_drills(Judge *judge);
 /* Adds those about other containers that write to volumes of applications. */
 void judge_writers(Judge *judge);
 
-/* Adds those about images that no registry has. Returns the report's "images", or NULL without memory. */
-json_t *judge_images(Judge *judge);
+/* Adds those about the images of applications. Sets `images` and `pinned_images`, which the caller releases. */
+void judge_images(Judge *judge);
 
 /* A full disk is the first problem if it may have stopped a daemon of its machine. */
 typedef enum DiskChoice { DISKS_WITHOUT_DAEMON, DISKS_WITH_DAEMONS } DiskChoice;

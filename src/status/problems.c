@@ -316,7 +316,7 @@ static void judge_all(Judge *judge) {
         judge_data(judge);
         judge_writers(judge);
         judge_drills(judge);
-        judge->images = judge_images(judge);
+        judge_images(judge);
         judge_units(judge);
         judge_roles(judge);
         judge_entrance(judge);
@@ -337,7 +337,7 @@ static void judge_all(Judge *judge) {
 
 json_t *report_make(const json_t *facts) {
         json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array(),
-                    *volumes = NULL, *images = NULL, *recoveries = json_array();
+                    *volumes = NULL, *images = NULL, *pinned = NULL, *recoveries = json_array();
         const json_t *cluster = json_object_get(facts, "cluster"), *fleet = json_object_get(facts, "fleet");
         json_t *events = json_object_get(json_object_get(facts, "events"), "events");
         Judge judge = {
@@ -353,17 +353,18 @@ json_t *report_make(const json_t *facts) {
 
         judge_all(&judge);
         images = judge.images;
+        pinned = judge.pinned_images;
         volumes = judge_list_volumes(&judge);
         machine_names_deinit(&judge.names);
         if (judge.lacks_memory)
                 return NULL;
-        return json_pack("{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:O, s:o, s:O*, s:o, s:O}",
-                         "ok", json_array_size(problems) == 0, "cluster", "name", json_text(cluster, "name"),
-                         "majority", judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering",
-                         (json_int_t)judge.answering, "problems", problems, "notes", notes, "machines", machines,
-                         "units", json_object_get(fleet, "units"), "unitsCurrent",
-                         judge.has_majority && json_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
-                         "volumes", volumes, "images", images, "events",
-                         json_is_array(events) ? json_incref(events) : json_array(), "host",
-                         json_object_get(facts, "host"), "costs", judge_list_costs(&judge), "recoveries", recoveries);
+        return json_pack(
+                "{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:O, s:O, s:o, s:O*, s:o, s:O}",
+                "ok", json_array_size(problems) == 0, "cluster", "name", json_text(cluster, "name"), "majority",
+                judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering", (json_int_t)judge.answering,
+                "problems", problems, "notes", notes, "machines", machines, "units", json_object_get(fleet, "units"),
+                "unitsCurrent", judge.has_majority && json_flag(fleet, "current"), "backup",
+                json_object_get(facts, "backup"), "volumes", volumes, "images", images, "pinnedImages", pinned,
+                "events", json_is_array(events) ? json_incref(events) : json_array(), "host",
+                json_object_get(facts, "host"), "costs", judge_list_costs(&judge), "recoveries", recoveries);
 }

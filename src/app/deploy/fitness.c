@@ -4,6 +4,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/images.h"
 #include "base/json.h"
+#include "fleetclient/images.h"
 #include "fleetclient/machines.h"
 #include "fleetclient/memory-limits.h"
 #include "fleetclient/names.h"
@@ -44,13 +45,6 @@ static void check_memory(App *app, const char *service, json_t *machines) {
                             service, buffer_string(&names) ?: "");
 }
 
-/* Only pairs that certainly do not fit. `machine` is as uname has it, and an earlier release leaves it empty. */
-static bool is_foreign(const char *image, const char *machine) {
-        if (str_equals(machine, "x86_64"))
-                return *image && !str_equals(image, "amd64") && !str_equals(image, "386");
-        return str_equals(machine, "aarch64") && *image && !str_starts_with(image, "arm");
-}
-
 /* Leaves `ret` without an architecture if no machine has the image. */
 static void inspect_image(App *app, const char *name, json_t *machines, JsonAnswer *ret) {
         const json_t *machine;
@@ -76,7 +70,7 @@ static void check_architecture(App *app, const char *service, const json_t *work
         inspect_image(app, image, machines, &found);
         architecture = json_text(found.json, "Architecture");
         json_object_foreach (machines, id, machine)
-                if (is_foreign(architecture, json_text(machine, "architecture")) &&
+                if (fleet_image_is_foreign(architecture, json_text(machine, "architecture")) &&
                     (is_free || is_planned_on(app, service, id)))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)

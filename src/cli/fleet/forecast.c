@@ -127,7 +127,7 @@ static json_t *find_lost_images(const json_t *images, const json_t *loss) {
 static int add_lost_images(FleetGroup *group, json_t *losses) {
         _cleanup_json_answer_ JsonAnswer holders = {0}, machines = {0};
         _cleanup_string_list_ StringList present = {0};
-        json_auto_t *images = NULL;
+        json_auto_t *images = NULL, *pinned = NULL;
         json_t *item;
         size_t i;
 
@@ -136,12 +136,15 @@ static int add_lost_images(FleetGroup *group, json_t *losses) {
                 return CLI_FAILED;
         json_array_foreach(json_object_get(machines.json, "machines"), i, item)
                 (void)string_list_add(&present, json_text(item, "id"));
-        images = fleet_images_list(holders.json, &present);
+        images = fleet_images_list(holders.json, &present, FLEET_IMAGES_IN_NO_REGISTRY);
+        pinned = fleet_images_list(holders.json, &present, FLEET_IMAGES_PINNED);
         json_array_foreach(losses, i, item) {
-                json_auto_t *found = find_lost_images(images, item);
+                json_auto_t *found = find_lost_images(images, item), *found_pinned = find_lost_images(pinned, item);
 
                 if (json_array_size(found) > 0)
                         (void)json_object_set(item, "images", found);
+                if (json_array_size(found_pinned) > 0)
+                        (void)json_object_set(item, "pinnedImages", found_pinned);
         }
         return 0;
 }
@@ -157,7 +160,7 @@ static bool loses_needed_image(const json_t *loss) {
         return false;
 }
 
-static void print_lost_images(const json_t *images) {
+static void print_lost_images(const json_t *images, const char *fate) {
         _cleanup_string_list_ StringList told = {0};
         const json_t *image;
         size_t i;
@@ -168,7 +171,7 @@ static void print_lost_images(const json_t *images) {
                 fleet_image_describe(image, &what);
                 if (json_array_size(json_object_get(image, "holders")) == 0 && !string_list_contains(&told, text_of(&what)) &&
                     string_list_add(&told, text_of(&what)) >= 0)
-                        printf("The image of %s would be lost: no registry and no other machine has it\n", text_of(&what));
+                        printf("The image of %s would %s\n", text_of(&what), fate);
         }
 }
 
@@ -260,7 +263,8 @@ static void print_losses(const FleetGroup *group, json_t *losses, const json_t *
                 printf(":\n%s", text_of(&verdict));
                 (void)print_units(group, loss, "no unit moves");
                 print_lost_data(json_object_get(loss, "volumes"));
-                print_lost_images(json_object_get(loss, "images"));
+                print_lost_images(json_object_get(loss, "images"), "be lost: no registry and no other machine has it");
+        print_lost_images(json_object_get(loss, "pinnedImages"), "have to come from its registry: no other machine has it");
                 print_costs(json_object_get(loss, "applications"));
                 json_array_foreach(majority_is_missed(&majority) ? json_object_get(loss, "needMajority") : NULL, j, id)
                         printf("The services with volume %s would go silent, because they recover by themselves\n", json_as_text(id));
