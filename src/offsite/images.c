@@ -1,45 +1,63 @@
 /*
- * Images that were built or loaded are in no registry, so a restored application could not start without them. Those of the
- * applications' kept versions are saved as one archive, whenever their set has changed.
+ * A restored application must start without any registry. So the images of the current versions are saved as one archive,
+ * whenever their set has changed. Those of earlier versions are in it, too, if they were built or loaded.
  */
 #include "app/deploy/images.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "base/json.h"
 #include "offsite/offsite.h"
 #include "offsite/snapshots.h"
+#include "os/disk-reserve.h"
+#include "os/file.h"
+
+#define ENGINE_STATE "/var/lib/faering/containers" /* an archive passes through it */
 
 typedef struct Images {
         StringList all;
         StringList current;           /* those that the applications run; the others are for a rollback */
+        StringList pinned;            /* those of `current` that came from a registry */
         char digest[APP_DIGEST_TEXT]; /* of `all` */
 } Images;
 
 static void images_deinit(Images *images) {
         string_list_deinit(&images->all);
         string_list_deinit(&images->current);
+        string_list_deinit(&images->pinned);
 }
 
-static int add_images(FleetClient *fleet, const char *name, unsigned number, StringList *images, Error *error) {
+static int add_images(FleetClient *fleet, const char *name, unsigned number, bool is_current, Images *images,
+                      Error *error) {
         _cleanup_version_ Version *version = NULL;
         const int r = number > 0 ? app_load_version(fleet, name, number, &version, error) : 0;
 
-        version_foreach (version, service)
-                if (str_starts_with(service->image.use, APP_REPOSITORY ":") &&
-                    list_add_once(images, service->image.use) < 0)
+        version_foreach (version, service) {
+                const char *tag = service->image.tag;
+                const bool is_pinned = !str_equals(service->image.use, tag);
+
+                if (is_pinned && !is_current)
+                        continue;
+                if (list_add_once(&images->all, tag) < 0 || (is_current && list_add_once(&images->current, tag) < 0) ||
+                    (is_pinned && list_add_once(&images->pinned, tag) < 0))
                         return -ENOMEM;
+        }
         return r;
+}
+
+static const char *kind_of(const Images *images) {
+        return images->pinned.length > 0 ? "image" : "built image";
 }
 
 static int add_application(FleetClient *fleet, const char *name, const Head *head, Images *images, Error *error) {
         for (size_t i = 0; i < head->versions.length; i++) {
-                const int r = add_images(fleet, name, head->versions.items[i], &images->all, error);
+                const int r = add_images(fleet, name, head->versions.items[i], false, images, error);
 
                 if (r < 0 && r != -ENOENT) /* a deploy has just removed the oldest */
                         return r;
         }
-        return add_images(fleet, name, head->current > 0 ? head->current : head->pending, &images->current, error);
+        return add_images(fleet, name, head->current > 0 ? head->current : head->pending, true, images, error);
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
@@ -63,9 +81,6 @@ static int list_images(FleetClient *fleet, Images *images, Error *error) {
                 if (r < 0)
                         return r;
         }
-        for (size_t i = 0; i < images->current.length; i++)
-                if (list_add_once(&images->all, images->current.items[i]) < 0)
-                        return -ENOMEM;
         return offsite_digest_images(&images->all, images->digest);
 }
 
@@ -76,17 +91,28 @@ static int provide(const Restic *restic, const char *image, Error *error) {
         return restic_run_faering(restic, (const char *const[]){"containers", "pull", image, NULL}, NULL, error);
 }
 
-/* Brings the images to this machine. One that only a rollback needs is left out if nobody gives it; the next run asks again. */
-static int gather(const Offsite *offsite, Images *images, Error *error) {
+/*
+ * Brings the images to this machine. One that a registry has, or that only a rollback needs, is left out if nobody gives
+ * it; the next run asks again. `gap` gets the reason for one of the first kind.
+ */
+static int gather(const Offsite *offsite, Images *images, Error *gap, Error *error) {
         _cleanup_string_list_ StringList found = {0};
 
+        for (size_t i = 0; i < images->current.length; i++) { /* these get the room first */
+                const char *image = images->current.items[i];
+                const int r =
+                        string_list_contains(&images->pinned, image) ? 0 : provide(&offsite->restic, image, error);
+
+                if (r < 0)
+                        return r;
+        }
         for (size_t i = 0; i < images->all.length; i++) {
                 const char *image = images->all.items[i];
                 const int r = provide(&offsite->restic, image, error);
 
-                if (r < 0 && string_list_contains(&images->current, image))
-                        return r;
-                if (r < 0)
+                if (r < 0 && string_list_contains(&images->pinned, image))
+                        (void)error_set(gap, r, "%s is left out: %s", image, error->text);
+                else if (r < 0)
                         ui_complain(offsite->ui, "warning: the image %s of an earlier version is not saved: %s", image,
                                     error->text);
                 else if (string_list_add(&found, image) < 0)
@@ -96,43 +122,99 @@ static int gather(const Offsite *offsite, Images *images, Error *error) {
         return offsite_digest_images(&images->all, images->digest);
 }
 
+static bool lacks_room(void) {
+        return disk_room_beyond(OFFSITE_DIRECTORY, DISK_MARGIN_RESERVE) == 0 ||
+               (access(ENGINE_STATE, F_OK) == 0 && disk_room_beyond(ENGINE_STATE, DISK_MARGIN_RESERVE) == 0);
+}
+
+/* -ENOSPC: the archive would leave a disk nearly full. */
 static int save_archive(const Offsite *offsite, const Images *images, const char *directory, Error *error) {
         json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
                                           "kind", "images", "at", (json_int_t)offsite_now(), "images", images->digest);
         _cleanup_string_list_ StringList words = {0};
+        Restic guarded = offsite->restic;
         int r;
 
         if (!snapshot || string_list_add(&words, "containers") < 0 || string_list_add(&words, "save") < 0 ||
             string_list_take(&words, str_printf("--output=%s/" OFFSITE_IMAGES_FILE, directory)) < 0 ||
             string_list_add_all(&words, &images->all) < 0)
                 return -ENOMEM;
-        r = restic_run_faering(&offsite->restic, (const char *const *)words.items, NULL, error);
+        guarded.must_stop = lacks_room;
+        r = restic_run_faering(&guarded, (const char *const *)words.items, NULL, error);
+        if (r == -ECANCELED)
+                return error_set(error, -ENOSPC,
+                                 "the disk of " OFFSITE_DIRECTORY
+                                 " has no room for twice their archive, beside its reserve");
         if (r < 0)
                 return r;
         r = restic_save(&offsite->restic, snapshot, directory,
                         (const char *const[]){"--force", OFFSITE_IMAGES_FILE, NULL}, error);
         if (r == 0)
-                ui_say(offsite->ui, "Saved %zu built image%s\n", images->all.length,
+                ui_say(offsite->ui, "Saved %zu %s%s\n", images->all.length, kind_of(images),
                        images->all.length == 1 ? "" : "s");
         return r;
+}
+
+static bool is_saved(const json_t *snapshots, const Images *images) {
+        return images->all.length == 0 || snapshots_find(snapshots, "images", images->digest, INT64_MAX);
+}
+
+static int leave_pinned_out(Images *images) {
+        _cleanup_string_list_ StringList others = {0};
+
+        for (size_t i = 0; i < images->all.length; i++)
+                if (!string_list_contains(&images->pinned, images->all.items[i]) &&
+                    string_list_add(&others, images->all.items[i]) < 0)
+                        return -ENOMEM;
+        string_list_swap(&others, &images->all);
+        string_list_deinit(&images->pinned);
+        return offsite_digest_images(&images->all, images->digest);
+}
+
+/* The images of registries never keep those from being saved that exist nowhere else. */
+static int save_what_fits(const Offsite *offsite, const json_t *snapshots, Images *images, const char *directory,
+                          Error *gap, Error *error) {
+        int r = gather(offsite, images, gap, error);
+
+        if (r < 0 || is_saved(snapshots, images))
+                return r;
+        r = save_archive(offsite, images, directory, error);
+        if (r != -ENOSPC || images->pinned.length == 0)
+                return r;
+        (void)error_set(gap, r, "those of registries are left out: %s", error->text);
+        r = leave_pinned_out(images);
+        if (r < 0 || is_saved(snapshots, images))
+                return r;
+        r = file_remove_tree(directory, error); /* it has a part of the first archive */
+        if (r < 0)
+                return r;
+        r = file_make_folder(directory, 0700, error);
+        return r < 0 ? r : save_archive(offsite, images, directory, error);
 }
 
 int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
                         Error *error) {
         _cleanup_(images_deinit) Images images = {0};
+        Error gap = ERROR_NONE;
         int r = list_images(offsite->fleet, &images, error);
 
         if (r < 0)
                 return r;
-        r = snapshots_find(snapshots, "images", images.digest, INT64_MAX) ? 0 : gather(offsite, &images, error);
+        if (!is_saved(snapshots, &images))
+                r = save_what_fits(offsite, snapshots, &images, directory, &gap, error);
+        if (r == 0 && *gap.text)
+                r = error_set(error, -ENODATA, "%s", gap.text);
         if (images.all.length == 0)
                 return r;
         *ret_digest = strdup(images.digest);
-        if (!*ret_digest)
-                return -ENOMEM;
-        if (r < 0 || snapshots_find(snapshots, "images", images.digest, INT64_MAX))
-                return r;
-        return save_archive(offsite, &images, directory, error);
+        return *ret_digest ? r : -ENOMEM;
+}
+
+static const char *advise_on_missing(const Images *images, const char *image) {
+        if (string_list_contains(&images->pinned, image))
+                return "It has to come from its registry";
+        return string_list_contains(&images->current, image) ? "Deploy its application again"
+                                                             : "Only a rollback needs it";
 }
 
 static size_t count_missing(const Offsite *offsite, const Images *images, bool tells) {
@@ -146,8 +228,7 @@ static size_t count_missing(const Offsite *offsite, const Images *images, bool t
                 count++;
                 if (tells)
                         ui_complain(offsite->ui, "warning: the repository lacks the image %s. %s", image,
-                                    string_list_contains(&images->current, image) ? "Deploy its application again"
-                                                                                  : "Only a rollback needs it");
+                                    advise_on_missing(images, image));
         }
         return count;
 }
@@ -172,7 +253,8 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at
                 return r;
         missing = count_missing(offsite, &images, false);
         if (missing == 0 && images.all.length > 0)
-                ui_say(offsite->ui, "The cluster has all built images, so those in the repository were not read.\n");
+                ui_say(offsite->ui, "The cluster has all %ss, so those in the repository were not read.\n",
+                       kind_of(&images));
         if (missing == 0)
                 return 0;
         snapshot = choose_archive(snapshots, images.digest, at);
@@ -182,10 +264,10 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at
                                                   (const char *const[]){"containers", "load", "--input", path, NULL},
                                                   NULL, error);
                 if (r < 0)
-                        return error_prefix(error, r, "cannot restore the built images");
+                        return error_prefix(error, r, "cannot restore the images");
         }
         missing -= min_of(missing, count_missing(offsite, &images, true));
         if (missing > 0)
-                ui_say(offsite->ui, "Restored %zu built image%s.\n", missing, missing == 1 ? "" : "s");
+                ui_say(offsite->ui, "Restored %zu %s%s.\n", missing, kind_of(&images), missing == 1 ? "" : "s");
         return 0;
 }

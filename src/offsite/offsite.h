@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Off-site saving: finished copies, built images and the cluster's backup in a restic repository (docs/data.md).
+ * Off-site saving: finished copies, images and the cluster's backup in a restic repository (docs/data.md).
  * Functions return a negative errno with `error`.
  */
 #include "app/model/names.h"
@@ -75,7 +75,7 @@ int offsite_save_copies(Offsite *offsite, const char *machine, OffsiteHeld *held
 /* Sets "holders", "untrusted", "uncopied" and "away" in the note. */
 int offsite_survey(Offsite *offsite, json_t *note, Error *error);
 
-/* Saves the built images and the cluster's backup. */
+/* Saves the images and the cluster's backup. */
 int offsite_save_cluster(Offsite *offsite, Error *error);
 
 /* ---- images.c ---- */
@@ -126,7 +126,7 @@ int offsite_read_one_cluster(OffsiteReading *reading, Error *error);
 /* Without `when`, a snapshot from the future is refused: it may be stale, or this machine's clock may be behind. */
 int offsite_check_newest(const OffsiteReading *reading, Error *error);
 
-/* Brings copies and built images back to this machine, and says how to start from each copy. */
+/* Brings copies and images back to this machine, and says how to start from each copy. */
 int offsite_restore(OffsiteReading *reading, Error *error);
 
 CopiesText offsite_snapshot_time(const json_t *snapshot);

@@ -301,6 +301,6 @@ int offsite_save_cluster(Offsite *offsite, Error *error) {
         (void)file_remove_tree(WORK, NULL);
         if (r < 0 || images == 0)
                 return r;
-        return error_set(error, images, "the backup is saved, but not the built images%s%s", *trouble.text ? ": " : "",
+        return error_set(error, images, "the backup is saved, but not all images%s%s", *trouble.text ? ": " : "",
                          trouble.text);
 }

@@ -125,8 +125,8 @@ int offsite_verify_cluster(Offsite *offsite, Error *error) {
         digest = json_text(backup, "images");
         r = try_snapshot(offsite, backup, "the cluster's backup", open_backup, text_of(&passphrase), error);
         if (*digest)
-                keep_worst(try_snapshot(offsite, snapshots_find(snapshots, "images", digest, INT64_MAX),
-                                        "the built images", examine_images, digest, &said),
+                keep_worst(try_snapshot(offsite, snapshots_find(snapshots, "images", digest, INT64_MAX), "the images",
+                                        examine_images, digest, &said),
                            &said, &r, error);
         return r;
 }

@@ -13,7 +13,7 @@ const Verb offsite_verbs[] = {
         {"list", "", "list what the repository has", offsite_verb_list, "list", 0},
         {"fetch", "FILE", "write the cluster's backup from the repository to FILE; needs no cluster",
          offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env", 0},
-        {"restore", "[VOLUME…]", "bring copies and built images back from the repository to this machine",
+        {"restore", "[VOLUME…]", "bring copies and images back from the repository to this machine",
          offsite_verb_restore, "restore", 0},
         {"prune", "", "remove old snapshots where the cluster may not; needs no cluster", offsite_verb_prune,
          "prune --env-file admin.env --keep 90d", 0},

@@ -68,7 +68,7 @@ static int write_text(struct archive *archive, const char *name, const char *tex
 }
 
 /* Each only once, also when several images share it. */
-static int write_blob(struct archive *archive, const Content *content, const char *digest, StringList *written,
+static int write_blob(ImageJob *job, struct archive *archive, const Content *content, const char *digest, StringList *written,
                       Error *error) {
         _cleanup_free_ char *path = content_path(content, digest),
                             *name = str_printf("blobs/sha256/%s", digest_hex(digest));
@@ -88,9 +88,12 @@ static int write_blob(struct archive *archive, const Content *content, const cha
         r = write_header(archive, name, (uint64_t)status.st_size, error);
         if (r < 0)
                 return r;
-        while ((n = read(fd, block, sizeof(block))) > 0)
+        while ((n = read(fd, block, sizeof(block))) > 0) {
+                if (image_job_is_cancelled(job))
+                        return error_set(error, -ECANCELED, "it was cancelled");
                 if (archive_write_data(archive, block, (size_t)n) < 0)
                         return failed(archive, error);
+        }
         return n < 0 ? error_set_errno(error, -errno, "cannot read %s", path) : 0;
 }
 
@@ -151,11 +154,11 @@ static int write_images(ImageJob *job, const Save *save, struct archive *archive
                 if (r >= 0)
                         r = manifest_parse(buffer_slice(&text), "", "", &manifest, error);
                 if (r >= 0)
-                        r = write_blob(archive, content, image->manifest, &written, error);
+                        r = write_blob(job, archive, content, image->manifest, &written, error);
                 if (r >= 0)
-                        r = write_blob(archive, content, manifest.config.digest, &written, error);
+                        r = write_blob(job, archive, content, manifest.config.digest, &written, error);
                 for (size_t k = 0; r >= 0 && k < manifest.layer_count; k++)
-                        r = write_blob(archive, content, manifest.layers[k].digest, &written, error);
+                        r = write_blob(job, archive, content, manifest.layers[k].digest, &written, error);
                 if (r >= 0 && list_image(image, &manifest, buffer_slice(&text), lists) < 0)
                         r = error_set_errno(error, -ENOMEM, "cannot write the archive");
         }
