@@ -10,5 +10,6 @@ cli_sources += files(
   'recover.c',
   'remove.c',
   'rewind.c',
+  'starts.c',
   'volume.c',
 )

@@ -155,5 +155,5 @@ int volume_verb_recover(void *group, VerbCall *call) {
                 return code;
         volume_name_several(names, &text);
         printf("Recovered %s on %s\n", buffer_string(&text) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
-        return CLI_OK;
+        return volume_wait_started(group, names);
 }

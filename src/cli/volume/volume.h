@@ -84,3 +84,8 @@ void volume_name_lacking(const json_t *volume, const json_t *copy, const char *w
 
 /* After a transfer: waits until the home has marked those volumes. */
 int volume_wait_ready(FleetGroup *group, const json_t *names);
+
+/* ---- starts.c ---- */
+
+/* Waits until the units of these volumes work again, and says why if one does not. Stopped units do not count. */
+int volume_wait_started(FleetGroup *group, const json_t *names);
