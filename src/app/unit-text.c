@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/internal.h"
+#include "app/model/writes.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "base/unit-clients.h"
@@ -275,6 +276,9 @@ int app_draft_finish(AppDraft *draft, Service *service, const char *bundle, cons
         _cleanup_pairs_ Pairs jobs = {0};
         const int runs_again = service->kind == SERVICE_JOB ? meets_new_volume(&writing, earlier) : 0;
 
+        if (service_find_writes(draft->version, service,
+                                json_object_get(json_object_get(draft->work, service->name), "container")) < 0)
+                return -ENOMEM;
         writing.is_old = old && old->has_old_unit;
         if (runs_again < 0 || keep_text(&service->room, bundle, &service->bundle) < 0 ||
             collect_needs(&writing, service, true, &jobs) < 0 || write_service(&text, &writing) < 0)

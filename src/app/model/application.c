@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 
+#include "app/model/writes.h"
 #include "base/array.h"
 
 void application_deinit(Application *app) {
@@ -56,6 +57,21 @@ static bool is_port_wanted(const Application *app, const Version *version, const
         return false;
 }
 
+/* Whether the service leaves the files of its database to another one. */
+static bool hands_database_over(const Application *app, const Version *version, const Service *old) {
+        const Service *new = version_service(version, old->name);
+
+        if (old->kind != SERVICE_LASTING || !services_share_database(old, old))
+                return false;
+        if (application_replicas(app, new) > 0 && (services_share_database(old, new) || service_equals(old, new)))
+                return false;
+        version_foreach (version, other)
+                if (other->kind == SERVICE_LASTING && application_replicas(app, other) > 0 &&
+                    services_share_database(old, other))
+                        return true;
+        return false;
+}
+
 /* Appends the lines of a unit that fleet takes from its stored text, and not from the one that a machine runs. */
 static void list_claims(const Service *service, Buffer *to) {
         static const char keys[] = "InternalNetwork MachineMetadata MachineName Network Port Publish Redirect";
@@ -78,7 +94,7 @@ static bool cannot_roll(const Service *old, const Service *new) {
 }
 
 /*
- * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
+ * As it was, the service may hold a port or a database that another one wants, or be in a bridge whose settings change. It may change
  * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
  * to a machine that only the new unit can choose.
  */
@@ -96,7 +112,7 @@ static bool blocks(const Application *app, const Version *version, const Version
                         return true;
         if (!new)
                 return false;
-        return old->is_spread != new->is_spread || cannot_roll(old, new) ||
+        return old->is_spread != new->is_spread || hands_database_over(app, version, old) || cannot_roll(old, new) ||
                (new->is_spread && version->uploads.length > 0 && string_list_contains(&new->volumes, folder.text) &&
                 !string_list_contains(&old->volumes, folder.text));
 }

@@ -1,5 +1,6 @@
 app_model_sources = files(
   'application.c',
+  'databases.c',
   'deploy-key.c',
   'head.c',
   'instance.c',
@@ -9,6 +10,7 @@ app_model_sources = files(
   'units.c',
   'version-json.c',
   'version.c',
+  'writes.c',
 )
 app_model_dependencies = [fleet_unit_dep]
 libapp_model = static_library('app-model', app_model_sources, include_directories: source_root, dependencies: app_model_dependencies)

@@ -6,11 +6,14 @@
 #include <errno.h>
 
 #include "app/model/version.h"
+#include "app/model/writes.h"
 #include "base/json.h"
 
 static const char *const kind_names[] = {
         [SERVICE_LASTING] = "service", [SERVICE_JOB] = "job", [SERVICE_SCHEDULED] = "scheduled"};
 static const char *const need_names[] = {[NEED_STARTED] = "started", [NEED_HEALTHY] = "healthy", [NEED_DONE] = "done"};
+static const char *const scope_names[] = {
+        [WRITE_OWN] = "own", [WRITE_INSTANCE] = "instance", [WRITE_EXTERNAL] = "external", [WRITE_SHARED] = "shared"};
 
 const char *service_kind_name(ServiceKind kind) {
         return kind_names[kind];
@@ -110,6 +113,24 @@ static int read_lists(Service *service, const json_t *record) {
         return pairs_read(json_object_get(record, "data"), &service->data);
 }
 
+static int read_writes(Service *service, const json_t *rows) {
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row) {
+                const ServiceWrite write = {.source = json_text(row, "source"),
+                                            .target = json_text(row, "target"),
+                                            .scope = json_word(row, "scope", scope_names, ARRAY_SIZE(scope_names)) %
+                                                     ARRAY_SIZE(scope_names),
+                                            .database = json_text(row, "database"),
+                                            .files = json_text(row, "files")};
+
+                if (service_add_write(service, &write) < 0)
+                        return -ENOMEM;
+        }
+        return rows ? 0 : service_guess_writes(service);
+}
+
 /* `notes` is NULL in a version of 0.3.0. */
 static int read_service(Version *version, const char *name, const json_t *record, const json_t *notes) {
         Service *service = version_add_service(version, name);
@@ -137,7 +158,10 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->has_buildkit_rules = json_flag(notes, "buildkit");
         service->recreated = json_count(notes, "recreated");
         service->has_old_unit = !notes || json_flag(notes, "oldUnit");
-        return service_read_image(service, json_object_get(record, "image"));
+        service->has_several_writers = json_flag(notes, "severalWriters");
+        if (service_read_image(service, json_object_get(record, "image")) < 0)
+                return -ENOMEM;
+        return read_writes(service, json_object_get(notes, "writable"));
 }
 
 int version_read(const json_t *record, Version **ret) {
@@ -233,11 +257,32 @@ json_t *service_write(const Service *service) {
         return r == 0 ? take_ptr(record) : NULL;
 }
 
+static json_t *write_writes(const Service *service) {
+        json_auto_t *rows = json_array();
+
+        for (size_t i = 0; i < service->n_writes; i++) {
+                const ServiceWrite *write = &service->writes[i];
+                json_t *row = json_pack("{s:s, s:s, s:s, s:s*, s:s*}", "source", write->source, "target", write->target,
+                                        "scope", scope_names[write->scope], "database", unless_empty(write->database),
+                                        "files", unless_empty(write->files));
+
+                if (json_array_append_new(rows, row) < 0)
+                        return NULL;
+        }
+        return take_ptr(rows);
+}
+
 static json_t *write_notes(const Service *service) {
-        return json_pack("{s:b, s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
-                         service->has_buildkit_rules, "oldUnit", service->has_old_unit, "placement",
-                         !service->has_old_placement, "cleaned", unless_empty(service->cleaned), "recreated",
-                         service->recreated > 0 ? json_integer(service->recreated) : NULL);
+        json_auto_t *notes = json_pack("{s:b, s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
+                                       service->has_buildkit_rules, "oldUnit", service->has_old_unit, "placement",
+                                       !service->has_old_placement, "cleaned", unless_empty(service->cleaned),
+                                       "recreated", service->recreated > 0 ? json_integer(service->recreated) : NULL);
+
+        if (service->has_several_writers && json_object_set(notes, "severalWriters", json_true()) < 0)
+                return NULL;
+        if (!service->has_guessed_writes && json_object_set_new(notes, "writable", write_writes(service)) < 0)
+                return NULL;
+        return take_ptr(notes);
 }
 
 json_t *version_write(const Version *version) {
@@ -275,7 +320,8 @@ bool version_has_same_services(const Version *a, const Version *b) {
         if (!a || !b || a->n_services != b->n_services)
                 return false;
         version_foreach (a, service)
-                if (!service_equals(service, version_service(b, service->name)))
+                if (!service_equals(service, version_service(b, service->name)) ||
+                    service->has_several_writers != version_service(b, service->name)->has_several_writers)
                         return false;
         return true;
 }

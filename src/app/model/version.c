@@ -42,6 +42,7 @@ static void service_free(Service *service) {
         pairs_deinit(&service->data);
         free(service->cluster);
         free(service->needs);
+        free(service->writes);
         free(service);
 }
 

@@ -50,6 +50,22 @@ typedef struct ServiceImage {
         json_t *health;     /* the times of its check, as the engine describes them; may be NULL */
 } ServiceImage;
 
+typedef enum WriteScope {
+        WRITE_OWN,
+        WRITE_INSTANCE, /* an unnamed volume, of which each instance has its own */
+        WRITE_EXTERNAL,
+        WRITE_SHARED, /* it is named under "shared" */
+} WriteScope;
+
+/* A mount with data that the service can change. writes.h finds them. */
+typedef struct ServiceWrite {
+        const char *source; /* a path, or a volume and perhaps a path in it */
+        const char *target;
+        WriteScope scope;
+        const char *database,
+                *files; /* the database that has its files in the mount, and their place in the source's spelling */
+} ServiceWrite;
+
 typedef struct Service {
         const char *name;
         ServiceKind kind;
@@ -85,6 +101,11 @@ typedef struct Service {
         bool writes_data;              /* it has data, or a device, that two containers must not write to at once */
         const char *copies[COPY_KEYS]; /* as the file has them; NULL: not set */
         const char *cleaned;           /* the digest of its files, if it removes those that their source has lost */
+
+        ServiceWrite *writes;
+        size_t n_writes, writes_capacity;
+        bool has_guessed_writes;  /* its version is from before 0.5.0, and does not list them */
+        bool has_several_writers; /* the file says that others may write to its data, too */
 
         StringList room; /* owns the texts */
 } Service;

@@ -1,0 +1,29 @@
+#pragma once
+/* The databases that are known to lose data if two servers run on the same files. Pure. */
+#include <stdbool.h>
+
+#include "base/str.h"
+
+/* The lists have blanks between their words. */
+typedef struct Database {
+        const char *name;
+        const char *images;
+        const char *folders;       /* where no other program keeps its data, so the image does not matter */
+        const char *image_folders; /* where it keeps its data in those images */
+        const char *setting;       /* the variable or option that names another folder */
+} Database;
+
+/* A row without a name ends the table. */
+extern const Database known_databases[];
+
+/* "postgres" of "docker.io/library/postgres:17@sha256:…", and of "/usr/bin/postgres". */
+Slice database_short_name(const char *image);
+
+/* The database of an image, or NULL. */
+const Database *database_find(const char *image);
+
+/* Whether an image or a service is named like a tool that works on the files of a running database. */
+bool database_is_helper(const char *name);
+
+/* Whether the program is the server of one of them, and not a client. */
+bool database_is_server(const char *program);

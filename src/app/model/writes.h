@@ -1,0 +1,18 @@
+#pragma once
+/* Finds the data that a service can write to, and which of it holds the files of a database. Pure; all return -ENOMEM. */
+#include "app/model/version.h"
+
+/* Appends a copy of `write`. */
+int service_add_write(Service *service, const ServiceWrite *write);
+
+/* Sets the writes by the service's container.json. The services that it has under volumes_from must have theirs. */
+int service_find_writes(const Version *version, Service *service, const json_t *container);
+
+/* For a version from before 0.5.0: takes all data of the service for writable, and for its own. */
+int service_guess_writes(Service *service);
+
+/* Whether these are the same files, or the one contains the other. */
+bool writes_overlap(const char *a, const char *b);
+
+/* Whether both services keep a database in the same files. */
+bool services_share_database(const Service *a, const Service *b);
