@@ -26,5 +26,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'partial', 'placement', 'records']}]
+unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'partial', 'placement', 'records', 'sharing']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]

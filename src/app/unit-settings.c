@@ -63,7 +63,7 @@ const char *app_nearest_own_key(const char *key) {
         static const char *const keys[] = {"copy_every", "copy_keep",   "copy_pause",    "copy_to", "machines",
                                            "publish",    "redirect",    "recover_after", /* also at the top */
                                            "apart",      "before_copy", "data",          "once",    "schedule",
-                                           "shared",     "dns",         "roles",         "store"};
+                                           "shared",     "dns",         "roles",         "store",   "several_writers"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -84,7 +84,7 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                                 near ? "did you mean "
                                      : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
                                        "data, dns, machines, once, publish, recover_after, redirect, roles, schedule, "
-                                       "shared and store",
+                                       "several_writers, shared and store",
                                 near ?: "");
                 if (str_equals(key, "dns") && node == project->model)
                         continue;
@@ -157,6 +157,16 @@ static int read_data(Drafting *service, const json_t *own, Error *error) {
         return 0;
 }
 
+static int read_several_writers(Drafting *service, const json_t *own, Error *error) {
+        const json_t *value = json_object_get(own, "several_writers");
+
+        if (value && !json_is_boolean(value))
+                return compose_refuse(service->project, own, "several_writers", error,
+                                      "several_writers must be true or false");
+        service->record->has_several_writers = json_is_true(value);
+        return 0;
+}
+
 int app_draft_own_keys(Drafting *service, Error *error) {
         const json_t *own = json_object_get(service->model, "x-faering");
         const json_t *with_machines =
@@ -167,6 +177,9 @@ int app_draft_own_keys(Drafting *service, Error *error) {
         if (r < 0)
                 return r;
         r = read_list(service, with_machines, "machines", error) ?: read_list(service, own, "shared", error);
+        if (r < 0)
+                return r;
+        r = read_several_writers(service, own, error);
         if (r < 0)
                 return r;
         r = read_data(service, own, error);

@@ -7,6 +7,7 @@ app_model_sources = files(
   'names.c',
   'origin.c',
   'pairs.c',
+  'sharing.c',
   'units.c',
   'version-json.c',
   'version.c',
