@@ -144,11 +144,11 @@ static void test_no_problem_ends_while_its_fact_is_unreadable(void **state) {
 }
 
 static void test_a_writer_is_not_gone_because_its_machine_is_silent(void **state) {
-        json_auto_t *sight =
-                look("{'volumes':{'volumes':[{'name':'a','machine':'1','present':true},{'name':'b','machine':'2'},"
-                     "{'name':'c','machine':'3','present':true},{'name':'d','machine':'4','present':true}]},"
-                     "'writers':{'1':{},'4':{'problem':'no engine'}},'writersMark':{'failures':{'3':'no'}}}",
-                     true);
+        json_auto_t *sight = look(
+                "{'volumes':{'volumes':[{'name':'a','machine':'1','present':true},{'name':'b','machine':'2'},"
+                "{'name':'c','machine':'3','present':true},{'name':'d','machine':'4','present':true}]},"
+                "'sharing':[],'writers':{'1':{},'4':{'problem':'no engine'}},'writersMark':{'failures':{'3':'no'}}}",
+                true);
 
         (void)state;
         assert_true(notify_sight_knows(sight, "writer/a"));

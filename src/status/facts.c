@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/deploy/app.h"
+#include "app/deploy/writers.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
 #include "cluster/rules/commands.h"
@@ -381,6 +382,10 @@ static int read_changes(Gathering *gathering, json_t **ret, Error *error) {
         return 0;
 }
 
+static int read_sharing(Gathering *gathering, json_t **ret, Error *error) {
+        return app_list_harmful_writers(&gathering->fleet, ret, error);
+}
+
 static int read_losses(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_heads_ Heads heads = {0};
         const int r = app_load_heads(&gathering->fleet, &heads, error);
@@ -434,6 +439,8 @@ static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
                 gather(gathering, FACT_ENTRANCE, read_entrance);
                 gather(gathering, FACT_IMAGE_HOLDERS, read_image_holders);
                 gather(gathering, FACT_CHANGES, read_changes);
+                if (fact_state(facts, FACT_CHANGES) == FACT_KNOWN) /* both need the heads */
+                        gather(gathering, FACT_SHARING, read_sharing);
                 gather(gathering, FACT_DRILLS, read_drills);
                 if (probes & FACTS_LOSSES)
                         gather(gathering, FACT_LOSSES, read_losses);

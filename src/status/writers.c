@@ -1,4 +1,4 @@
-/* What the report says of containers that can write to an application's volume without belonging to an application. */
+/* What the report says of second writers: services whose sharing does harm, and containers of no application. */
 #include "base/json.h"
 #include "status/judge.h"
 #include "status/report.h"
@@ -42,6 +42,9 @@ void judge_writers(Judge *judge) {
         json_auto_t *homes = answers ? report_list_homes(judge->facts) : NULL;
         size_t i, k;
 
+        json_array_foreach (json_object_get(judge->facts, "sharing"), i, writer)
+                judge_add_problem(judge, PROBLEM_WRITER, json_text(writer, "subject"),
+                                  strdup(json_text(writer, "text")), strdup(json_text(writer, "next")));
         json_array_foreach (homes, i, home) {
                 const json_t *answer = json_object_get(answers, json_text(home, "id"));
                 const MachineLabel machine = machine_names_label(&judge->names, json_text(home, "id"));

@@ -25,6 +25,7 @@ app_deploy_sources = files(
   'units.c',
   'upload.c',
   'variables.c',
+  'writers.c',
 )
 app_deploy_dependencies = [app_dep, app_reach_dep, dockerclient_dep]
 libapp_deploy = static_library('app-deploy', app_deploy_sources, include_directories: source_root, dependencies: app_deploy_dependencies)

@@ -45,7 +45,8 @@ static const struct {
          "ports privileged profiles pull_policy read_only restart runtime scale secrets security_opt shm_size "
          "stdin_open stop_grace_period stop_signal sysctls tmpfs tty ulimits user userns_mode uts volumes volumes_from "
          "working_dir x-faering"},
-        {".services.*.x-faering", COPY_WORDS " apart before_copy data once roles schedule shared store"},
+        {".services.*.x-faering",
+         COPY_WORDS " apart before_copy data once roles schedule several_writers shared store"},
         {".services.*.blkio_config",
          "device_read_bps device_read_iops device_write_bps device_write_iops weight weight_device"},
         {".services.*.build",

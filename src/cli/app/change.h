@@ -104,6 +104,7 @@ typedef struct AppPlan {
         StringList searching;     /* those that go to whichever machine has their data */
         StringList staying;       /* the files that were deleted at the source */
         json_t *volumes;          /* fleet's; NULL: they do not matter */
+        char *sharing;            /* the lines about data with several writers; may be NULL */
 } AppPlan;
 
 void app_plan_deinit(AppPlan *plan);

@@ -1,6 +1,7 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
+#include "app/deploy/writers.h"
 #include "app/diff.h"
 #include "app/model/units.h"
 #include "base/json.h"
@@ -12,6 +13,7 @@
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
 void app_plan_deinit(AppPlan *plan) {
+        free(plan->sharing);
         string_list_deinit(&plan->left_out);
         string_list_deinit(&plan->changed);
         string_list_deinit(&plan->searching);
@@ -414,6 +416,8 @@ static int choose_pins(App *app, AppPlan *plan) {
 }
 
 int app_check_plan(App *app, AppPlan *plan) {
+        if (app_check_writers(app, plan->version, &plan->sharing) != 0)
+                return CLI_FAILED;
         if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
             app_check_fences(app, plan) != 0 || app_check_published(app, plan->version) != 0 ||
             app_forecast(app, plan->version, &plan->has_changes) != 0)
@@ -448,6 +452,7 @@ static int print_remarks(App *app, const AppPlan *plan) {
         app_describe_published(app, version);
         app_describe_copies(app, version);
         app_describe_recovery(app, plan);
+        printf("%s", plan->sharing ?: "");
         return app_print_remarks(app, plan);
 }
 

@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/writers.h"
+#include "app/model/databases.h"
 #include "app/model/units.h"
 #include "base/json.h"
 #include "base/random.h"
@@ -212,6 +214,16 @@ static int run_one_off(OneOff *run) {
         return app_remove_one_off(app, engine, run->unit.text) ?: code;
 }
 
+/* The images of databases start their server if they get no command, or only options. */
+static bool starts_server(const OneOff *run) {
+        const StringList *words = run->command.arguments;
+        const char *program = run->entrypoint && *run->entrypoint ? run->entrypoint : words->items[2];
+
+        if (string_list_contains(words, "--version") || string_list_contains(words, "--help"))
+                return false;
+        return !program || program[0] == '-' || database_is_server(program);
+}
+
 int app_verb_run(void *group, VerbCall *call) {
         _cleanup_(one_off_deinit) OneOff run = {0};
         bool unused;
@@ -230,6 +242,8 @@ int app_verb_run(void *group, VerbCall *call) {
         run.service = call->arguments.items[1];
         run.version = version_service(app->state.current, run.service) ? app->state.current : app->state.pending;
         run.record = version_service(run.version, run.service);
+        if (starts_server(&run) && app_check_one_off_server(&run.command.app, run.version, run.record) != 0)
+                return CLI_FAILED;
         random_secret(&run.number, sizeof(run.number));
         run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
         run.unit = app_unit_name(app->name, run.service, run.number, "service");

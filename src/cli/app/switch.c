@@ -3,6 +3,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/event.h"
 #include "app/deploy/supply.h"
+#include "app/deploy/writers.h"
 #include "app/publish.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -197,8 +198,12 @@ int app_switch(App *app, AppChange *change) {
         change->request.crowded = &app->crowded;
         if (!change->request.homes)
                 change->request.homes = &app->pins;
-        if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0 ||
-            app_drive(app, change) != 0)
+        if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0)
+                return CLI_FAILED;
+        /* Another application may have been deployed while the plan waited for an answer. */
+        if (!change->is_resumed && app_check_writers(app, version, NULL) != 0)
+                return CLI_FAILED;
+        if (app_drive(app, change) != 0)
                 return CLI_FAILED;
         if (change->result.outcome == ROLLOUT_FAILED)
                 return report_failure(app);

@@ -1,0 +1,354 @@
+/*
+ * Reads the current and pending versions of all applications. One from before 0.5.0 does not say which of its mounts are
+ * read-only or external. Its sealed files do, and they are read only where the answer can matter.
+ */
+#include "app/deploy/writers.h"
+
+#include <errno.h>
+
+#include "app/diff.h"
+#include "app/model/databases.h"
+#include "app/model/sharing.h"
+#include "app/model/writes.h"
+#include "base/json.h"
+#include "base/text.h"
+
+typedef struct Survey {
+        FleetClient *fleet;
+        Heads heads;
+        Deployment *all; /* the survey owns their versions */
+        size_t count;
+} Survey;
+
+static void survey_deinit(Survey *survey) {
+        for (size_t i = 0; i < survey->count; i++)
+                (void)version_unref((Version *)survey->all[i].version);
+        free(survey->all);
+        heads_deinit(&survey->heads);
+}
+
+static int add_deployment(Survey *survey, const char *name, unsigned number, const AppOptions *options, Error *error) {
+        Version *version = NULL;
+        const int r = number > 0 ? app_load_version(survey->fleet, name, number, &version, error) : 0;
+
+        if (version)
+                survey->all[survey->count++] = (Deployment){version, options};
+        return r == -ENOENT ? 0 : r; /* a command has removed it meanwhile */
+}
+
+static int survey_read(Survey *survey, Error *error) {
+        int r = app_load_heads(survey->fleet, &survey->heads, error);
+
+        if (r < 0)
+                return r;
+        survey->all = calloc(2 * survey->heads.names.length + 1, sizeof(*survey->all));
+        if (!survey->all)
+                return -ENOMEM;
+        for (size_t i = 0; i < survey->heads.names.length; i++) {
+                const Head *head = &survey->heads.items[i];
+
+                r = add_deployment(survey, survey->heads.names.items[i], head->current, &head->before, error);
+                if (r < 0)
+                        return r;
+                r = add_deployment(survey, survey->heads.names.items[i], head->pending, &head->options, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* ---- older versions ---- */
+
+/* A service keeps its guess if fleet refuses its files, as it does on a worker. */
+static int open_bundles(FleetClient *fleet, const Version *version, Error *error) {
+        version_foreach (version, service) {
+                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", service->bundle);
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                json_auto_t *container = NULL;
+                int r;
+
+                if (!service->has_guessed_writes ||
+                    (service->n_writes == 0 && !service->writes_data && !service_shares_machine(service)))
+                        continue;
+                r = fleet_client_send(fleet, &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true},
+                                      &answer, error);
+                if (r < 0)
+                        return r;
+                container = app_container_of(json_object_get(answer.json, "files"));
+                if (container && service_find_writes(version, service, container) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The guess misses the files of a database that has another folder than usual, or has it under "shared". */
+static bool may_hide_a_database(const Service *service) {
+        return service->writes_data && database_find(service->image.name) && !services_share_database(service, service);
+}
+
+static bool needs_a_closer_look(const Version *version, const Sharings *guessed) {
+        sharings_foreach (guessed, sharing) {
+                const bool matters = sharing->harm != HARM_NONE || *sharing->first.write->database ||
+                                     *sharing->second.write->database;
+
+                if (matters && (sharing->first.of.version == version || sharing->second.of.version == version))
+                        return true;
+        }
+        version_foreach (version, service)
+                if (may_hide_a_database(service))
+                        return true;
+        return false;
+}
+
+/* Adds the sharing of `own`, or with NULL that of all. */
+static int add_sharings(const Survey *survey, const Deployment *own, Sharings *found) {
+        if (own)
+                return sharings_add(found, *own, survey->all, survey->count);
+        for (size_t i = 0; i < survey->count; i++)
+                if (sharings_add(found, survey->all[i], survey->all, i) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* Reads the cluster, and does the same. */
+static int survey_find(Survey *survey, const Deployment *own, Sharings *found, Error *error) {
+        _cleanup_sharings_ Sharings guessed = {0};
+        _cleanup_free_ bool *opens = NULL;
+        int r = survey_read(survey, error);
+
+        if (r < 0)
+                return r;
+        opens = calloc(survey->count + 1, sizeof(*opens));
+        if (!opens || add_sharings(survey, own, &guessed) < 0)
+                return -ENOMEM;
+        /* All are chosen first, since `guessed` points to the writes that the bundles replace. */
+        for (size_t i = 0; i < survey->count; i++)
+                opens[i] = needs_a_closer_look(survey->all[i].version, &guessed) ||
+                           (own && str_equals(survey->all[i].version->name, own->version->name));
+        for (size_t i = 0; i < survey->count; i++) {
+                r = opens[i] ? open_bundles(survey->fleet, survey->all[i].version, error) : 0;
+                if (r < 0)
+                        return r;
+        }
+        return add_sharings(survey, own, found);
+}
+
+/* ---- a change ---- */
+
+static int note_writer(json_t *names, const Writer *writer, const char *app) {
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+        (void)buffer_append_string(&name, writer->service->name);
+        if (!str_equals(writer->of.version->name, app))
+                (void)buffer_printf(&name, " of %s", writer->of.version->name);
+        if (writer->instances > 1)
+                (void)buffer_printf(&name, " (%u instances)", writer->instances);
+        return json_object_set(names, buffer_string(&name), json_true()) < 0 ? -ENOMEM : 0;
+}
+
+static int write_remarks(const App *app, const Sharings *sharings, Buffer *to) {
+        json_auto_t *by_data = json_object();
+        const char *data, *name;
+        json_t *names, *value;
+
+        sharings_foreach (sharings, sharing) {
+                _cleanup_buffer_ Buffer what = BUFFER_INIT;
+
+                sharing_name_data(sharing, &what);
+                if (!json_object_get(by_data, text_of(&what)))
+                        (void)json_object_set_new(by_data, text_of(&what), json_object());
+                names = json_object_get(by_data, text_of(&what));
+                if (note_writer(names, &sharing->second, app->name) < 0 ||
+                    note_writer(names, &sharing->first, app->name) < 0)
+                        return -ENOMEM;
+        }
+        json_object_foreach (by_data, data, names) {
+                _cleanup_buffer_ Buffer list = BUFFER_INIT;
+
+                json_object_foreach (names, name, value)
+                        text_list(&list, name);
+                (void)buffer_printf(to, "Several containers can write to %s: %s.\n", data, text_of(&list));
+        }
+        return buffer_failed(to);
+}
+
+static int refuse(const App *app, const Sharing *sharing) {
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, advice = BUFFER_INIT;
+
+        sharing_describe(sharing, "would write", &what);
+        sharing_advise(sharing, &advice);
+        return ui_fail(app->ui, "%s. Nothing was changed. %s%s", text_of(&what), text_of(&advice),
+                       app->key ? ", and let an administrator deploy that" : "");
+}
+
+static void warn_of_first_harm(const App *app, const Sharings *sharings) {
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, advice = BUFFER_INIT;
+
+        sharings_foreach (sharings, sharing) {
+                if (!sharing_is_harmful(sharing))
+                        continue;
+                sharing_describe(sharing, "already write", &what);
+                sharing_advise(sharing, &advice);
+                ui_complain(app->ui, "warning: %s. %s", text_of(&what), text_of(&advice));
+                return;
+        }
+}
+
+static int check_key(const App *app, const Version *version) {
+        version_foreach (app->key ? version : NULL, service) {
+                const Service *old = application_service(&app->state, service->name);
+
+                if (service->has_several_writers && !(old && old->has_several_writers))
+                        return ui_fail(app->ui,
+                                       "a deploy key cannot give %s \"several_writers\". Nothing was changed: let an "
+                                       "administrator deploy that",
+                                       service->name);
+        }
+        return 0;
+}
+
+static bool writes_anything(const Version *version) {
+        version_foreach (version, service)
+                if (service->n_writes > 0)
+                        return true;
+        return false;
+}
+
+int app_check_writers(App *app, const Version *version, char **ret_remarks) {
+        _cleanup_buffer_ Buffer remarks = BUFFER_INIT;
+        _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
+        const Deployment own = {version, &app->state.head.options};
+        _cleanup_sharings_ Sharings before = {0}, after = {0};
+        Error error = {"out of memory"};
+
+        if (check_key(app, version) != 0)
+                return UI_FAILED;
+        if (open_bundles(app->fleet, version, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        if (!writes_anything(version))
+                return 0;
+        if (survey_find(&survey, &own, &after, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        for (size_t i = 0; i < survey.count; i++)
+                if (str_equals(survey.all[i].version->name, app->name) &&
+                    add_sharings(&survey, &survey.all[i], &before) < 0)
+                        return app_out_of_memory(app);
+        sharings_foreach (&after, sharing)
+                if (sharing_is_harmful(sharing) && sharing_is_new(sharing, &before))
+                        return refuse(app, sharing);
+        if (!ret_remarks)
+                return 0;
+        warn_of_first_harm(app, &after);
+        if (write_remarks(app, &after, &remarks) < 0)
+                return app_out_of_memory(app);
+        *ret_remarks = buffer_steal_string(&remarks, NULL);
+        return 0;
+}
+
+/* ---- what runs ---- */
+
+/* 1: the cluster is to run that instance, or its timer. */
+static int is_launched(FleetClient *fleet, const Version *version, const Service *service, unsigned number,
+                       Error *error) {
+        const AppName unit = app_unit_name(version->name, service->name, number,
+                                           service->kind == SERVICE_SCHEDULED ? "timer" : "service");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int r = fleet_client_call(fleet, "GET", NULL, &answer, error, "/fleet/v1/units/%s", unit.text);
+
+        return r < 0 ? r : str_equals(json_text(answer.json, "desiredState"), "launched");
+}
+
+static int check_servers(App *app, const Service *service, const Version *version) {
+        version_foreach (version, other) {
+                Error error = {"out of memory"};
+                int r;
+
+                if (other->kind != SERVICE_LASTING || other->has_several_writers ||
+                    !services_share_database(service, other))
+                        continue;
+                r = is_launched(app->fleet, version, other, 1, &error);
+                if (r < 0)
+                        return ui_fail(app->ui, "%s", error.text);
+                if (r > 0)
+                        return ui_fail(app->ui,
+                                       "this would start a second database server on the files of %s of %s, which "
+                                       "loses data. Nothing was "
+                                       "changed: give another command after \"--\", or run \"faering app stop %s %s\" "
+                                       "first. If you mean it, "
+                                       "give %s \"x-faering: {several_writers: true}\"",
+                                       other->name, version->name, version->name, other->name, service->name);
+        }
+        return 0;
+}
+
+/* A one-off container gets unnamed volumes of its own. */
+static bool has_common_database(const Service *service) {
+        for (size_t i = 0; i < service->n_writes; i++)
+                if (*service->writes[i].database && service->writes[i].scope != WRITE_INSTANCE)
+                        return true;
+        return false;
+}
+
+int app_check_one_off_server(App *app, const Version *version, const Service *service) {
+        _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
+        _cleanup_sharings_ Sharings unused = {0};
+        Error error = {"out of memory"};
+
+        if (open_bundles(app->fleet, version, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        if (service->kind != SERVICE_LASTING || service->has_several_writers || !has_common_database(service))
+                return 0;
+        if (survey_find(&survey, &(Deployment){version, &app->state.head.options}, &unused, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        for (size_t i = 0; i < survey.count; i++)
+                if (check_servers(app, service, survey.all[i].version) != 0)
+                        return UI_FAILED;
+        return 0;
+}
+
+static int add_row(FleetClient *fleet, const Sharing *sharing, json_t *rows, Error *error) {
+        const Writer *first = &sharing->first, *second = &sharing->second;
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, advice = BUFFER_INIT;
+        int r;
+
+        if (json_find(rows, "subject", first->write->source))
+                return 0;
+        r = is_launched(fleet, first->of.version, first->service, 1, error);
+        if (r <= 0)
+                return r;
+        r = is_launched(fleet, second->of.version, second->service, first->service == second->service ? 2 : 1, error);
+        if (r <= 0)
+                return r;
+        sharing_describe(sharing, "write", &what);
+        sharing_advise(sharing, &advice);
+        r = json_array_append_new(rows, json_pack("{s:s, s:s+, s:s+}", "subject", first->write->source, "text",
+                                                  text_of(&what), ".", "next", text_of(&advice), "."));
+        return r < 0 ? -ENOMEM : 0;
+}
+
+int app_list_harmful_writers(FleetClient *fleet, json_t **ret, Error *error) {
+        _cleanup_(survey_deinit) Survey survey = {.fleet = fleet};
+        _cleanup_sharings_ Sharings sharings = {0};
+        json_auto_t *rows = json_array();
+        bool is_whole = true;
+        int r = survey_find(&survey, NULL, &sharings, error);
+
+        if (r < 0)
+                return r;
+        sharings_foreach (&sharings, sharing) {
+                if (!sharing_is_harmful(sharing))
+                        continue;
+                if (sharing->first.service->has_guessed_writes || sharing->second.service->has_guessed_writes) {
+                        is_whole = false;
+                        continue;
+                }
+                r = add_row(fleet, sharing, rows, error);
+                if (r < 0)
+                        return r;
+        }
+        *ret = take_ptr(rows);
+        return is_whole ? 0
+                        : error_set(
+                                  error, -ENOKEY,
+                                  "needs full access on a voter for applications that an earlier release has deployed");
+}

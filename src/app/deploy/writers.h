@@ -1,0 +1,18 @@
+#pragma once
+/* Holds an application against all of the cluster for second writers. app/model/sharing.h has the rules. */
+#include "app/deploy/app.h"
+
+/*
+ * Fails if the version, with the options that the head has now, would add a harmful writer. With `ret_remarks`, it also warns
+ * of one that exists, and may set the plan's lines on sharing, which the caller frees.
+ */
+int app_check_writers(App *app, const Version *version, char **ret_remarks);
+
+/* Fails if a one-off container of the service would start a database on files that another server has open. */
+int app_check_one_off_server(App *app, const Version *version, const Service *service);
+
+/*
+ * Lists the harmful sharing among services that are not stopped, as rows with "subject", "text" and "next". -ENOKEY: some is
+ * left out, because it is of older versions whose sealed files this client may not read; `ret` is set then, too.
+ */
+int app_list_harmful_writers(FleetClient *fleet, json_t **ret, Error *error);

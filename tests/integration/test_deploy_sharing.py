@@ -1,0 +1,100 @@
+"""No command adds a second writer that surely does harm. src/app/test-sharing.c has the rules, and the spellings of a path."""
+import json
+import os
+from collections.abc import Iterator
+
+import pytest
+from applications import Application, prepare, service
+from machines import Machines
+from released_build import LAST_RELEASE, build_release
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+
+DATA = "/var/lib/postgresql/data"
+
+
+@pytest.fixture(scope="module", name="one")
+def one_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("sharing"), 1) as machines:
+        yield prepare(machines)
+
+
+def refusal(app: Application, words: str) -> str:
+    app.command()
+    done = app.machines.run("m1", "env", "-C", app.folder, "faering", *words.split())
+    assert done.returncode == 1 and "Nothing was changed" in done.stderr and "several_writers" in done.stderr, done
+    return done.stderr
+
+
+def reported(machines: Machines) -> list[str]:
+    return sorted(one["subject"] for one in json.loads(machines.sh("m1", "faering status --json"))["problems"] if one["kind"] == "writer")
+
+
+def test_a_database_gets_no_second_server_unless_the_file_means_it(one: Machines) -> None:
+    db = service(volumes=[f"data:{DATA}"])
+    with Application(one, "shop", {"db": db}, volumes={"data": {"name": "orders"}}) as app:
+        app.deploy()
+        first = app.starts()
+        for words in ("app scale db=2", "app scale --dry-run db=2", "deploy --yes --scale db=2", "deploy --yes --name staging"):
+            assert "would write to volume orders" in refusal(app, words)
+        for words in ("app run db", "app run db -- postgres -c fsync=off", "app run db -- -c fsync=off"):
+            assert "faering app stop shop db" in refusal(app, words)
+        assert app.app("run", "db", "--", "echo", "client") == "client\n"
+
+        db["x-faering"] = {"several_writers": True}
+        app.deploy()
+        assert app.starts() == first
+        assert "Several containers can write to volume orders: db (2 instances)." in app.app("scale", "db=2")
+        assert not reported(one)
+        del db["x-faering"]
+        assert "already write to volume orders" in app.deploy()
+        assert reported(one) == ["orders"]
+        app.app("rollback", "--yes", "1")
+        refusal(app, "app scale db=3")
+        app.app("stop")
+        assert not reported(one)
+
+
+def test_staging_keeps_off_the_data_of_production_and_another_project_shares_it(one: Machines) -> None:
+    with Application(one, "blog", {"web": service(volumes=["${UPLOADS:-/data/uploads}:/up"])}) as app:
+        app.deploy()
+        assert "web of test and web of blog would write to /data/uploads" in refusal(app, "deploy --yes --name test")
+        assert "Several" not in app.deploy("--dry-run", "--name", "test", "-e", "UPLOADS=/data/test")
+        other = Application(one, "photos", {"scan": service(volumes=["/data/uploads/new:/in"])})
+        assert "Several containers can write to /data/uploads/new: web of blog, scan." in other.deploy("--dry-run")
+
+
+@pytest.mark.variant
+def test_a_rollback_does_not_return_to_files_that_another_has_taken(one: Machines) -> None:
+    with Application(one, "old", {"db": service(volumes=[f"/data/first:{DATA}"])}) as old, \
+            Application(one, "new", {"main": service(volumes=[f"/data/first/:{DATA}"])}) as new:
+        old.deploy()
+        old.services["db"]["volumes"] = [f"/data/second:{DATA}"]
+        old.deploy()
+        new.deploy()
+        assert "main of new" in refusal(old, "app rollback --yes")
+
+
+@pytest.mark.full
+def test_what_the_last_release_has_deployed_goes_on_and_is_reported(one: Machines) -> None:
+    services = {"db": service(volumes=[f"data:{DATA}", "outer:/outer", "seen:/seen:ro"])}
+    volumes = {"data": {"name": "live"}, "outer": {"external": True}, "seen": {"name": "seen"}}
+    with Application(one, "prod", services, volumes=volumes) as app, Application(one, "stage", {}) as stage:
+        old = f"cd {app.folder}; {build_release(LAST_RELEASE)}/src/cli/faering"
+        app.command()
+        one.sh("m1", f"docker volume create outer; {old} deploy --yes; {old} deploy --yes --name stage")
+        first = app.starts()
+        assert reported(one) == ["live"]
+        assert "unchanged" in app.deploy() and app.starts() == first
+        refusal(app, "deploy --yes --name third")
+        services["db"]["environment"] = {"NEW": "1"}
+        assert "already write" in app.deploy()
+        assert "unchanged" in one.sh("m1", f"{old} deploy --yes")
+        app.app("rollback", "--yes")
+        services["db"]["x-faering"] = {"several_writers": True}
+        app.deploy()
+        assert not reported(one)
+        one.sh("m1", f"{old} app restart prod; {old} app rollback --yes prod")
+        assert reported(one) == ["live"]
+        stage.app("stop")
+        assert not reported(one)
