@@ -23,10 +23,41 @@ typedef struct ComposeRequest {
         const char *name;                      /* --name; NULL: as Compose chooses */
         StringList files, env_files, profiles; /* -f, --env-file, --profile; borrowed. "-" is read as /dev/stdin */
         char *const *environment;              /* like environ */
+        json_t *stored;         /* name → text: the cluster's variables, which lie over .env; borrowed, may be NULL */
+        const char *if_missing; /* advice that follows the error about a missing file or variable; may be NULL */
         /* Gives the value of a variable that is interpolated and set nowhere, or NULL. It is borrowed. May be NULL. */
         const char *(*supply)(void *userdata, Slice name);
         void *userdata;
 } ComposeRequest;
+
+typedef enum ComposeInputKind {
+        COMPOSE_VARIABLE,    /* a setting is made with this variable */
+        COMPOSE_LINE,        /* env_file gives this variable to the container */
+        COMPOSE_ABSENT_FILE, /* env_file names this file, and does without it */
+} ComposeInputKind;
+
+typedef enum ComposeOrigin {
+        COMPOSE_FROM_NOWHERE,
+        COMPOSE_FROM_CALLER, /* the request's environment */
+        COMPOSE_FROM_CLUSTER,
+        COMPOSE_FROM_FILE,
+} ComposeOrigin;
+
+/* Something outside of the Compose files that a setting depends on. It never has a value. A text that does not apply is "". */
+typedef struct ComposeInput {
+        ComposeInputKind kind;
+        const char *service;     /* "": the key stands at the top of the file */
+        const char *key, *entry; /* such as "environment" and a name in that */
+        const char *variable;
+        ComposeOrigin origin;
+        const char *file;  /* relative to the project's folder if it lies in that */
+        bool is_default;   /* the setting would be the same without the variable */
+        bool may_be_named; /* also if it is not set: its name cannot be a part of a password */
+} ComposeInput;
+
+#define compose_inputs_foreach(project, input)                                                                         \
+        for (const ComposeInput *input = (project)->inputs;                                                            \
+             (input) && (input) < (project)->inputs + (project)->n_inputs; (input)++)
 
 typedef struct ComposePlaces ComposePlaces;
 
@@ -39,6 +70,11 @@ typedef struct ComposeProject {
         StringList warnings;     /* each "FILE:LINE:COLUMN: text" */
         json_t *container_names; /* container_name → service */
         json_t *link_aliases;    /* service → an object whose keys are the names that `links` give it */
+        json_t *covered; /* service → name → what env_file gives without the stored variables, or null, where that differs */
+        StringList overrides; /* the Compose files after the first, named as in an input */
+        StringList files;     /* all that were read, likewise */
+        ComposeInput *inputs;
+        size_t n_inputs, inputs_capacity;
         ComposePlaces *places;
 } ComposeProject;
 
@@ -51,6 +87,9 @@ int compose_find_name(const ComposeRequest *request, const ComposeDisk *disk, Co
 
 /* Reads only the request's `env_files`, into `variables` and `warnings` of the zeroed `ret`. */
 int compose_read_variables(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
+
+/* Exchanges the service's variables with those in `covered`. A second call undoes that. -ENOMEM. */
+int compose_swap_covered(ComposeProject *project, const char *service);
 
 void compose_project_deinit(ComposeProject *project);
 #define _cleanup_compose_project_ _cleanup_(compose_project_deinit)

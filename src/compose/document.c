@@ -21,8 +21,11 @@ json_t *file_load(Loader *l, const json_t *path, bool optional, Buffer *content)
                 return NULL;
         if (r == -EMSGSIZE || buffer_failed(&file) == -EMSGSIZE)
                 return loader_fail(l, path, "%s is larger than %d MiB", name, COMPOSE_FILE_MAX >> 20);
-        if (r < 0)
-                return loader_fail(l, path, "cannot read %s: %s", name, strerror(-r));
+        if (r < 0) {
+                loader_fail(l, path, "cannot read %s: %s", name, strerror(-r));
+                return r == -ENOENT && !str_ends_with(name, ".yaml") && !str_ends_with(name, ".yml") ? loader_advise(l)
+                                                                                                     : NULL;
+        }
         r = utf16_decode_file(buffer_text(&file), content, &why);
         if (r == -EINVAL)
                 return loader_fail(l, path, "cannot read %s: %s", name, why.text);

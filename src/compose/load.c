@@ -115,6 +115,7 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
                 return loader_fail(l, link, "the service %s extends itself, directly or through others", name);
         if (!descend(l, link))
                 return NULL;
+        inputs_collect(l, (ComposeInput){.service = name, .key = "extends"}, link);
         model_put(l, link, "busy", target);
         if (!model_is_null(l, path)) {
                 const json_t *file;
@@ -192,6 +193,7 @@ static void apply_includes(Loader *l, json_t *document, const json_t *resets, co
         const char *name;
         size_t i;
 
+        inputs_collect(l, (ComposeInput){.key = "include"}, json_object_get(document, "include"));
         (void)json_object_del(document, "include");
         json_array_foreach (includes, i, include) {
                 const json_t *model = load_included(l, include, chain);
@@ -379,6 +381,8 @@ static json_t *find_files(Loader *l) {
 
         l->project->variables = l->variables = model_new(l, NULL, json_object());
         model_put(l, l->variables, "PWD", path_in(l, NULL, l->request->directory, "."));
+        if (l->request->stored && json_object_update(l->variables, l->request->stored) < 0)
+                loader_check(l, -ENOMEM);
         for (char *const *entry = l->request->environment; entry && *entry; entry++) {
                 const char *equals = strchr(*entry, '=');
 
@@ -400,20 +404,33 @@ static json_t *find_files(Loader *l) {
         return paths;
 }
 
+static void list_files(Loader *l, const json_t *paths) {
+        ComposeProject *project = l->project;
+
+        for (size_t i = 1; i < json_array_size(paths); i++)
+                loader_check(l, string_list_add(&project->overrides, inputs_name_file(l, json_item(paths, i))));
+        for (size_t i = 0; i < project->places->files.length; i++)
+                loader_check(l, string_list_add(&project->files, inputs_name_file(l, project->places->files.items[i])));
+}
+
 int compose_load(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error) {
         _cleanup_compose_project_ ComposeProject project = {.places = calloc(1, sizeof(ComposePlaces))};
         Loader loader = {.project = &project, .request = request, .disk = disk, .error = error}, *l = &loader;
-        json_t *model;
+        json_t *model, *paths;
 
         assert(request->directory[0] == '/');
         if (!project.places || !(project.places->warned = json_object()))
                 return -ENOMEM;
         l->borrowed = model_new(l, NULL, json_object());
-        model = load_model(l, find_files(l), NULL);
+        paths = find_files(l);
+        l->project_directory = str_equals(l->directory, "/") ? "" : l->directory;
+        model = load_model(l, paths, NULL);
+        inputs_collect_model(l, model);
         project.model = shape_finish(l, &schema_project, "the file", model);
         if (l->r < 0)
                 return l->r;
         project_complete(l, project.model);
+        list_files(l, paths);
         if (l->r < 0)
                 return l->r;
         project.directory = strdup(l->directory);

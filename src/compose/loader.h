@@ -31,7 +31,9 @@ enum {
 /* The place of a value in a mapping is that of its key. */
 typedef struct Place {
         json_t *node;
-        json_t *keys; /* of an object: key → a node with the place, for the members that are true, false or null */
+        json_t *keys;      /* of an object: key → a node with the place, for the members that are true, false or null */
+        json_t *variables; /* those that went into the value; see inputs.c. May be NULL */
+        const json_t *variables_owner; /* the node that may add to them; others have inherited them */
         const char *file;
         unsigned line, column;
         ScalarType type;
@@ -45,8 +47,9 @@ typedef struct Place {
 struct ComposePlaces {
         Map by_node;
         StringList files;
-        json_t *warned; /* the warnings, as keys */
-        size_t exposed; /* ports that ranges in `expose` have added to requests */
+        StringList texts; /* of the inputs */
+        json_t *warned;   /* the warnings, as keys */
+        size_t exposed;   /* ports that ranges in `expose` have added to requests */
 };
 
 typedef struct Loader {
@@ -55,7 +58,8 @@ typedef struct Loader {
         const ComposeDisk *disk;
         json_t *variables;     /* an included project has its own */
         const char *directory; /* relative paths start here */
-        json_t *borrowed;      /* variables of included projects that their secrets and configs name */
+        const char *project_directory;
+        json_t *borrowed; /* variables of included projects that their secrets and configs name */
         size_t values, bytes, nesting;
         bool has_no_file; /* none was named, and the search has found none */
         Place nowhere;    /* of a node that has no place */
@@ -89,6 +93,9 @@ json_t *model_append(Loader *l, json_t *array, json_t *value);
 json_t *model_member(Loader *l, json_t *object, const char *key);
 /* The text of a node for a message, unless it came from a variable. */
 const char *model_shown(const ComposeProject *project, const json_t *node);
+
+/* Adds the request's advice to the failure that was just recorded. Returns NULL. */
+json_t *loader_advise(Loader *l);
 
 /* The text behind `prefix`, or NULL. */
 static inline const char *text_after(const char *text, const char *prefix) {
@@ -124,6 +131,29 @@ json_t *variables_substitute(Loader *l, json_t *text, const Lookup *lookup);
 /* Sets the variables of a file like .env in `into`, which is searched after `first` and `second`. */
 void variables_read(Loader *l, const json_t *path, bool optional, bool raw, const json_t *first, const json_t *second,
                     json_t *into);
+
+/* ---- inputs.c ---- */
+
+typedef struct VariableUse {
+        Slice name;
+        const json_t *value;           /* NULL: it is not set */
+        bool is_default, may_be_named; /* as in a ComposeInput */
+} VariableUse;
+
+/* These note that a variable goes into the scalar. The second is for a name without a value, as in "environment: [NAME]". */
+void inputs_note(Loader *l, const json_t *node, VariableUse use);
+void inputs_note_inherited(Loader *l, const json_t *node, const char *name);
+/* Adds an input to the project, with copies of its texts, which may be NULL. */
+void inputs_add(Loader *l, ComposeInput input);
+/* These add one for each variable that was noted in the node or below it. The model's scalars must not have types yet. */
+void inputs_collect(Loader *l, ComposeInput where, json_t *node);
+void inputs_collect_model(Loader *l, json_t *model);
+const char *inputs_name_file(Loader *l, const char *path);
+
+/* ---- env-files.c ---- */
+
+/* The variables that the service's env_file gives. */
+json_t *env_files_read(Loader *l, const char *name, json_t *service);
 
 /* ---- schema.c, shape.c ---- */
 

@@ -1,7 +1,9 @@
 compose_sources = files(
   'container.c',
   'document.c',
+  'env-files.c',
   'forms.c',
+  'inputs.c',
   'load.c',
   'places.c',
   'project.c',
@@ -15,5 +17,5 @@ compose_dependencies = [base_dep, yaml_dep, dockerfile_dep, jansson]
 libcompose = static_library('compose', compose_sources, dependencies: compose_dependencies)
 compose_dep = declare_dependency(link_with: libcompose, dependencies: compose_dependencies)
 
-unit_tests += [{'folder': 'compose', 'dependencies': [compose_dep], 'names': ['compose']}]
+unit_tests += [{'folder': 'compose', 'dependencies': [compose_dep], 'names': ['compose', 'inputs']}]
 fuzzers += [{'name': 'compose', 'dependencies': [compose_dep]}]

@@ -19,9 +19,13 @@ void compose_project_deinit(ComposeProject *project) {
                 }
                 map_deinit(&project->places->by_node);
                 string_list_deinit(&project->places->files);
+                string_list_deinit(&project->places->texts);
                 json_decref(project->places->warned);
                 free(project->places);
         }
+        free(project->inputs);
+        string_list_deinit(&project->overrides);
+        string_list_deinit(&project->files);
         free(project->name);
         free(project->directory);
         string_list_deinit(&project->disabled);
@@ -112,6 +116,14 @@ json_t *loader_fail(Loader *l, const json_t *node, const char *format, ...) {
         describe(l->project, node, NULL, l->error, format, arguments);
         va_end(arguments);
         l->r = -EINVAL;
+        return NULL;
+}
+
+json_t *loader_advise(Loader *l) {
+        const Error failure = l->error ? *l->error : ERROR_NONE;
+
+        if (l->request && l->request->if_missing)
+                (void)error_set(l->error, 0, "%s. %s", failure.text, l->request->if_missing);
         return NULL;
 }
 

@@ -26,10 +26,13 @@ static void settle_service(Loader *l, json_t *service) {
         if (json_is_object(build) && !json_object_get(build, "context"))
                 model_put(l, build, "context", form_path(l, model_printf(l, build, ".")));
         if (model_place(l, environment)->listed)
-                json_object_foreach (environment, key, item)
-                        if (model_is_null(l, item) && json_object_get(l->variables, key))
-                                model_put(l, environment, key,
-                                          model_text(l, item, slice_from(json_text(l->variables, key))));
+                json_object_foreach (environment, key, item) {
+                        if (!model_is_null(l, item) || !json_object_get(l->variables, key))
+                                continue;
+                        item = model_text(l, item, slice_from(json_text(l->variables, key)));
+                        inputs_note_inherited(l, item, key);
+                        model_put(l, environment, key, item);
+                }
         json_array_foreach (json_object_get(service, "secrets"), i, item)
                 if (!json_object_get(item, "target"))
                         model_put(l, item, "target",
@@ -176,15 +179,10 @@ static void add_pairs(Loader *l, json_t *service, const char *key, json_t *found
                 loader_check(l, -ENOMEM);
 }
 
-static void read_files(Loader *l, json_t *service) {
-        json_t *variables = model_new(l, service, json_object()), *labels = model_new(l, service, json_object()), *file;
+static void read_files(Loader *l, const char *name, json_t *service) {
+        json_t *variables = env_files_read(l, name, service), *labels = model_new(l, service, json_object()), *file;
         size_t i;
 
-        json_array_foreach (json_object_get(service, "env_file"), i, file)
-                variables_read(l, json_object_get(file, "path") ?: file,
-                               json_is_false(json_object_get(file, "required")),
-                               json_object_get(file, "format") != NULL, l->variables,
-                               json_object_get(service, "environment"), variables);
         (void)json_object_del(service, "env_file");
         add_pairs(l, service, "environment", variables);
         json_array_foreach (json_object_get(service, "label_file"), i, file) {
@@ -243,7 +241,7 @@ static void complete_service(Loader *l, json_t *model, const char *name, json_t 
         capitalize(l, json_object_get(service, "blkio_config"));
         imply_dependencies(l, name, service);
         inherit(l, json_object_get(service, "environment"), false);
-        read_files(l, service);
+        read_files(l, name, service);
 }
 
 /* ---- checks ---- */
@@ -443,6 +441,7 @@ void project_complete(Loader *l, json_t *model) {
         void *next;
 
         l->project->container_names = model_new(l, model, json_object());
+        l->project->covered = model_new(l, model, json_object());
         l->project->link_aliases = model_new(l, model, json_object());
         model_put(l, model, "name",
                   model_text(l, model_of_key(l->project, model, "name"), slice_from(l->project->name)));

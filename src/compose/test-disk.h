@@ -23,10 +23,14 @@ static inline int read_bundle(void *userdata, const char *path, Buffer *content)
         }
 }
 
-static inline int load_bundle(Slice bundle, ComposeProject *ret, Error *error) {
+static inline int load_bundle_over(Slice bundle, json_t *stored, ComposeProject *ret, Error *error) {
         static char home[] = "HOME=/home/user", variable[] = "SET=set", latin[] = "LATIN=\xe9";
         char *const environment[] = {home, variable, latin, NULL};
 
-        return compose_load(&(ComposeRequest){.directory = "/project", .environment = environment},
+        return compose_load(&(ComposeRequest){.directory = "/project", .environment = environment, .stored = stored},
                             &(ComposeDisk){read_bundle, &bundle}, ret, error);
+}
+
+static inline int load_bundle(Slice bundle, ComposeProject *ret, Error *error) {
+        return load_bundle_over(bundle, NULL, ret, error);
 }

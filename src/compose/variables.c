@@ -16,21 +16,27 @@ typedef struct Substitution {
         Buffer result;
 } Substitution;
 
-static const char *look_up(const Lookup *lookup, Slice name) {
+static const json_t *look_up(const Lookup *lookup, Slice name) {
         for (size_t i = 0; i < ARRAY_SIZE(lookup->layers); i++) {
                 const json_t *value = json_object_getn(lookup->layers[i], name.data, name.length);
 
                 if (json_is_string(value))
-                        return json_string_value(value);
+                        return value;
         }
         return NULL;
 }
 
-static const char *find_value(const Substitution *s, Slice name) {
+/* `fallback` is what stands for the variable if it is not set. An empty value counts as none, since nothing is lost with it. */
+static const char *find_value(const Substitution *s, Slice name, Slice fallback, bool braced) {
         const ComposeRequest *request = s->loader->request;
-        const char *value = look_up(s->lookup, name);
+        const json_t *value = look_up(s->lookup, name);
+        const char *supplied = value || !request->supply ? NULL : request->supply(request->userdata, name);
+        const bool is_default = !*json_as_text(value) || slice_equals(json_as_slice(value), fallback);
 
-        return value || !request->supply ? value : request->supply(request->userdata, name);
+        if (supplied)
+                return supplied;
+        inputs_note(s->loader, s->node, (VariableUse){name, value, is_default, braced && !s->lookup->key.data});
+        return json_string_value(value);
 }
 
 static Slice name_at(const char *at, const char *end) {
@@ -60,7 +66,7 @@ static const char *find_closing_brace(const char *at, const char *end) {
 
 /* In "PA$SWORD" the name is a part of the password. So a name is shown only if it stands in braces in a Compose file. */
 static void append_variable(Substitution *s, Slice name, bool braced) {
-        const char *value = find_value(s, name);
+        const char *value = find_value(s, name, slice_from(""), braced);
         const Slice key = s->lookup->key;
 
         if (value)
@@ -91,7 +97,8 @@ static const char *substitute_braced(Substitution *s, const char *at, const char
                             "write \"$$\" for a dollar sign");
                 return end;
         }
-        value = find_value(s, name);
+        value = find_value(s, name, *sign == '-' ? (Slice){sign + 1, (size_t)(close - sign - 1)} : slice_from(""),
+                           true);
         set = value && (!colon || value[0]);
         if (sign == close)
                 append_variable(s, name, true);
@@ -107,6 +114,8 @@ static const char *substitute_braced(Substitution *s, const char *at, const char
                 substitute(s, sign + 1, close, depth + 1);
         else
                 (void)buffer_append_string(&s->result, value ?: "");
+        if (*sign == '?' && !set)
+                loader_advise(s->loader);
         return close + 1;
 }
 
@@ -231,9 +240,11 @@ static const char *read_statement(Loader *l, const json_t *where, const char *at
                                     "this line is not NAME=VALUE: a name has only letters, digits and \"_.-\"");
         }
         if (*end == '\n' || !*end) {
-                const char *inherited = look_up(lookup, name);
+                const json_t *inherited = look_up(lookup, name);
 
-                value = inherited ? model_text(l, where, slice_from(inherited)) : NULL;
+                value = inherited ? model_text(l, where, json_as_slice(inherited)) : NULL;
+                if (value)
+                        inputs_note(l, value, (VariableUse){.name = name, .value = inherited});
         } else if (raw) {
                 at = end + 1;
                 end = strchrnul(at, '\n');
