@@ -17,17 +17,16 @@ enum { FILES_MAX = 1024 }; /* ends an Include that leads in a circle */
 /* What one sshd is told. */
 typedef struct Settings {
         const SshdSystem *system;
-        StringList texts;        /* of each -o and each file. Their order does not matter for ports */
-        StringList ports;        /* of Port */
-        StringList forced_ports; /* of -p, which replace those */
-        StringList addresses;    /* of ListenAddress */
+        StringList texts;     /* of each file. Their order does not matter for ports */
+        StringList ports;     /* of Port and -p */
+        StringList addresses; /* of ListenAddress */
+        bool ignores_port;    /* after a -p */
         bool uses_inetd;
 } Settings;
 
 static void settings_deinit(Settings *settings) {
         string_list_deinit(&settings->texts);
         string_list_deinit(&settings->ports);
-        string_list_deinit(&settings->forced_ports);
         string_list_deinit(&settings->addresses);
 }
 
@@ -78,7 +77,7 @@ static int read_line(Settings *settings, Slice line) {
                 return -ENOMEM;
         if (words.length < 2)
                 return 0;
-        if (strcasecmp(words.items[0], "Port") == 0)
+        if (strcasecmp(words.items[0], "Port") == 0 && !settings->ignores_port)
                 return string_list_add(&settings->ports, words.items[1]);
         if (strcasecmp(words.items[0], "ListenAddress") == 0)
                 return string_list_add(&settings->addresses, words.items[1]);
@@ -104,9 +103,10 @@ static int read_arguments(Settings *settings, const StringList *arguments) {
                         break;
                 if (*option == 'f')
                         file = value;
-                if (*option == 'p' && string_list_add(&settings->forced_ports, value) < 0)
+                settings->ignores_port |= *option == 'p';
+                if (*option == 'p' && string_list_add(&settings->ports, value) < 0)
                         return -ENOMEM;
-                if (*option == 'o' && string_list_add(&settings->texts, value) < 0)
+                if (*option == 'o' && read_line(settings, slice_from(value)) < 0)
                         return -ENOMEM;
         }
         return settings->system->read(file, &settings->texts);
@@ -115,7 +115,6 @@ static int read_arguments(Settings *settings, const StringList *arguments) {
 static int add_ports_of_command(const SshdSystem *system, const StringList *arguments, const char *unit,
                                 json_t *ports) {
         _cleanup_(settings_deinit) Settings settings = {.system = system};
-        const StringList *general;
         size_t with_port = 0;
 
         if (read_arguments(&settings, arguments) < 0)
@@ -136,11 +135,10 @@ static int add_ports_of_command(const SshdSystem *system, const StringList *argu
         }
         if (with_port > 0 && with_port == settings.addresses.length)
                 return 0;
-        general = settings.forced_ports.length > 0 ? &settings.forced_ports : &settings.ports;
-        for (size_t i = 0; i < general->length; i++)
-                if (add_port(system, general->items[i], unit, ports) < 0)
+        for (size_t i = 0; i < settings.ports.length; i++)
+                if (add_port(system, settings.ports.items[i], unit, ports) < 0)
                         return -ENOMEM;
-        return general->length > 0 ? 0 : add_port(system, "22", unit, ports);
+        return settings.ports.length > 0 ? 0 : add_port(system, "22", unit, ports);
 }
 
 /* ---- systemd's units ---- */

@@ -51,6 +51,7 @@ static void test_each_way_to_set_a_port(_unused_ void **state) {
                 {":1, :3, :4", "Include none d/*.conf\nPort 1", "", SERVICE},
                 {":1", "Include sshd_config sshd_config\nPort 1", "", SERVICE},
                 {":5, :6", "Port 1", "SSHD_OPTS='-4p5 -E -p9 -p 6'", SERVICE},
+                {":5, :6", "Port 1", "SSHD_OPTS=-oPort=5 -p6 -oPort=7", SERVICE},
                 {":2", "ListenAddress host:2", "SSHD_OPTS=-p5", SERVICE},
                 {":5, :6, :1", "Port 1", "SSHD_OPTS=\"-oPort=5 -o 'Port 6' -p\"", SERVICE},
                 {":3", "Port 1", "SSHD_OPTS=-f /etc/ssh/d/a.conf", SERVICE},
