@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
+from applications import Application, service
 from copies import SHELF
 from guarded import NAME, SECONDS, Book, hanging, name_of
 from hosts import SWITCH_ADDRESS, Hosts, needs_hosts, wait_until
@@ -194,6 +195,18 @@ def test_a_reboot_and_a_power_cut_of_all_discard_nothing(book: Book, why: str) -
         restore_power(home)
         book.settle()
     assert book.home is home and rows.keys() <= book.stored()
+
+
+@pytest.mark.variant
+def test_a_move_takes_a_guarded_service_without_data_along(book: Book) -> None:
+    services = {"db": service(volumes=["data:/data"]), "side": service(network_mode="service:db")}
+    app = Application(book.machines, "pair", services, volumes={"data": {}})
+    app.deploy("--copy-every", "1min", "--recover-after", "5min")
+    old = app.home("db")
+    new = next(name for name in book.machines.hosts if name != old)
+    book.home.ok("faering", "volume", "move", "pair_data", new, "--yes")
+    wait_until("both run there", lambda: set(app.states().values()) == {"running"} and app.home("db") == app.home("side") == new)
+    book.home.ok("faering", "app", "remove", "pair", "--volumes", "--yes")
 
 
 @pytest.mark.variant
