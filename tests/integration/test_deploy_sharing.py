@@ -75,6 +75,16 @@ def test_a_rollback_does_not_return_to_files_that_another_has_taken(one: Machine
         assert "main of new" in refusal(old, "app rollback --yes")
 
 
+@pytest.mark.variant
+def test_a_symbolic_link_does_not_hide_the_files(one: Machines) -> None:
+    with Application(one, "real", {"db": service(f"echo real >>{DATA}/who", volumes=[f"/data/real:{DATA}"])}) as real, \
+            Application(one, "linked", {"db": service(f"echo linked >>{DATA}/who", volumes=[f"/data/link:{DATA}"])}) as linked:
+        real.deploy()
+        one.sh("m1", "ln -s real /data/link")
+        done = linked.try_deploy()
+        assert done.returncode == 1 and one.sh("m1", "cat /data/real/who") == "real\n"
+
+
 @pytest.mark.full
 def test_what_the_last_release_has_deployed_goes_on_and_is_reported(one: Machines) -> None:
     services = {"db": service(volumes=[f"data:{DATA}", "outer:/outer", "seen:/seen:ro"])}

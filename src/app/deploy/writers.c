@@ -5,13 +5,18 @@
 #include "app/deploy/writers.h"
 
 #include <errno.h>
+#include <unistd.h>
 
+#include "app/deploy/engine.h"
 #include "app/diff.h"
 #include "app/model/databases.h"
 #include "app/model/sharing.h"
 #include "app/model/writes.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "fleet/unit/path-findings.h"
+
+enum { LINK_ROUNDS = 40, LINK_PAUSE_USEC = 200000 }; /* a machine gives a path up after five seconds */
 
 typedef struct Survey {
         FleetClient *fleet;
@@ -110,8 +115,8 @@ static int add_sharings(const Survey *survey, const Deployment *own, Sharings *f
         return 0;
 }
 
-/* Reads the cluster, and does the same. */
-static int survey_find(Survey *survey, const Deployment *own, Sharings *found, Error *error) {
+/* Reads the cluster, with the bundles that matter for `own`, or with NULL for any application. */
+static int survey_open(Survey *survey, const Deployment *own, Error *error) {
         _cleanup_sharings_ Sharings guessed = {0};
         _cleanup_free_ bool *opens = NULL;
         int r = survey_read(survey, error);
@@ -130,7 +135,90 @@ static int survey_find(Survey *survey, const Deployment *own, Sharings *found, E
                 if (r < 0)
                         return r;
         }
-        return add_sharings(survey, own, found);
+        return 0;
+}
+
+/* ---- symbolic links ---- */
+
+static int list_paths(const Version *version, StringList *paths) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->n_writes; i++)
+                        if (volume_is_path(service->writes[i].source) &&
+                            list_add_once(paths, service->writes[i].source) < 0)
+                                return -ENOMEM;
+        return 0;
+}
+
+/* Adds the paths that lead elsewhere on that machine. One that is silent, or of an older release, adds none. */
+static int ask_for_links(FleetClient *fleet, const char *machine, const StringList *paths, Pairs *links) {
+        json_auto_t *question = json_pack("{s:o, s:b}", "paths", json_from_list(paths), "resolve", true);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        for (unsigned round = 0; round < LINK_ROUNDS; round++) {
+                bool is_looking = false;
+                const char *path;
+                json_t *real;
+
+                (void)fleet_client_call(fleet, "POST", question, &answer, &(Error){0}, "/faering/v1/paths?machine=%s",
+                                        machine);
+                json_object_foreach (json_object_get(answer.json, "resolved"), path, real) {
+                        is_looking |= json_is_null(real);
+                        if (json_is_string(real) && !str_equals(path, json_as_text(real)) &&
+                            pairs_set(links, path, json_as_text(real)) < 0)
+                                return -ENOMEM;
+                }
+                if (!is_looking)
+                        break;
+                (void)usleep(LINK_PAUSE_USEC);
+        }
+        return 0;
+}
+
+static int apply_links(const Version *version, const Pairs *links) {
+        version_foreach (version, service)
+                for (size_t i = 0; i < service->n_writes; i++) {
+                        ServiceWrite *write = &service->writes[i];
+                        const char *real = pairs_get(links, write->source);
+                        _cleanup_free_ char *files = NULL;
+
+                        if (!*real)
+                                continue;
+                        files = volume_contains(write->source, write->files)
+                                        ? str_printf("%s%s", real, write->files + strlen(write->source))
+                                        : strdup("");
+                        if (!files || keep_text(&service->room, files, &write->files) < 0 ||
+                            keep_text(&service->room, real, &write->source) < 0)
+                                return -ENOMEM;
+                }
+        return 0;
+}
+
+/* Puts the real paths into the survey and into `own`. A link can change, so that must not be a version which is to be stored. */
+static int follow_links(App *app, const Survey *survey, const Version *own) {
+        _cleanup_string_list_ StringList paths = {0}, machines = {0};
+        _cleanup_pairs_ Pairs links = {0};
+
+        if (list_paths(own, &paths) < 0)
+                return app_out_of_memory(app);
+        for (size_t i = 0; paths.length > 0 && i < survey->count; i++)
+                if (list_paths(survey->all[i].version, &paths) < 0)
+                        return app_out_of_memory(app);
+        if (paths.length < 2)
+                return 0;
+        if (app_list_machines(app, &machines) != 0)
+                return UI_FAILED;
+        for (size_t at = 0; at < paths.length; at += PATH_FINDINGS_MAX) {
+                const StringList some = {.items = paths.items + at,
+                                         .length = min_of(paths.length - at, (size_t)PATH_FINDINGS_MAX)};
+
+                for (size_t i = 0; i < machines.length; i++)
+                        if (ask_for_links(app->fleet, machines.items[i], &some, &links) < 0)
+                                return app_out_of_memory(app);
+        }
+        for (size_t i = 0; i < survey->count; i++)
+                if (apply_links(survey->all[i].version, &links) < 0)
+                        return app_out_of_memory(app);
+        return apply_links(own, &links) < 0 ? app_out_of_memory(app) : 0;
 }
 
 /* ---- a change ---- */
@@ -217,7 +305,8 @@ static bool writes_anything(const Version *version) {
 int app_check_writers(App *app, const Version *version, char **ret_remarks) {
         _cleanup_buffer_ Buffer remarks = BUFFER_INIT;
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
-        const Deployment own = {version, &app->state.head.options};
+        _cleanup_version_ Version *copy = version_new(version->name);
+        const Deployment own = {copy, &app->state.head.options};
         _cleanup_sharings_ Sharings before = {0}, after = {0};
         Error error = {"out of memory"};
 
@@ -227,8 +316,15 @@ int app_check_writers(App *app, const Version *version, char **ret_remarks) {
                 return ui_fail(app->ui, "%s", error.text);
         if (!writes_anything(version))
                 return 0;
-        if (survey_find(&survey, &own, &after, &error) < 0)
+        version_foreach (version, service)
+                if (!copy || version_copy_service(copy, service) < 0)
+                        return app_out_of_memory(app);
+        if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
+        if (follow_links(app, &survey, copy) != 0)
+                return UI_FAILED;
+        if (add_sharings(&survey, &own, &after) < 0)
+                return app_out_of_memory(app);
         for (size_t i = 0; i < survey.count; i++)
                 if (str_equals(survey.all[i].version->name, app->name) &&
                     add_sharings(&survey, &survey.all[i], &before) < 0)
@@ -291,14 +387,13 @@ static bool has_common_database(const Service *service) {
 
 int app_check_one_off_server(App *app, const Version *version, const Service *service) {
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
-        _cleanup_sharings_ Sharings unused = {0};
         Error error = {"out of memory"};
 
         if (open_bundles(app->fleet, version, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (service->kind != SERVICE_LASTING || service->has_several_writers || !has_common_database(service))
                 return 0;
-        if (survey_find(&survey, &(Deployment){version, &app->state.head.options}, &unused, &error) < 0)
+        if (survey_open(&survey, &(Deployment){version, &app->state.head.options}, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         for (size_t i = 0; i < survey.count; i++)
                 if (check_servers(app, service, survey.all[i].version) != 0)
@@ -331,10 +426,12 @@ int app_list_harmful_writers(FleetClient *fleet, json_t **ret, Error *error) {
         _cleanup_sharings_ Sharings sharings = {0};
         json_auto_t *rows = json_array();
         bool is_whole = true;
-        int r = survey_find(&survey, NULL, &sharings, error);
+        int r = survey_open(&survey, NULL, error);
 
         if (r < 0)
                 return r;
+        if (add_sharings(&survey, NULL, &sharings) < 0)
+                return -ENOMEM;
         sharings_foreach (&sharings, sharing) {
                 if (!sharing_is_harmful(sharing))
                         continue;

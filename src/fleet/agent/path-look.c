@@ -139,3 +139,22 @@ PathFinding path_look(const char *path) {
         note_share(&mounted, &found);
         return found;
 }
+
+static void resolve_slowly(const char *path, void *result) {
+        const char *rest = path + strlen(path);
+        _cleanup_free_ char *real = realpath(path, NULL);
+
+        while (!real && rest > path) {
+                _cleanup_free_ char *folder = NULL;
+
+                rest = memrchr(path, '/', (size_t)(rest - path)) ?: path;
+                folder = strndup(path, (size_t)(rest - path));
+                real = folder ? realpath(folder, NULL) : NULL;
+        }
+        (void)snprintf(result, PATH_MAX, "%s%s", real ?: "", rest);
+        volume_name_normalize(result);
+}
+
+int path_follow_links(const char *path, char ret[static PATH_MAX]) {
+        return bounded_call(resolve_slowly, path, ret, PATH_MAX);
+}

@@ -1,5 +1,7 @@
 #pragma once
 /* Looks at paths of this machine that may lie on a network share. */
+#include <limits.h>
+
 #include "base/error.h"
 #include "fleet/unit/path-findings.h"
 #include "fleet/volume/records.h"
@@ -12,3 +14,6 @@ bool path_may_hang(const char *path);
 
 /* Returns within a moment in any case: see bounded-call.h. */
 PathFinding path_look(const char *path);
+
+/* Follows the symbolic links in the part of the path that exists. Errors are those of bounded_call(). */
+int path_follow_links(const char *path, char ret[static PATH_MAX]);

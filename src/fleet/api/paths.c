@@ -1,10 +1,27 @@
 /* paths: what this machine, or with ?machine=ID another, has at the paths of a unit that does not exist yet. */
 #include "fleet/api/handlers.h"
 
+#include <errno.h>
+
 #include "base/json.h"
 #include "fleet/agent/path-look.h"
 #include "fleet/api/tunnel.h"
 #include "fleet/registry/paths.h"
+
+/* A path that is being looked at has null, and one that hangs is left out. */
+static json_t *resolve_all(const json_t *paths) {
+        json_t *resolved = json_object();
+
+        for (size_t i = 0; i < json_array_size(paths); i++) {
+                char real[PATH_MAX];
+                const int r = path_follow_links(json_item(paths, i), real);
+
+                if (r == 0 || r == -EAGAIN)
+                        (void)json_object_set_new(resolved, json_item(paths, i),
+                                                  r == 0 ? json_string(real) : json_null());
+        }
+        return resolved;
+}
 
 static void respond_own(FleetApi *api, HttpRequest *request) {
         const Slice text = http_request_body(request);
@@ -30,6 +47,8 @@ static void respond_own(FleetApi *api, HttpRequest *request) {
                                       path_finding_follow(path_findings_get(told, path), path_look(path)));
         }
         report = path_findings_write(&findings);
+        if (json_flag(body, "resolve"))
+                (void)json_object_set_new(report, "resolved", resolve_all(paths));
         dump = json_dumps(report, JSON_COMPACT);
         if (r < 0 || !dump || buffer_append_string(&answer, dump) < 0)
                 fleet_fail(request, 500, "out of memory");
