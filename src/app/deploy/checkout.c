@@ -5,8 +5,10 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/model/databases.h"
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/path.h"
 #include "base/text.h"
 #include "os/run-program.h"
 
@@ -140,11 +142,71 @@ static int check_stranger(App *app, const Project *project, const Origin *own, b
                 app->name, text_of(&theirs), text_of(&ours), harm, text_of(&names), app->name);
 }
 
+/* ---- the same project at another place ---- */
+
+static bool has_object(const Checkout *checkout, const char *prefix, const char *name) {
+        _cleanup_free_ char *object = str_printf("%s%s", prefix, name);
+        _cleanup_free_ char *found =
+                object && checkout->commit ? ask_git(checkout, (const char *[4]){"cat-file", "-e", object}) : NULL;
+
+        return found;
+}
+
+static bool has_deployed_commit(const Checkout *checkout, const Version *deployed) {
+        const char *commit = deployed ? deployed->commit : "";
+
+        return *commit && !commit[strspn(commit, "0123456789abcdef")] && has_object(checkout, "", commit);
+}
+
+/* A repository keeps its name when it moves to another host or owner. */
+static bool has_same_repository_name(const Origin *a, const Origin *b) {
+        for (size_t i = 0; i < a->remotes.length; i++)
+                for (size_t k = 0; k < b->remotes.length; k++)
+                        if (str_equals(path_base_name(a->remotes.items[i]), path_base_name(b->remotes.items[k])))
+                                return true;
+        return false;
+}
+
+/* Whether the file has nothing new, or keeps most services. Many projects have the same databases, so these alone say nothing. */
+static bool resembles(const Project *project, const Version *deployed) {
+        json_t *services = json_object_get(project->compose.model, "services"), *model;
+        size_t kept = 0, programs = 0;
+        const char *name;
+
+        json_object_foreach (services, name, model) {
+                const Service *old = version_service(deployed, name);
+                const char *image = json_text(model, "image");
+
+                if (!old || !((old->image.is_built && json_object_get(model, "build")) ||
+                              slice_equals(database_short_name(old->image.name), database_short_name(image))))
+                        continue;
+                kept++;
+                programs += !database_find(image);
+        }
+        return !deployed || kept == json_object_size(services) || (programs > 0 && 2 * kept > deployed->n_services);
+}
+
+static bool has_only_moved(const App *app, const Project *project, const Checkout *checkout, OriginMatch match) {
+        const Origin *stored = &app->state.head.options.origin, *own = &checkout->origin;
+        const Version *deployed = app->state.current ?: app->state.pending;
+
+        if (match == ORIGIN_OTHER_FOLDER)
+                return resembles(project, deployed);
+        /* One repository can have several projects, so the earlier folder must be gone. */
+        if (!str_equals(stored->path ?: "", own->path))
+                return has_deployed_commit(checkout, deployed) && !has_object(checkout, "HEAD:", stored->path ?: "") &&
+                       resembles(project, deployed);
+        if (has_deployed_commit(checkout, deployed))
+                return true;
+        return (str_equals(stored->folder, own->folder) || has_same_repository_name(stored, own)) &&
+               resembles(project, deployed);
+}
+
 int checkout_claim(App *app, const Project *project, const Checkout *checkout) {
         Origin *stored = &app->state.head.options.origin;
         const OriginMatch match = origin_compare(stored, &checkout->origin);
 
-        if (match != ORIGIN_SAME && !project->compose.is_named) {
+        if (match != ORIGIN_SAME && !project->compose.is_named && !has_only_moved(app, project, checkout, match)) {
                 if (check_stranger(app, project, &checkout->origin, match == ORIGIN_OTHER_PROJECT) != 0)
                         return UI_FAILED;
                 if (match == ORIGIN_OTHER_PROJECT) /* nothing is left of that one */
