@@ -127,10 +127,14 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     assert "is not an address or a range" in entrance.refused("faering entrance limit shop.test '10.0.0.0/8 if'")
     assert "is not a host name" in entrance.refused("faering entrance limit shop.test/api 10.0.0.0/8")
     entrance.sh(f"faering entrance limit SHOP.test. {address_of('m1')} 2001:db8::/32")
-    assert "U+00A0" in entrance.refused(r"printf 'pass\302\240' | faering entrance password shop.test ann --password-stdin")
-    assert "without a blank" in entrance.refused(r"printf 'pass \r\n' | faering entrance password shop.test ann --password-stdin")
+    for user, password in enumerate((r"pass\302\240", "pass ", r"one\r\ntwo", r"k\344se")):
+        assert "warning: " in entrance.sh(rf"printf '{password}\r\n' | faering entrance password shop.test u{user} --password-stdin 2>&1")
+        entrance.wait(SHOP, status=401)
+        entrance.wait(SHOP, "-H", "Authorization: Basic " + entrance.sh(f"printf 'u{user}:{password}' | base64").strip())
     entrance.sh(r"""printf "\377\376p\0a\0 \0s\0s\0:\0'\0#\0\344\0\r\0\n\0" | faering entrance password shop.test ann --password-stdin""")
-    entrance.wait(SHOP, status=401)
+    entrance.wait(SHOP, "-u", "ann:pa ss:'#ä")
+    for user in range(4):
+        entrance.sh(f"faering entrance password shop.test u{user} --remove")
     assert "authorization" not in entrance.get(SHOP, "-u", "ann:pa ss:'#ä")["headers"]
     assert entrance.curl(SHOP, "-u", "ann:wrong")[0] == 401
     assert entrance.curl(SHOP, "-d", "item=1")[0] == 401

@@ -14,20 +14,38 @@
 
 enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */
 
+/* Only the last line break is dropped. */
+static int take_as_it_is(const char *program, Slice input, const char *doubt, char **ret) {
+        input.length -= input.length > 0 && input.data[input.length - 1] == '\n';
+        input.length -= input.length > 0 && input.data[input.length - 1] == '\r';
+        cli_complain(program,
+                     "warning: the password is taken byte for byte, and a browser may be unable to send it (%s)",
+                     doubt);
+        *ret = slice_dup(input);
+        return *ret ? CLI_OK : cli_fail(program, "out of memory");
+}
+
 /* All of the input: some registries take a whole file of keys. */
-static int read_password(const char *program, char **ret) {
+int login_read_password(const char *program, LoginBytes bytes, char **ret) {
         _cleanup_secret_ Buffer input = BUFFER_INIT;
         Error doubt = ERROR_NONE, error = {.text = "out of memory"};
+        _cleanup_secret_text_ char *text = NULL;
         char *room = buffer_reserve(&input, PASSWORD_MAX + 1);
 
         if (room)
                 buffer_commit(&input, fread(room, 1, PASSWORD_MAX + 1, stdin));
         if (buffer_length(&input) > PASSWORD_MAX)
                 return cli_fail(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
-        if (!room || text_file_read_password(buffer_text(&input), ret, &doubt, &error) < 0)
+        if (room)
+                (void)text_file_read_password(buffer_text(&input), &text, &doubt, &error);
+        if (room && bytes == LOGIN_ANY_BYTES && (!text || strchr(text, '\n')) &&
+            !memchr(room, '\0', buffer_length(&input)))
+                return take_as_it_is(program, buffer_text(&input), text ? "it has several lines" : error.text, ret);
+        if (!text)
                 return cli_fail(program, "cannot take the password on standard input: %s", error.text);
         if (*doubt.text)
                 cli_complain(program, "warning: the password on standard input: %s", doubt.text);
+        *ret = take_ptr(text);
         return CLI_OK;
 }
 
@@ -57,7 +75,7 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
                 return usage;
         }
         if (from_stdin && !*password) {
-                if (read_password(program, password) != CLI_OK)
+                if (login_read_password(program, LOGIN_TEXT, password) != CLI_OK)
                         return CLI_FAILED;
         } else if (!isatty(STDIN_FILENO) && (!*user || !*password)) {
                 return cli_fail(program, "cannot ask for a name and a password without a terminal: give --username and "

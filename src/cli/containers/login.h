@@ -11,3 +11,9 @@
 /* Reads or asks for what is still NULL; the caller frees both. Returns 0 or the exit code, which is `usage` for options that
  * do not fit together. */
 int login_complete(const char *program, bool from_stdin, int usage, char **user, char **password);
+
+/* A registry's password travels in JSON. One that is only hashed can have any bytes, and then gets a warning. */
+typedef enum LoginBytes { LOGIN_TEXT, LOGIN_ANY_BYTES } LoginBytes;
+
+/* Reads standard input; the caller frees the password. Returns 0 or the exit code. */
+int login_read_password(const char *program, LoginBytes bytes, char **ret);

@@ -196,12 +196,14 @@ int entrance_verb_password(void *userdata, VerbCall *call) {
                 return remove_user(group, host, call->arguments.items[1]);
         if (!from_stdin && !isatty(STDIN_FILENO))
                 return fail(group, &(Error){"cannot ask for a password without a terminal: give --password-stdin"});
+        if (from_stdin && login_read_password(group->program, LOGIN_ANY_BYTES, &password) != 0)
+                return CLI_FAILED;
         code = login_complete(group->program, from_stdin, CLI_USAGE, &call->arguments.items[1], &password);
         if (code != 0)
                 return code;
-        if (from_stdin && (strchr(password, '\n') || slice_trim(slice_from(password)).length < strlen(password)))
-                return fail(group, &(Error){"the password must be one line without a blank at its ends, since visitors "
-                                            "type it. If the blank is meant, enter the password at a terminal"});
+        if (from_stdin && slice_trim(slice_from(password)).length < strlen(password))
+                fleet_complain(group,
+                               "warning: the password begins or ends with a blank, which visitors must type, too");
         hash = crypt(password, crypt_gensalt("$6$", 0, NULL, 0) ?: "*");
         if (!hash || *hash == '*')
                 return fail(group, &(Error){"cannot hash the password; it may have at most 511 bytes"});
