@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleet/engine-internal.h"
+#include "fleet/registry/recorder.h"
 
 enum { HANDOVER_SEC = 2 }; /* the API has so long to replace the text after it has written the trial's record */
 
@@ -97,6 +98,8 @@ static int judge(Engine *engine, const Picture *picture, RegistryRuns *runs, con
                 return conclude(engine, runs, machine, TRIAL_UNDOING, "it was stopped", false);
         terms.has_check = pictured->requirements->health_check;
         terms.check_is_final = str_starts_with(pictured->requirements->health_check ?: "", "container:");
+        terms.may_cycle = *recorder_application_of(unit->text).text && pictured->requirements->n_ports == 0 &&
+                          pictured->requirements->networking.n_published == 0;
         verdict = look_at(engine, picture, pictured, unit, &room);
         outcome = verdict_watch(watch, &terms, &verdict, engine->now, &why);
         if (outcome == WATCH_OPEN) {

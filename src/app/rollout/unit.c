@@ -116,6 +116,7 @@ static WatchTerms terms_for(const Rollout *run, const Unit *unit, const UnitVerd
         terms.timeout = min_of(health + MARGIN, FOR_EVER);
         terms.has_check = terms.check_is_final = health > 0;
         terms.lasts = service->publish.keys.length > 0 || (!run->goes_back && verdict_is_running(before));
+        terms.may_cycle = service->publish.keys.length == 0 && service->ports.length == 0;
         if (!unit_counts(unit)) /* it may recover through the change of another, but only at its next check */
                 terms.patience = run->touched > 0 ? health / 2 : 0;
         else if (run->request.wait > 0)

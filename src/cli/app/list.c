@@ -32,6 +32,8 @@ static InstanceWords describe_verdict(const Instance *instance, UnitVerdict verd
         if (verdict.kind == VERDICT_DONE)
                 return (InstanceWords){verdict, SHOWN_DONE,
                                        verdict.reason == REASON_EXITED ? "it has ended by itself" : ""};
+        if (verdict_is_between_runs(&verdict) && !verdict.is_crashing)
+                return (InstanceWords){verdict, SHOWN_WAITING, verdict.why};
         if (verdict.kind == VERDICT_FAILED && verdict.reason != REASON_UNPLACEABLE)
                 return (InstanceWords){verdict, SHOWN_FAILED, verdict.why};
         if (verdict.reason == REASON_INTERRUPTED ||

@@ -108,7 +108,9 @@ static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Use
         /* A member of a replicated database may be healthy only once the others have their data, too. */
         const bool only_has_to_run = start->requirements.networking.n_roles > 0 ||
                                      verdict.reason == REASON_PORT_CLOSED || verdict.reason == REASON_AT_WORK;
+        WatchTerms own = terms;
 
+        own.may_cycle = start->requirements.n_ports == 0 && start->requirements.networking.n_published == 0;
         if (is_blocked(&verdict)) {
                 start->watch = (Watch){0};
                 verdict_describe(&verdict, why);
@@ -120,7 +122,7 @@ static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Use
                 verdict.kind = VERDICT_WORKS;
                 verdict.reason = REASON_RUNS;
         }
-        return verdict_watch(&start->watch, &terms, &verdict, now, why);
+        return verdict_watch(&start->watch, &own, &verdict, now, why);
 }
 
 static void follow(Starts *starts, Start *start, const Instance *instance, Usec now) {

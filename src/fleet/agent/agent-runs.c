@@ -31,15 +31,15 @@ static Usec run_length(const AgentUnit *unit) {
         return unit->runs.begun > 0 && now > unit->runs.begun ? now - unit->runs.begun : 0;
 }
 
-static Usec read_restart_delay(const char *text) {
+static void read_restart_terms(const char *text, RunEnd *end) {
         _cleanup_unitfile_ UnitFile file = {0};
-        Usec delay = 0;
 
         if (!text || unitfile_parse(&file, slice_from(text), NULL, NULL) < 0)
-                return 0;
+                return;
         for (const UnitOption *option = NULL; (option = unitfile_next(&file, "Service", "RestartSec", option));)
-                (void)value_parse_span(slice_from(option->value), &delay);
-        return delay;
+                (void)value_parse_span(slice_from(option->value), &end->delay);
+        end->may_cycle = *recorder_application_of(text).text && !unitfile_next(&file, "X-Fleet", "Publish", NULL) &&
+                         !unitfile_next(&file, "X-Fleet", "Port", NULL);
 }
 
 static void put_off_restart(AgentUnit *unit, Usec pause) {
@@ -66,7 +66,7 @@ void agent_run_ended(AgentUnit *unit, const SupervisorState *state) {
                 runs->was_cut_off = !end.has_failed && (state->exit_code == CLD_KILLED || end.length >= SETUP_MAX);
                 return;
         }
-        end.delay = read_restart_delay(text);
+        read_restart_terms(text, &end);
         crashes_add(&runs->crashes, &end);
         runs->is_crashing = crashes_go_on(&runs->crashes, 0);
         unit->agent->has_unsteady |= runs->is_crashing;

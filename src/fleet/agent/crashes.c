@@ -11,9 +11,9 @@
 
 enum { SERIES_MIN = 3, COUNT_MAX = 32 };
 
-/* A program may end with status 0 so that it is started afresh. That is a crash only if it spins. */
+/* A program may end with status 0 so that it is started afresh. That is a crash only if it spins, and is no worker. */
 static bool is_crash(const RunEnd *end) {
-        return end->has_failed || (end->length < BRIEF && end->delay < BRIEF);
+        return end->has_failed || (!end->may_cycle && end->length < BRIEF && end->delay < BRIEF);
 }
 
 void crashes_add(Crashes *crashes, const RunEnd *end) {

@@ -16,7 +16,8 @@ typedef struct Crashes {
 typedef struct RunEnd {
         Usec length;
         bool has_failed;
-        Usec delay; /* of the restart, as the unit file asks for it */
+        Usec delay;     /* of the restart, as the unit file asks for it */
+        bool may_cycle; /* it is a service of an application, and has no port or name at which a visitor would miss it */
 } RunEnd;
 
 void crashes_add(Crashes *crashes, const RunEnd *end);

@@ -56,6 +56,8 @@ static void test_a_clean_end_is_a_crash_only_if_the_unit_spins(void **state) {
                 bool is_crash;
         } cases[] = {
                 {{.length = SEC, .delay = SEC}, true},
+                {{.length = SEC, .delay = SEC, .may_cycle = true}, false},
+                {{.length = SEC, .delay = SEC, .may_cycle = true, .has_failed = true}, true},
                 {{.length = MINUTE, .delay = SEC}, false},
                 {{.length = SEC, .delay = MINUTE}, false},
                 {{.length = SEC, .delay = MINUTE, .has_failed = true}, true},

@@ -59,13 +59,6 @@ static bool has_finished_setup(const RegistryUnit *unit, const UnitRequirements 
                asks->n_ports == 0 && asks->networking.n_published == 0 && !asks->health_check;
 }
 
-/* It has ended without an error, and is started afresh, as its file asks. */
-static bool is_between_runs(const UnitVerdict *verdict) {
-        return verdict->restarts > 0 && str_equals(verdict->crash, ENDED_CLEANLY) &&
-               (verdict->reason == REASON_RESTARTING || verdict->reason == REASON_BEGINS ||
-                verdict->reason == REASON_ENDING);
-}
-
 /* Other starts have a time limit of their own, or are the work of a oneshot. */
 static bool is_stuck(const RegistryState *state, const UnitVerdict *verdict) {
         return state && state->record.is_slow &&
@@ -107,7 +100,7 @@ static int judge_on_machine(const Registry *registry, const RegistryUnit *unit, 
                 ret->condition = CONDITION_FINISHED;
         else if (ret->condition == CONDITION_STARTING && is_stuck(state, &verdict))
                 ret->condition = CONDITION_WAITING;
-        else if (is_between_runs(&verdict))
+        else if (verdict_is_between_runs(&verdict))
                 ret->condition = CONDITION_STARTING;
         if (ret->condition == CONDITION_RUNNING && triggered_find_trouble(registry, unit, machine, ret) < 0)
                 return -ENOMEM;

@@ -144,6 +144,24 @@ static void test_an_exit_counts_unless_the_program_must_last(void **state) {
         (void)follow(terms, MOMENTS({0, RUNNING}, {1, DEAD}), WATCH_FAILED, "it has ended by itself, with status 0");
 }
 
+#define CYCLING "'active':'activating','sub':'auto-restart','restarts':1,'ended':'" ENDED_CLEANLY "'"
+
+static void test_a_worker_may_end_and_start_again(void **state) {
+        WatchTerms terms = plain;
+
+        (void)state;
+        terms.lasts = true;
+        (void)follow(terms, MOMENTS({0, RUNNING}, {2, CYCLING}), WATCH_FAILED, "it ended: " ENDED_CLEANLY);
+        terms.may_cycle = true;
+        assert_int_equal(follow(terms, MOMENTS({0, RUNNING}, {2, CYCLING}), WATCH_PASSED, ""), 2);
+        (void)follow(terms, MOMENTS({0, RUNNING}, {2, RESTARTING}), WATCH_FAILED, "it ended: status 1");
+        (void)follow(terms, MOMENTS({0, RUNNING}, {2, DEAD}), WATCH_FAILED, "it has ended by itself, with status 0");
+        terms.has_check = true;
+        assert_int_equal(follow(terms, MOMENTS({0, RUNNING}, {2, CYCLING}, {4, RUNNING ",'health':'passing'"}),
+                                WATCH_PASSED, ""),
+                         4);
+}
+
 static void test_waits_do_not_count(void **state) {
         (void)state;
         assert_int_equal(
@@ -187,6 +205,7 @@ static void test_a_new_program_may_crash_for_a_while(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_worker_may_end_and_start_again),
                 cmocka_unit_test(test_each_state_has_its_reason),
                 cmocka_unit_test(test_a_program_must_keep_running),
                 cmocka_unit_test(test_a_stop_from_outside_passes_nothing),

@@ -106,6 +106,12 @@ bool verdict_is_ready(const UnitVerdict *verdict) {
         return verdict->kind == VERDICT_WORKS || verdict->kind == VERDICT_DONE || verdict->reason == REASON_PORT_CLOSED;
 }
 
+bool verdict_is_between_runs(const UnitVerdict *verdict) {
+        return verdict->restarts > 0 && str_equals(verdict->crash, ENDED_CLEANLY) &&
+               (verdict->reason == REASON_RESTARTING || verdict->reason == REASON_BEGINS ||
+                verdict->reason == REASON_ENDING);
+}
+
 void verdict_describe(const UnitVerdict *verdict, Buffer *to) {
         static const char *const phrases[] = {
                 [REASON_NOT_STARTED] = "it has not been started",
@@ -198,6 +204,14 @@ WatchOutcome verdict_watch(Watch *watch, const WatchTerms *terms, const UnitVerd
         if (verdict.reason == REASON_RUNS && terms->has_check) { /* its agent has not begun to check it */
                 verdict.kind = VERDICT_STARTING;
                 verdict.reason = REASON_UNCHECKED;
+        }
+        /* A run that has ended well is all that such a program can show, unless it has a health check. */
+        if (terms->may_cycle && verdict.is_launched && str_equals(verdict.crash, ENDED_CLEANLY)) {
+                if (!terms->has_check && (verdict_is_between_runs(&verdict) || verdict.reason == REASON_RUNS))
+                        return WATCH_PASSED;
+                if (verdict.reason == REASON_RESTARTING)
+                        verdict = verdict_of_reason(REASON_BEGINS, "");
+                verdict.crash = "";
         }
         advance_clocks(watch, terms, &verdict, now);
         if (!verdict.is_launched && verdict.reason != REASON_UNLOADABLE && verdict.reason != REASON_NOT_LOADED)

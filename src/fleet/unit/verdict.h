@@ -77,6 +77,9 @@ bool verdict_is_running(const UnitVerdict *verdict);
  */
 bool verdict_is_ready(const UnitVerdict *verdict);
 
+/* Whether it has ended without an error, and is being started again, as its file asks. */
+bool verdict_is_between_runs(const UnitVerdict *verdict);
+
 /* Appends a sentence without a full stop, such as "it is unhealthy: no answer". */
 void verdict_describe(const UnitVerdict *verdict, Buffer *to);
 
@@ -91,6 +94,7 @@ typedef struct WatchTerms {
         bool has_check;
         bool check_is_final; /* the container engine has already allowed for a start period and for retries */
         bool lasts;          /* an exit with status 0 is a failure, too */
+        bool may_cycle;      /* but not if it is then started again, as a worker is after each batch */
 } WatchTerms;
 
 /* Zeroed is ready. */
