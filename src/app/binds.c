@@ -64,18 +64,24 @@ static bool is_on_share(const Drafting *service, const char *path) {
         return service->input->known.shares && pairs_has(service->input->known.shares, path);
 }
 
-/* An empty directory is also what an absent disk leaves. Below /mnt and /media, that is the likelier reason. */
-static bool is_meant_to_be_empty(const Drafting *service, const char *path) {
-        const StringList *empty = service->input->known.empty;
+static bool is_among(const StringList *paths, const char *path) {
+        return paths && string_list_contains(paths, path);
+}
 
-        return empty && string_list_contains(empty, path) && !volume_contains("/mnt", path) &&
-               !volume_contains("/media", path);
+bool app_path_is_made(const Drafting *service, const char *path) {
+        const Service *old = version_service(service->input->known.current, service->name);
+
+        if (old && string_list_contains(&old->made_paths, path))
+                return true;
+        return is_among(service->input->known.missing, path) && !was_needed(service, path);
 }
 
 int app_note_needed_path(Drafting *service, const char *path, bool is_shared) {
         json_t *now = json_object_get(service->unit, "paths"), *before = json_object_get(service->unit, "oldPaths");
         _cleanup_free_ char *lenient = str_printf("%s" PATH_OR_EMPTY, path);
         const bool had_it = was_needed(service, path);
+        const bool is_made = string_list_contains(&service->record->made_paths, path);
+        const AppKnown *known = &service->input->known;
         bool was_lenient, is_lenient;
 
         if (!lenient)
@@ -83,9 +89,11 @@ int app_note_needed_path(Drafting *service, const char *path, bool is_shared) {
         /* Any other path under "shared" may be missing, and the engine makes it. */
         if (is_shared && !had_it && (!is_on_share(service, path) || service->input->known.has_old_machine))
                 return 0;
+        if (is_made && !had_it && (is_among(known->missing, path) || is_among(known->empty, path)))
+                return 0;
         was_lenient = was_needed(service, lenient);
-        is_lenient = is_meant_to_be_empty(service, path) && (was_lenient || !had_it);
-        if ((had_it || !is_shared) && app_list_add(before, was_lenient ? lenient : path) < 0)
+        is_lenient = is_among(known->empty, path) && (was_lenient || !had_it);
+        if ((had_it || !(is_shared || is_made)) && app_list_add(before, was_lenient ? lenient : path) < 0)
                 return -ENOMEM;
         return app_list_add(now, is_lenient ? lenient : path);
 }

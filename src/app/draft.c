@@ -212,7 +212,7 @@ static int add_service(const AppInput *input, AppDraft *draft, const char *name,
         return draft_service(&service, draft, sources, error);
 }
 
-int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
+static int draft_once(const AppInput *input, AppDraft *draft, Error *error) {
         const json_t *services = json_object_get(input->project->model, "services");
         json_auto_t *jobs = find_jobs(services), *sources = NULL, *published = json_object(), *order = json_array();
         int r = app_name_check(input->project->name, error);
@@ -239,7 +239,7 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
                                 published, error);
         if (r < 0)
                 return r;
-        r = app_check_globals(input->project, draft, error);
+        r = app_check_globals(input, draft, error);
         if (r < 0)
                 return r;
         r = app_draft_groups(draft);
@@ -249,6 +249,21 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         if (r < 0)
                 return r;
         return app_draft_apart(input->project, draft, error) ?: check_all_replicas(input->project, draft, error);
+}
+
+int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
+        _cleanup_string_list_ StringList tied = {0};
+        AppInput own = *input;
+
+        own.tied = &tied;
+        for (;;) {
+                const size_t before = tied.length;
+                const int r = draft_once(&own, draft, error);
+
+                if (tied.length == before)
+                        return r;
+                app_draft_deinit(draft);
+        }
 }
 
 /* ---- the image ---- */

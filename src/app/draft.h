@@ -35,9 +35,10 @@ typedef struct AppKnown {
         const Version *current;
         const StringList *old_placement; /* the services that are to be placed as 0.3.0 did */
         const Pairs *data; /* an absolute path that is data so far → itself if it is a volume of its own, or else "" */
-        const Pairs *shares;     /* an absolute path → the type of the network share that some machine has there */
-        const StringList *empty; /* absolute paths of which the machines have only empty directories */
-        bool has_old_machine;    /* one does not know NeedsPath= */
+        const Pairs *shares;       /* an absolute path → the type of the network share that some machine has there */
+        const StringList *empty;   /* absolute paths of which the machines have only empty directories */
+        const StringList *missing; /* those that no machine has, nor expects a file system for */
+        bool has_old_machine;      /* one does not know NeedsPath= */
 } AppKnown;
 
 typedef struct AppInput {
@@ -46,6 +47,7 @@ typedef struct AppInput {
         int (*look)(void *userdata, const char *path, AppSource *ret, Error *error); /* with disk->userdata */
         const char *home; /* the user's home directory; may be NULL */
         AppKnown known;
+        StringList *tied; /* only within app_draft(): the services that ask to be global, and cannot */
 } AppInput;
 
 typedef struct AppDraft {

@@ -1,6 +1,7 @@
 /*
  * "deploy: {mode: global}" makes a service one global unit of fleet. Such a unit belongs to no machine, so its volumes and
- * paths are those of whichever machine it runs on, as in Swarm. All that would tie it to one machine is refused.
+ * paths are those of whichever machine it runs on, as in Swarm. If something ties it to one machine, it runs
+ * as one instance, as under Compose. Only a service that is global already is refused then, since it would leave its machines.
  */
 #include <errno.h>
 
@@ -8,7 +9,7 @@
 #include "base/json.h"
 #include "base/text.h"
 
-#define IS_GLOBAL "%s is global, and runs on each machine. "
+#define IS_GLOBAL "%s is global, and should run on each machine. "
 
 static bool asks_for_global(const json_t *model) {
         return str_equals(json_text(json_object_get(model, "deploy"), "mode"), "global");
@@ -28,7 +29,7 @@ static bool has_old_placement(const AppInput *input, const char *service) {
 
 bool app_is_global(const AppInput *input, const char *service) {
         return asks_for_global(json_object_get(json_object_get(input->project->model, "services"), service)) &&
-               !has_old_placement(input, service);
+               !has_old_placement(input, service) && !(input->tied && string_list_contains(input->tied, service));
 }
 
 void app_draft_mode(Drafting *service) {
@@ -129,12 +130,24 @@ static int check_global(const ComposeProject *project, const AppDraft *draft, co
         return check_data(project, draft, service, error);
 }
 
-int app_check_globals(const ComposeProject *project, AppDraft *draft, Error *error) {
+static int run_once(const AppInput *input, const Service *service, const Error *why) {
+        _cleanup_free_ char *warning = str_printf("%s. For now, %s runs as one instance", why->text, service->name);
+
+        if (!warning || list_add_once(&input->project->warnings, warning) < 0 ||
+            string_list_add(input->tied, service->name) < 0)
+                return -ENOMEM;
+        return -EAGAIN;
+}
+
+int app_check_globals(const AppInput *input, AppDraft *draft, Error *error) {
         version_foreach (draft->version, service) {
-                const int r = service->is_global ? check_global(project, draft, service, error) : 0;
+                const Service *old = version_service(input->known.current, service->name);
+                Error why = ERROR_NONE;
+                const int r = service->is_global ? check_global(input->project, draft, service, &why) : 0;
 
                 if (r < 0)
-                        return r;
+                        return old && old->is_global ? error_set(error, r, "%s", why.text)
+                                                     : run_once(input, service, &why);
                 service->is_spread |= service->is_global; /* it is in none of the bridges that the others need */
         }
         return 0;

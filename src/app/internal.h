@@ -39,6 +39,12 @@ typedef enum BindRole {
 BindRole app_judge_bind(const Drafting *service, const char *path, bool is_read_only);
 
 /*
+ * binds.c: whether the engine makes a path that is BIND_NEEDED, as under Compose, because no machine had it when the service
+ * got it. That stays so, since the container would otherwise change at the next deploy.
+ */
+bool app_path_is_made(const Drafting *service, const char *path);
+
+/*
  * binds.c: notes the NeedsPath= for a path that is BIND_NEEDED, or under "shared". The unit's "paths" get the line that
  * fits what is known now, and its "oldPaths" the one that the service has so far. -ENOMEM.
  */
@@ -60,10 +66,12 @@ int app_draft_store(Drafting *service, json_t *body, Error *error);
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
 
-/* global.c: whether the service runs on each machine; sets that in its record; refuses what such a service cannot have. */
+/* global.c: whether the service runs on each machine; sets that in its record. */
 bool app_is_global(const AppInput *input, const char *service);
 void app_draft_mode(Drafting *service);
-int app_check_globals(const ComposeProject *project, AppDraft *draft, Error *error);
+
+/* global.c: looks for what such a service cannot have. -EAGAIN: one was added to `tied`, so the draft must be made again. */
+int app_check_globals(const AppInput *input, AppDraft *draft, Error *error);
 
 /* apart.c: reads the keys that keep a service apart; once the groups are known, finds those that it is kept from. */
 int app_read_apart(Drafting *service, Error *error);

@@ -218,6 +218,11 @@ static int add_needed(Drafting *service, const json_t *mount, json_t *own, const
 
         if (r < 0)
                 return r;
+        if (!json_is_false(json_object_get(json_object_get(mount, "bind"), "create_host_path")) &&
+            app_path_is_made(service, path))
+                return list_add_once(&service->record->made_paths, path) < 0
+                               ? -ENOMEM
+                               : app_note_needed_path(service, path, false);
         (void)json_object_update_missing(options, json_object_get(own, "bind"));
         if (json_object_set(own, "bind", options) < 0)
                 return -ENOMEM;

@@ -101,7 +101,7 @@ static void test_what_the_machines_have_today_restarts_nothing(void **state) {
         assert_true(string_list_add(&empty, "/srv/a") == 0 && string_list_add(&empty, "/mnt/b") == 0);
         assert_int_equal(pairs_set(&shares, "/nas", "cifs"), 0);
         draft(keys, "", (AppKnown){.empty = &empty}, &first);
-        assert_non_null(strstr(first.unit, "]\nNeedsPath=/srv/a or-empty\nNeedsPath=/mnt/b\nAvoids="));
+        assert_non_null(strstr(first.unit, "]\nNeedsPath=/srv/a or-empty\nNeedsPath=/mnt/b or-empty\nAvoids="));
         draft(keys, "", (AppKnown){.current = first.draft.version, .shares = &shares}, &same);
         assert_string_equal(same.unit, first.unit);
         draft(other_keys, "", (AppKnown){.current = first.draft.version, .shares = &shares}, &changed);
@@ -110,8 +110,27 @@ static void test_what_the_machines_have_today_restarts_nothing(void **state) {
         assert_non_null(strstr(unmounted.unit, "]\nNeedsPath=/srv/a\nNeedsPath=/mnt/b\nNeedsPath=/nas\n"));
 }
 
+static void test_a_path_that_no_machine_has_is_made_until_it_has_files(void **state) {
+        _cleanup_(drafted_deinit) Drafted first = {0}, filled = {0}, changed = {0};
+        _cleanup_string_list_ StringList paths = {0};
+
+        (void)state;
+        assert_int_equal(string_list_add(&paths, "/srv/a"), 0);
+        draft(READS, "", (AppKnown){.missing = &paths}, &first);
+        assert_null(strstr(first.unit, "/srv/a"));
+        draft(READS, "", (AppKnown){.current = first.draft.version}, &filled);
+        assert_string_equal(filled.unit, first.unit);
+        expect(READS ", restart: always", "", (AppKnown){.current = first.draft.version, .empty = &paths},
+               "Files=", "/srv/a");
+        draft(READS ", restart: always", "", (AppKnown){.current = first.draft.version}, &changed);
+        expect(READS, "", (AppKnown){.current = changed.draft.version, .missing = &paths}, NEEDED);
+        expect("volumes: [{type: bind, source: /srv/a, target: /p, read_only: true, bind: {create_host_path: false}}]",
+               "", (AppKnown){.missing = &paths}, NEEDED);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_path_that_no_machine_has_is_made_until_it_has_files),
                 cmocka_unit_test(test_a_path_is_data_only_if_a_service_writes_it_or_the_file_asks),
                 cmocka_unit_test(test_what_was_data_stays_data),
                 cmocka_unit_test(test_a_writable_share_needs_a_word_from_the_file),

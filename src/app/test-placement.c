@@ -72,7 +72,7 @@ static void test_nothing_ties_a_global_service(void **state) {
         expect("tty: true", GLOBAL ", volumes: [/var/run/docker.sock:/a]", "Network=", "Together=");
 }
 
-static void test_what_would_tie_it_is_refused(void **state) {
+static void test_what_would_tie_it_makes_it_one_instance(void **state) {
         static const char *const cases[][3] = {
                 {GLOBAL ", volumes: [./pages:/a]", "", "But ./pages would lie on one"},
                 {GLOBAL ", volumes: [./large:/a:ro]", "", "But ./large would lie on one"},
@@ -80,19 +80,26 @@ static void test_what_would_tie_it_is_refused(void **state) {
                  "cannot share the volume project_rows with two"},
                 {GLOBAL ", volumes: [far:/a]", "", "the external volume far"},
                 {GLOBAL ", volumes: [/srv/a:/a], x-faering: {data: /srv/a}", "", "none is copied"},
-                {GLOBAL ", volumes: [rows:/a], x-faering: {before_copy: sync}", "", "before_copy"},
                 {GLOBAL ", network_mode: 'service:two'", "", "with two by network_mode"},
                 {GLOBAL, "volumes_from: ['one:ro']", "with two by volumes_from"},
                 {GLOBAL, "volumes: [/var/run/docker.sock:/a]", "a bridge on one, because two uses docker.sock"},
                 {GLOBAL ", x-faering: {schedule: daily}", "", "neither a job nor"},
                 {GLOBAL, "depends_on: {one: {condition: service_completed_successfully}}", "neither a job nor"},
-                {"deploy: {mode: global, replicas: 2}", "", "can only be 1"},
-                {GLOBAL ", " APART, APART, "because it is global"},
         };
+        _cleanup_(drafted_deinit) Drafted global = {0}, tied = {0};
 
         (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-                expect(cases[i][0], cases[i][1], cases[i][2], "[Unit]");
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                expect(cases[i][0], cases[i][1], cases[i][2], "Global=");
+                expect(cases[i][0], cases[i][1], "one runs as one instance", NULL);
+                expect(cases[i][0], cases[i][1], "[Unit]", NULL);
+        }
+        assert_true(draft("  one: {image: x, " GLOBAL "}", (AppKnown){0}, &global));
+        assert_false(draft("  one: {image: x, volumes: [./a:/a], " GLOBAL "}",
+                           (AppKnown){.current = global.draft.version}, &tied));
+        expect(GLOBAL ", volumes: [rows:/a], x-faering: {before_copy: sync}", "", "before_copy", "[Unit]");
+        expect("deploy: {mode: global, replicas: 2}", "", "can only be 1", "[Unit]");
+        expect(GLOBAL ", " APART, APART, "because it is global", "[Unit]");
         expect("deploy: {mode: global-job}", "", "deploy.mode has no effect", "Global=");
 }
 
@@ -221,7 +228,7 @@ int main(void) {
                 cmocka_unit_test(test_nothing_ties_a_global_service),
                 cmocka_unit_test(test_roles_keep_their_order_and_stand_only_in_role_lines),
                 cmocka_unit_test(test_a_role_that_could_not_work_is_refused),
-                cmocka_unit_test(test_what_would_tie_it_is_refused),
+                cmocka_unit_test(test_what_would_tie_it_makes_it_one_instance),
                 cmocka_unit_test(test_apart),
                 cmocka_unit_test(test_only_instances_conflict),
                 cmocka_unit_test(test_members_come_and_go_without_a_restart_of_the_others),

@@ -41,7 +41,7 @@ def test_a_reader_runs_where_its_path_is_and_waits_without_it(pair: Machines) ->
     for name in pair.names:
         pair.sh(name, "mkdir -p /mnt/films")
     with Application(pair, "cinema", {"player": service(volumes=["/mnt/films:/films:ro"], restart="always")}) as app:
-        assert "/mnt/films is an empty directory" in refusal(app.try_deploy())
+        assert "warning: /mnt/films is empty on all machines" in app.deploy("--dry-run")
         pair.sh("m2", mount)
         said = app.deploy("--copy-every", "1h")
         assert "runs only where that exists (now on m2)" in said and "nothing to copy" in said

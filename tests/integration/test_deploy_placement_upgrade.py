@@ -64,8 +64,7 @@ def test_a_service_becomes_global_with_its_next_change(tmp_path):
         assert app.app("exec", "agent", "--machine", home, "--", "cat", "/positions/mark") == "kept\n"
         assert not json.loads(two.run("m1", "faering", "status", "--json").stdout)["problems"]
         app.services["tied"]["labels"] = ["a=b"]
-        assert "./state would lie on one" in app.try_deploy().stderr
-        del app.services["tied"]["labels"]
+        assert "./state would lie on one" in app.deploy() and count(two, "tied") == 1
 
         starts = {machine: two.sh(machine, "docker ps -q") for machine in two.names}
         switch(two, "old", "faering")

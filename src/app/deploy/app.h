@@ -20,7 +20,7 @@ typedef struct AppLock {
 typedef struct AppPaths {
         json_t *reports; /* a machine's ID → its findings; NULL: none was asked */
         Pairs data, shares;
-        StringList empty;
+        StringList empty, missing;
         bool has_old_machine;
 } AppPaths;
 

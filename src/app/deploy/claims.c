@@ -148,6 +148,7 @@ int app_settle_claims(App *app, Project *project) {
                                            .data = &app->paths.data,
                                            .shares = &app->paths.shares,
                                            .empty = &app->paths.empty,
+                                           .missing = &app->paths.missing,
                                            .has_old_machine = app->paths.has_old_machine});
         if (code != 0)
                 return code;

@@ -59,7 +59,7 @@ static int note_empty(App *app, const char *path) {
                         return 0;
                 is_empty |= content == PATH_EMPTY;
         }
-        return is_empty ? string_list_add(&app->paths.empty, path) : 0;
+        return string_list_add(is_empty ? &app->paths.empty : &app->paths.missing, path);
 }
 
 static int list_paths(const AppDraft *draft, StringList *paths) {
@@ -186,6 +186,12 @@ static void describe_path(const App *app, const Service *service, const char *pa
                        "%s is a network share (%s), and counts as data: %s stays on one machine, and copies read it "
                        "over the network. \"x-faering: shared:\" would end both.\n",
                        path, share, service->name);
+        if (!is_needed && string_list_contains(&service->made_paths, path))
+                ui_complain(app->ui,
+                            "warning: no machine that is on has files at %s, so %s gets an empty directory wherever it "
+                            "runs. Once "
+                            "the files are there, \"faering deploy --recreate --only %s\" keeps it with them",
+                            path, service->name, service->name);
         if (is_needed && is_empty)
                 ui_complain(app->ui,
                             "warning: %s is empty on all machines that are on. If a disk or share belongs there, mount "

@@ -25,6 +25,7 @@ void app_deinit(App *app) {
         pairs_deinit(&app->paths.data);
         pairs_deinit(&app->paths.shares);
         string_list_deinit(&app->paths.empty);
+        string_list_deinit(&app->paths.missing);
 }
 
 int app_out_of_memory(const App *app) {

@@ -161,6 +161,8 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->has_several_writers = json_flag(notes, "severalWriters");
         if (service_read_image(service, json_object_get(record, "image")) < 0)
                 return -ENOMEM;
+        if (list_read(json_object_get(notes, "madePaths"), &service->made_paths) < 0)
+                return -ENOMEM;
         return read_writes(service, json_object_get(notes, "writable"));
 }
 
@@ -279,6 +281,8 @@ static json_t *write_notes(const Service *service) {
                                        "recreated", service->recreated > 0 ? json_integer(service->recreated) : NULL);
 
         if (service->has_several_writers && json_object_set(notes, "severalWriters", json_true()) < 0)
+                return NULL;
+        if (set_unless_empty(notes, "madePaths", json_from_list(&service->made_paths)) < 0)
                 return NULL;
         if (!service->has_guessed_writes && json_object_set_new(notes, "writable", write_writes(service)) < 0)
                 return NULL;

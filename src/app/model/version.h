@@ -102,6 +102,7 @@ typedef struct Service {
         const char *copies[COPY_KEYS]; /* as the file has them; NULL: not set */
         const char *cleaned;           /* the digest of its files, if it removes those that their source has lost */
 
+        StringList made_paths; /* absolute paths that it only reads, and that the engine makes if they are missing */
         ServiceWrite *writes;
         size_t n_writes, writes_capacity;
         bool has_guessed_writes;  /* its version is from before 0.5.0, and does not list them */
