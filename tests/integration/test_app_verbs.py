@@ -150,7 +150,7 @@ def test_remove_deletes_only_the_applications_own_volumes(three: Machines) -> No
         three.up("m2")
         wait_for("it runs again", lambda: app.states() == {"db.1": "running"}, seconds=120)
 
-        said(three, app.folder, "rm -v --yes")
+        said(three, app.folder, "rm data -v --yes")
         staying = {"data_lent", "data_unit", "data_guarded", "data.x"}
         assert len(before) == 10 and set(volumes(three)) == {*staying, "/srv/path"}
         assert set(three.sh("m2", "docker volume ls -q").split()) == staying and three.sh("m2", "cat /srv/path/file") == "kept\n"

@@ -14,6 +14,7 @@ enum { DIGEST_DIGITS = 6 }; /* of an unnamed volume */
 
 typedef struct Survey {
         App *app;
+        OwnVolumes *own;
         json_t *all;         /* fleet's volumes */
         json_t *chosen;      /* name → its entry there */
         StringList used;     /* by the application's kept versions */
@@ -31,6 +32,7 @@ static void survey_deinit(Survey *survey) {
 
 void own_volumes_deinit(OwnVolumes *own) {
         string_list_deinit(&own->names);
+        string_list_deinit(&own->mounts);
         buffer_deinit(&own->facts);
 }
 
@@ -40,6 +42,7 @@ static int note_service(Survey *survey, const Service *service) {
 
         for (size_t i = 0; i < service->volumes.length; i++) {
                 const char *name = service->volumes.items[i];
+                const json_t *body;
 
                 if (string_list_contains(&survey->used, name))
                         continue;
@@ -51,9 +54,11 @@ static int note_service(Survey *survey, const Service *service) {
                                        "the sealed files of %s cannot be read, which say what volumes are external. "
                                        "Nothing was changed: that needs full access on a voter",
                                        service->name);
-                if (string_list_add(&survey->used, name) < 0 ||
-                    (json_find(json_object_get(container, "volumes"), "Name", name) &&
-                     string_list_add(&survey->declared, name) < 0))
+                body = json_find(json_object_get(container, "volumes"), "Name", name);
+                if (string_list_add(&survey->used, name) < 0 || (body && string_list_add(&survey->declared, name) < 0))
+                        return app_out_of_memory(survey->app);
+                if (*json_text(json_object_get(body, "DriverOpts"), "device") &&
+                    string_list_add(&survey->own->mounts, name) < 0)
                         return app_out_of_memory(survey->app);
         }
         return 0;
@@ -158,7 +163,7 @@ static int judge(Survey *survey, json_t *volume, Buffer *staying) {
 }
 
 int own_volumes_find(App *app, OwnVolumes *own) {
-        _cleanup_(survey_deinit) Survey survey = {.app = app, .chosen = json_object()};
+        _cleanup_(survey_deinit) Survey survey = {.app = app, .own = own, .chosen = json_object()};
         _cleanup_buffer_ Buffer staying = BUFFER_INIT;
         const char *name;
         json_t *volume;
@@ -172,7 +177,13 @@ int own_volumes_find(App *app, OwnVolumes *own) {
         json_object_foreach (survey.chosen, name, volume)
                 if (string_list_add(&own->names, name) < 0)
                         return app_out_of_memory(app);
-        volume_describe_removal(app_group(app), survey.all, survey.chosen, &own->facts);
+        if (own->fate == OWN_SET_ASIDE && own->names.length > 0)
+                (void)buffer_printf(
+                        &own->facts,
+                        "The command names no application, so the data of %s is set aside, and not deleted.",
+                        app->name);
+        else
+                volume_describe_removal(app_group(app), survey.all, survey.chosen, &own->facts);
         (void)buffer_printf(&own->facts, "%s\n%s", own->names.length > 0 ? "" : "It has no volume to delete.",
                             text_of(&staying));
         return buffer_failed(&own->facts) || buffer_failed(&staying) ? app_out_of_memory(app) : 0;
@@ -186,10 +197,13 @@ int own_volumes_remove(App *app, const OwnVolumes *own) {
                 return CLI_FAILED;
         for (size_t i = 0; i < own->names.length; i++) {
                 json_t *volume = fleet_find_volume(all, own->names.items[i]);
+                const bool keeps =
+                        own->fate == OWN_SET_ASIDE && !string_list_contains(&own->mounts, own->names.items[i]);
 
                 if (app_check_lock(app) != 0)
                         return CLI_FAILED;
-                if (volume && volume_remove(app_group(app), volume) != 0)
+                if (volume &&
+                    (keeps ? volume_set_aside(app_group(app), volume) : volume_remove(app_group(app), volume)) != 0)
                         text_list(&left, own->names.items[i]);
         }
         if (buffer_length(&left) == 0)

@@ -2,10 +2,14 @@
 /* The volumes that "faering app remove --volumes" deletes. Functions return 0, or the exit code after saying why. */
 #include "cli/app/change.h"
 
-/* Zeroed is empty. */
+typedef enum OwnFate { OWN_DELETED, OWN_SET_ASIDE } OwnFate;
+
+/* Zeroed but for its fate, it is empty. */
 typedef struct OwnVolumes {
+        OwnFate fate;
         StringList names;
-        Buffer facts; /* a line for each of them, and for each that the application uses and that stays */
+        StringList mounts; /* these have driver options, so their files lie elsewhere and outlast a removal */
+        Buffer facts;      /* a line for each of them, and for each that the application uses and that stays */
 } OwnVolumes;
 
 void own_volumes_deinit(OwnVolumes *own);

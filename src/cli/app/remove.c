@@ -96,6 +96,14 @@ static int ask_and_remove(App *app, const char *facts, bool yes) {
         return 0;
 }
 
+static int keep_keys_and_variables(App *app, bool has_keys) {
+        if (has_keys)
+                printf("Its keys in the store are kept; \"faering store rm --recursive " APP_KEYS_DIRECTORY
+                       "/%s\" deletes them.\n",
+                       app->name);
+        return app_leave_variables(app, false);
+}
+
 int app_remove(App *app, bool yes) {
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         const char *none = "It had no volumes.";
@@ -109,29 +117,28 @@ int app_remove(App *app, bool yes) {
         printf("%s is removed. %s\n%s", app->name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:" : none,
                buffer_string(&volumes) ?: "");
-        if (has_keys)
-                printf("Its keys in the store are kept; \"faering store rm --recursive " APP_KEYS_DIRECTORY
-                       "/%s\" deletes them.\n",
-                       app->name);
-        return app_leave_variables(app, false);
+        return keep_keys_and_variables(app, has_keys);
 }
 
-static int remove_with_volumes(App *app, bool yes) {
-        _cleanup_(own_volumes_deinit) OwnVolumes own = {.facts = BUFFER_INIT};
+static int remove_with_volumes(App *app, OwnFate fate, bool yes) {
+        _cleanup_(own_volumes_deinit) OwnVolumes own = {.fate = fate, .facts = BUFFER_INIT};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool has_keys;
 
         if (own_volumes_find(app, &own) != 0 || find_keys(app, &has_keys) != 0)
                 return CLI_FAILED;
-        if (has_keys)
+        if (has_keys && fate == OWN_DELETED)
                 (void)buffer_printf(&own.facts,
                                     "Its keys in the store, below " APP_KEYS_DIRECTORY "/%s, are deleted.\n",
                                     app->name);
         if (ask_and_remove(app, text_of(&own.facts), yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed.\n", app->name);
-        if (own_volumes_remove(app, &own) != 0 ||
-            (has_keys && app_request(app, "DELETE", NULL, &answer, APP_KEYS_ROUTE "/%s", app->name) != 0))
+        if (own_volumes_remove(app, &own) != 0)
+                return CLI_FAILED;
+        if (fate == OWN_SET_ASIDE)
+                return keep_keys_and_variables(app, has_keys);
+        if (has_keys && app_request(app, "DELETE", NULL, &answer, APP_KEYS_ROUTE "/%s", app->name) != 0)
                 return CLI_FAILED;
         return app_leave_variables(app, true);
 }
@@ -145,10 +152,15 @@ int app_verb_remove(void *group, VerbCall *call) {
                 {0},
         };
         _cleanup_app_ App app = {0};
+        OwnFate fate;
 
-        if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){.changes = true}))
+        if (!verb_read_options(call, options))
+                return call->exit_code;
+        /* The name may be a variable of the shell that was not set, and with --yes nobody notices. */
+        fate = yes && call->arguments.length == 0 ? OWN_SET_ASIDE : OWN_DELETED;
+        if (!app_complete_arguments(group, call, (AppUse){.changes = true}))
                 return call->exit_code;
         if (app_open_in(&app, group, call->arguments.items[0], true) != 0)
                 return CLI_FAILED;
-        return with_volumes ? remove_with_volumes(&app, yes) : app_remove(&app, yes);
+        return with_volumes ? remove_with_volumes(&app, fate, yes) : app_remove(&app, yes);
 }

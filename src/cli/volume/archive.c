@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,7 +17,7 @@
 #include "os/file.h"
 #include "os/user-file.h"
 
-enum { LISTED_SEC = 15, LOOK_MSEC = 50 };
+enum { LISTED_SEC = 15, LOOK_MSEC = 50, TAR_RECORD_BYTES = 10240 };
 
 /* Waits until the cluster knows a copy that a machine has just stored, and gives the plan of the order. */
 static int await_listed(FleetGroup *group, const json_t *order, json_t **ret_plan) {
@@ -247,7 +248,8 @@ static int confirm_import(FleetGroup *group, const VolumeCommand *command, const
         return fleet_ask_user(group, &facts, command->yes);
 }
 
-static int put_in_place(FleetGroup *group, const json_t *order) {
+/* `ret_replaced` gets the ID of the copy with the old files, if there were any. The caller frees it. */
+static int put_in_place(FleetGroup *group, const json_t *order, char **ret_replaced) {
         const char *name = json_text(order, "name"), *copy = json_text(order, "copy");
         json_auto_t *listed = discard_order(copy), *plan = NULL, *checked = NULL, *transfer = NULL, *all = NULL;
         _cleanup_free_ char *replaced = NULL;
@@ -264,32 +266,83 @@ static int put_in_place(FleetGroup *group, const json_t *order) {
         code = volume_wait_ready(group, json_object_get(transfer, "volumes")) ?: fleet_get_volumes(group, &all);
         if (code != 0)
                 return code;
-        printf("Imported %s on %s\n", name, fleet_machine_label(json_text(order, "machine")).text);
         replaced = str_printf("%s-replaced", json_text(transfer, "id"));
         if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
-                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
+                *ret_replaced = take_ptr(replaced);
         return 0;
 }
 
-static int import(FleetGroup *group, const VolumeCommand *command, char *target, int fd, const char *path) {
-        const char *name = command->arguments->items[0];
-        json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
-        json_auto_t *names = json_array(), *request = NULL, *result = NULL;
-        int code = volume_order_machine(group, target, order) ?: choose_machine(group, command->volume, order);
-        const char *machine = json_text(order, "machine");
+static int replace_files(FleetGroup *group, json_t *order, json_t *names, int fd, const char *source,
+                         char **ret_replaced) {
+        json_auto_t *request = json_pack("{s:s, s:s, s:O}", "do", "unpack", "volume", json_text(order, "name"),
+                                         "volumes", names),
+                    *result = NULL;
+        const int code = archive_upload(group, json_text(order, "machine"), request, fd, source, &result);
 
-        code = code ?: list_replaced(group, command, machine, names) ?: confirm_import(group, command, machine, names);
-        if (code != 0)
-                return code;
-        request = json_pack("{s:s, s:s, s:O}", "do", "unpack", "volume", name, "volumes", names);
-        code = archive_upload(group, machine, request, fd, path ?: "standard input", &result);
         if (code != 0) {
                 fleet_complain(group, "nothing was changed");
                 return code;
         }
         if (json_object_set(order, "copy", json_object_get(result, "copy")) < 0)
                 return CLI_FAILED;
-        return put_in_place(group, order);
+        return put_in_place(group, order, ret_replaced);
+}
+
+/* Writes an archive that has only the directory ".", as root's. The offsets are those of POSIX's ustar header. */
+static int write_empty_archive(int fd) {
+        enum { MODE = 100, TIME = 136, CHECKSUM = 148, TYPE = 156, MAGIC = 257, HEADER = 512 };
+        char record[TAR_RECORD_BYTES] = "./";
+        unsigned sum = (TYPE - CHECKSUM) * ' ';
+
+        (void)snprintf(record + MODE, sizeof("0000755"), "%07o", 0755);
+        (void)snprintf(record + TIME, CHECKSUM - TIME, "%011o", (unsigned)(clock_wall() / (WallUsec)USEC_PER_SEC));
+        (void)snprintf(record + MAGIC, sizeof("ustar 00"), "ustar%c00", '\0');
+        record[TYPE] = '5';
+        for (size_t i = 0; i < HEADER; i++)
+                sum += (uint8_t)record[i];
+        (void)snprintf(record + CHECKSUM, TYPE - CHECKSUM, "%06o", sum & 0777777);
+        return pwrite(fd, record, sizeof(record), 0) == (ssize_t)sizeof(record) ? 0 : -1;
+}
+
+int volume_set_aside(FleetGroup *group, const json_t *volume) {
+        const char *name = json_text(volume, "name"), *home = json_text(volume, "machine");
+        json_auto_t *order =
+                json_pack("{s:s, s:s, s:b, s:s}", "kind", "rewind", "name", name, "only", 1, "machine", home);
+        json_auto_t *names = json_pack("[s]", name);
+        _cleanup_close_ int fd = memfd_create("empty.tar", MFD_CLOEXEC);
+        _cleanup_free_ char *copy = NULL;
+
+        if (!*home)
+                return 0;
+        if (fd < 0 || write_empty_archive(fd) < 0)
+                return fleet_fail(group, "cannot make an empty archive: %m");
+        if (replace_files(group, order, names, fd, "an empty archive", &copy) != 0)
+                return CLI_FAILED;
+        if (copy)
+                printf("The data of volume %s is set aside on %s.\n  To get it back: faering volume rewind %s --to %s\n"
+                       "  To delete it:   faering volume discard %s\n",
+                       name, fleet_machine_label(home).text, name, copy, copy);
+        return 0;
+}
+
+static int import(FleetGroup *group, const VolumeCommand *command, char *target, int fd, const char *path) {
+        const char *name = command->arguments->items[0];
+        json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
+        json_auto_t *names = json_array();
+        _cleanup_free_ char *replaced = NULL;
+        int code = volume_order_machine(group, target, order) ?: choose_machine(group, command->volume, order);
+        const char *machine = json_text(order, "machine");
+
+        code = code ?: list_replaced(group, command, machine, names) ?: confirm_import(group, command, machine, names);
+        if (code != 0)
+                return code;
+        code = replace_files(group, order, names, fd, path ?: "standard input", &replaced);
+        if (code != 0)
+                return code;
+        printf("Imported %s on %s\n", name, fleet_machine_label(machine).text);
+        if (replaced)
+                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
+        return 0;
 }
 
 int volume_verb_import(void *group, VerbCall *call) {

@@ -39,6 +39,9 @@ void volume_describe_removal(FleetGroup *group, const json_t *all, json_t *chose
 /* Deletes the volume without a question, unless something uses it. 0, or the exit code after saying why. */
 int volume_remove(FleetGroup *group, json_t *volume);
 
+/* Empties the volume, keeps its files as a copy on its home, and says how to get them back or delete them. Returns likewise. */
+int volume_set_aside(FleetGroup *group, const json_t *volume);
+
 /* ---- command.c. Functions that return int give 0, or the exit code after saying why ---- */
 
 typedef struct VolumeCommand {
