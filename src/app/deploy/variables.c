@@ -44,7 +44,8 @@ static int read_version(FleetClient *fleet, const char *name, const char *versio
         if (json_int(record, "serial") <= newest->serial)
                 return 0;
         app_variables_deinit(newest);
-        *newest = (AppVariables){json_incref(json_object_get(record, "variables")), json_int(record, "serial")};
+        *newest = (AppVariables){json_incref(json_object_get(record, "variables")), json_int(record, "serial"),
+                                 json_flag(record, "envFile")};
         return 0;
 }
 
@@ -78,8 +79,9 @@ int app_variables_load(FleetClient *fleet, const char *application, AppVariables
 }
 
 int app_variables_store(FleetClient *fleet, const char *application, const AppVariables *variables, Error *error) {
-        json_auto_t *record = json_pack("{s:i, s:I, s:O}", "format", VARIABLES_FORMAT, "serial", variables->serial + 1,
-                                        "variables", variables->values);
+        json_auto_t *record =
+                json_pack("{s:i, s:I, s:O, s:b}", "format", VARIABLES_FORMAT, "serial", variables->serial + 1,
+                          "variables", variables->values, "envFile", variables->reach_env_file);
         _cleanup_free_ char *name = str_printf(BUNDLE, application),
                             *text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
         _cleanup_free_ char *stored = NULL;

@@ -9,6 +9,7 @@
 typedef struct AppVariables {
         json_t *values; /* name → text; may be NULL */
         json_int_t serial;
+        bool reach_env_file; /* one was set after 0.4.0, so no service goes on without them in its env_file */
 } AppVariables;
 
 void app_variables_deinit(AppVariables *variables);

@@ -155,6 +155,7 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->is_apart = service_conflicts_with(service, version->name, name);
         service->has_old_placement = !json_flag(notes, "placement");
         service->writes_data = notes ? json_flag(notes, "writes") : service->volumes.length > 0;
+        service->has_old_variables = !json_flag(notes, "stored");
         service->has_buildkit_rules = json_flag(notes, "buildkit");
         service->recreated = json_count(notes, "recreated");
         service->has_old_unit = !notes || json_flag(notes, "oldUnit");
@@ -275,10 +276,11 @@ static json_t *write_writes(const Service *service) {
 }
 
 static json_t *write_notes(const Service *service) {
-        json_auto_t *notes = json_pack("{s:b, s:b, s:b, s:b, s:s*, s:o*}", "writes", service->writes_data, "buildkit",
-                                       service->has_buildkit_rules, "oldUnit", service->has_old_unit, "placement",
-                                       !service->has_old_placement, "cleaned", unless_empty(service->cleaned),
-                                       "recreated", service->recreated > 0 ? json_integer(service->recreated) : NULL);
+        json_auto_t *notes = json_pack("{s:b, s:b, s:b, s:b, s:b, s:s*, s:o*}", "stored", !service->has_old_variables,
+                                       "writes", service->writes_data, "buildkit", service->has_buildkit_rules,
+                                       "oldUnit", service->has_old_unit, "placement", !service->has_old_placement,
+                                       "cleaned", unless_empty(service->cleaned), "recreated",
+                                       service->recreated > 0 ? json_integer(service->recreated) : NULL);
 
         if (service->has_several_writers && json_object_set(notes, "severalWriters", json_true()) < 0)
                 return NULL;

@@ -75,6 +75,7 @@ typedef struct Service {
         ServiceImage image;
         bool has_buildkit_rules; /* its image was built by them */
         bool has_old_unit;       /* its unit is still the one that 0.3.0 has written */
+        bool has_old_variables;  /* its env_file lacks the stored variables, as with 0.4.0 */
         unsigned recreated;      /* the last version that has asked for new containers; 0: none */
         uint64_t health_msec;    /* how long its health check may take to decide; 0: it has none */
         Dependency *needs;

@@ -102,6 +102,7 @@ static int change(App *app, json_t *changes) {
                                 app->name, name, app->name);
                 if (!json_is_null(value) && json_object_set(variables.values, name, value) < 0)
                         return app_out_of_memory(app);
+                variables.reach_env_file |= !json_is_null(value);
                 text_list(&names, name);
         }
         if (app_check_lock(app) != 0)

@@ -30,7 +30,8 @@ typedef struct Deploy {
         ComposeRequest request;
         DeployProxies proxies;
         char *name;
-        StringList scale, variables;
+        StringList scale;
+        DeployVariables variables;
         StringList wishes[PUBLISH_WISHES]; /* as they were given */
         json_t *names;                     /* the same, checked */
         char *copy_options[COPY_KEYS];     /* as they were given, or NULL */
@@ -65,7 +66,7 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->request.env_files);
         string_list_deinit(&deploy->request.profiles);
         string_list_deinit(&deploy->scale);
-        string_list_deinit(&deploy->variables);
+        deploy_variables_deinit(&deploy->variables);
         for (size_t i = 0; i < PUBLISH_WISHES; i++)
                 string_list_deinit(&deploy->wishes[i]);
         json_decref(deploy->names);
@@ -332,6 +333,25 @@ static int draft_version(Deploy *deploy) {
         return find_lacking(deploy) != 0 || gather_all(deploy) != 0 ? CLI_FAILED : 0;
 }
 
+/* A service keeps the rules of an earlier release unless it changes anyway, which only its finished draft shows. */
+static int draft_until_settled(Deploy *deploy) {
+        App *app = &deploy->app;
+
+        if (deploy_variables_hold(&deploy->variables, app, &deploy->project) != 0)
+                return CLI_FAILED;
+        for (bool redrafts = true; redrafts;) {
+                const int code = draft_version(deploy);
+
+                if (code != 0)
+                        return code;
+                redrafts = project_renew_placement(&deploy->project, app->state.current, &deploy->only.named);
+                if (deploy_variables_release(&deploy->variables, app, &deploy->project, &deploy->only.named,
+                                             &redrafts) != 0)
+                        return CLI_FAILED;
+        }
+        return 0;
+}
+
 /* An archive comes from no folder, and leaves the application's origin as it is. */
 static int open_for_key(Deploy *deploy) {
         App *app = &deploy->app;
@@ -360,9 +380,7 @@ static int prepare(Deploy *deploy) {
 
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
-        do
-                code = draft_version(deploy);
-        while (code == 0 && project_renew_placement(&deploy->project, app->state.current, &deploy->only.named));
+        code = draft_until_settled(deploy);
         if (code != 0)
                 return code;
         if ((deploy->only.named.length > 0 ? keep_unnamed(deploy) : keep_other_profiles(deploy)) != 0 ||
@@ -417,7 +435,8 @@ static int run(Deploy *deploy) {
         deploy->plan.version = deploy->project.draft.version;
         deploy->plan.bundles = deploy->bundles;
         deploy->plan.checkout = &deploy->checkout;
-        if (app_show_plan(app, &deploy->plan) != 0)
+        if (deploy_variables_describe(&deploy->variables, app, &deploy->project) != 0 ||
+            app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
         deploy_only_describe(&deploy->only);
         app_describe_waiting_keys(&deploy->project.draft);
@@ -501,7 +520,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  &deploy.request.profiles, NULL},
                 {"env-file", 0, OPTION_LIST, "FILE", NULL, "read variables from this file instead of .env",
                  &deploy.request.env_files, NULL},
-                {"env", 'e', OPTION_LIST, "NAME=VALUE", NULL, "set a variable for this deploy", &deploy.variables,
+                {"env", 'e', OPTION_LIST, "NAME=VALUE", NULL, "set a variable for this deploy", &deploy.variables.given,
                  NULL},
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},

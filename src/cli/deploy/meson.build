@@ -3,5 +3,6 @@ cli_sources += files(
   'dns.c',
   'only.c',
   'proxies.c',
+  'variables-plan.c',
   'variables.c',
 )

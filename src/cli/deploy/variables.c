@@ -4,9 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "app/deploy/variables.h"
 #include "base/json.h"
-#include "base/text.h"
 
 /* Of two entries with the same name, the later one counts. */
 static int list_own(const FleetGroup *group, const StringList *given, StringList *entries) {
@@ -16,36 +14,17 @@ static int list_own(const FleetGroup *group, const StringList *given, StringList
         return string_list_add_all(entries, given);
 }
 
-static int list_stored(const AppVariables *stored, StringList *entries) {
-        const json_t *value;
-        const char *name;
-
-        json_object_foreach (stored->values, name, value)
-                if (string_list_take(entries, str_printf("%s=%s", name, json_as_text(value))) < 0)
-                        return -ENOMEM;
-        return 0;
+void deploy_variables_deinit(DeployVariables *variables) {
+        string_list_deinit(&variables->given);
+        app_variables_deinit(&variables->stored);
+        string_list_deinit(&variables->waiting);
 }
 
-static void describe_stored(const Ui *ui, const AppVariables *stored, const ComposeProject *project) {
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
-        const json_t *value;
-        const char *name;
-
-        json_object_foreach (stored->values, name, value) {
-                if (json_equal(value, json_object_get(project->variables, name)))
-                        text_list(&names, name);
-                else
-                        ui_complain(ui, "warning: %s of the shell or of --env counts, and not the cluster's", name);
-        }
-        if (buffer_length(&names) > 0)
-                ui_say(ui, "These variables are from the cluster, whatever .env says: %s\n", text_of(&names));
-}
-
-int deploy_read_project(FleetGroup *group, bool asks_cluster, const StringList *given, ComposeRequest *request,
+int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
                         Project *project) {
-        _cleanup_string_list_ StringList own = {0}, all = {0};
-        _cleanup_app_variables_ AppVariables stored = {0};
-        _cleanup_free_ char *name = NULL;
+        const StringList *given = &variables->given;
+        _cleanup_string_list_ StringList own = {0};
+        _cleanup_free_ char *name = NULL, *advice = NULL;
         Error problem = ERROR_NONE;
         int r = 0, code;
 
@@ -57,18 +36,53 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, const StringList *
         request->environment = own.items;
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
-                r = app_variables_load(&group->client, name, &stored, &problem);
-        if (list_stored(&stored, &all) < 0 || string_list_add_all(&all, &own) < 0)
-                return fleet_fail(group, "out of memory");
-        request->environment = all.items;
+                r = app_variables_load(&group->client, name, &variables->stored, &problem);
+        if (name && group->key)
+                advice = str_printf(
+                        "Variables that are not in git belong in the cluster, where they stand in for .env. An "
+                        "administrator stores them with \"faering app env set %s --env-file .env\"",
+                        name);
+        request->stored = variables->stored.values;
+        request->if_missing = advice;
         code = project_read(&group->ui, request, project); /* a mistake in the file is named also without a cluster */
         request->environment = NULL;
+        request->if_missing = NULL;
         if (code != 0)
                 return code;
         if (r < 0)
                 return fleet_fail(group, "%s", problem.text);
         if (asks_cluster && (!name || !str_equals(name, project->compose.name)))
                 return fleet_fail(group, "the application's name depends on its own variables. Give it with --name");
-        describe_stored(&group->ui, &stored, &project->compose);
+        return 0;
+}
+
+int deploy_variables_hold(DeployVariables *variables, const App *app, Project *project) {
+        version_foreach (variables->stored.reach_env_file ? NULL : app->state.current, service) {
+                if (!service->has_old_variables || !json_object_get(project->compose.covered, service->name))
+                        continue;
+                if (string_list_add(&variables->waiting, service->name) < 0 ||
+                    compose_swap_covered(&project->compose, service->name) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+int deploy_variables_release(DeployVariables *variables, const App *app, Project *project, const StringList *only,
+                             bool *redrafts) {
+        _cleanup_string_list_ StringList waited = {0};
+
+        string_list_swap(&waited, &variables->waiting);
+        for (size_t i = 0; i < waited.length; i++) {
+                const char *name = waited.items[i];
+                Service *service = version_service(project->draft.version, name);
+                const bool waits = (only->length > 0 && !string_list_contains(only, name)) ||
+                                   str_equals(service->unit, version_service(app->state.current, name)->unit);
+
+                if ((waits ? string_list_add(&variables->waiting, name)
+                           : compose_swap_covered(&project->compose, name)) < 0)
+                        return app_out_of_memory(app);
+                service->has_old_variables = waits;
+                *redrafts |= !waits;
+        }
         return 0;
 }

@@ -1,8 +1,34 @@
 #pragma once
-/* Reads a project with its variables. Those of --env count first, then the shell's, then the cluster's, and then .env. */
+/*
+ * Reads a project with its variables. Those of --env count first, then the shell's, then the cluster's, and then .env.
+ * Functions return 0 or the exit code.
+ */
+#include "app/deploy/app.h"
 #include "app/deploy/project.h"
+#include "app/deploy/variables.h"
 #include "cli/fleet-group.h"
 
-/* project_read() with those. `given` has NAME=VALUE. Without `asks_cluster`, that is left out. Returns 0 or the exit code. */
-int deploy_read_project(FleetGroup *group, bool asks_cluster, const StringList *given, ComposeRequest *request,
+/* Zeroed is empty. */
+typedef struct DeployVariables {
+        StringList given; /* NAME=VALUE */
+        AppVariables stored;
+        StringList waiting; /* the services whose env_file is drafted without the stored ones */
+} DeployVariables;
+
+void deploy_variables_deinit(DeployVariables *variables);
+
+/* project_read() with those. Without `asks_cluster`, the stored ones are left out. */
+int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
                         Project *project);
+
+/*
+ * Release 0.4.0 kept the stored variables out of env_file, and an upgrade must restart nothing. So the first function has
+ * the next drafts do the same for the services that still run that way. The second ends that for those whose finished unit
+ * has changed all the same, and then sets *redrafts. `only` has the services that the deploy concerns, or is empty for all.
+ */
+int deploy_variables_hold(DeployVariables *variables, const App *app, Project *project);
+int deploy_variables_release(DeployVariables *variables, const App *app, Project *project, const StringList *only,
+                             bool *redrafts);
+
+/* variables-plan.c: prints the plan's lines about the stored variables. */
+int deploy_variables_describe(const DeployVariables *variables, App *app, const Project *project);
