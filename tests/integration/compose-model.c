@@ -31,7 +31,7 @@ int main(int argc, char **argv) {
                         return 2;
         if (!getcwd(directory, sizeof(directory)))
                 return 2;
-        if (compose_load(&(ComposeRequest){directory, name, files, env_files, profiles, environ, NULL, NULL}, &disk,
+        if (compose_load(&(ComposeRequest){directory, name, files, env_files, profiles, .environment = environ}, &disk,
                          &project, &error) < 0) {
                 (void)fprintf(stderr, "%s\n", error.text);
                 return 1;
