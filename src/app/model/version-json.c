@@ -132,6 +132,18 @@ static int read_writes(Service *service, const json_t *rows) {
 }
 
 /* `notes` is NULL in a version of 0.3.0. */
+static int read_inputs(const json_t *record, ServiceInputs *inputs) {
+        if (!record)
+                return 0;
+        inputs->author = json_flag(record, "key") ? INPUTS_OF_KEY : INPUTS_OF_PERSON;
+        if (pairs_read(json_object_get(record, "variables"), &inputs->variables) < 0 ||
+            pairs_read(json_object_get(record, "lines"), &inputs->lines) < 0 ||
+            list_read(json_object_get(record, "uploaded"), &inputs->uploaded) < 0 ||
+            list_read(json_object_get(record, "overrides"), &inputs->overrides) < 0)
+                return -ENOMEM;
+        return list_read(json_object_get(record, "names"), &inputs->names);
+}
+
 static int read_service(Version *version, const char *name, const json_t *record, const json_t *notes) {
         Service *service = version_add_service(version, name);
 
@@ -144,8 +156,8 @@ static int read_service(Version *version, const char *name, const json_t *record
                                            {0}},
                        &service->room) < 0 ||
             keep_text(&service->room, json_text(notes, "cleaned"), &service->cleaned) < 0 ||
-            read_lists(service, record) < 0 || read_networking(service, record) < 0 ||
-            read_needs(version, service, json_object_get(record, "needs")) < 0)
+            read_inputs(json_object_get(notes, "inputs"), &service->inputs) < 0 || read_lists(service, record) < 0 ||
+            read_networking(service, record) < 0 || read_needs(version, service, json_object_get(record, "needs")) < 0)
                 return -ENOMEM;
         service->kind = json_word(record, "kind", kind_names, ARRAY_SIZE(kind_names)) % ARRAY_SIZE(kind_names);
         service->replicas = min_of(json_count(record, "replicas"), (unsigned)APP_REPLICAS_MAX);
@@ -275,12 +287,22 @@ static json_t *write_writes(const Service *service) {
         return take_ptr(rows);
 }
 
+static json_t *write_inputs(const ServiceInputs *inputs) {
+        if (inputs->author == INPUTS_UNKNOWN)
+                return NULL;
+        return json_pack("{s:b, s:o, s:o, s:o, s:o, s:o}", "key", inputs->author == INPUTS_OF_KEY, "variables",
+                         pairs_write(&inputs->variables), "lines", pairs_write(&inputs->lines), "overrides",
+                         json_from_list(&inputs->overrides), "names", json_from_list(&inputs->names), "uploaded",
+                         json_from_list(&inputs->uploaded));
+}
+
 static json_t *write_notes(const Service *service) {
-        json_auto_t *notes = json_pack("{s:b, s:b, s:b, s:b, s:b, s:s*, s:o*}", "stored", !service->has_old_variables,
-                                       "writes", service->writes_data, "buildkit", service->has_buildkit_rules,
-                                       "oldUnit", service->has_old_unit, "placement", !service->has_old_placement,
-                                       "cleaned", unless_empty(service->cleaned), "recreated",
-                                       service->recreated > 0 ? json_integer(service->recreated) : NULL);
+        json_auto_t *notes =
+                json_pack("{s:o*, s:b, s:b, s:b, s:b, s:b, s:s*, s:o*}", "inputs", write_inputs(&service->inputs),
+                          "stored", !service->has_old_variables, "writes", service->writes_data, "buildkit",
+                          service->has_buildkit_rules, "oldUnit", service->has_old_unit, "placement",
+                          !service->has_old_placement, "cleaned", unless_empty(service->cleaned), "recreated",
+                          service->recreated > 0 ? json_integer(service->recreated) : NULL);
 
         if (service->has_several_writers && json_object_set(notes, "severalWriters", json_true()) < 0)
                 return NULL;

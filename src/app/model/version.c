@@ -36,6 +36,11 @@ static void service_free(Service *service) {
         for (size_t i = 0; i < service->n_cluster; i++)
                 string_list_deinit(&service->cluster[i].names);
         json_decref(service->image.health);
+        pairs_deinit(&service->inputs.variables);
+        pairs_deinit(&service->inputs.lines);
+        string_list_deinit(&service->inputs.overrides);
+        string_list_deinit(&service->inputs.names);
+        string_list_deinit(&service->inputs.uploaded);
         pairs_deinit(&service->publish);
         pairs_deinit(&service->publish_options);
         pairs_deinit(&service->redirects);

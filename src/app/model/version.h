@@ -66,6 +66,19 @@ typedef struct ServiceWrite {
                 *files; /* the database that has its files in the mount, and their place in the source's spelling */
 } ServiceWrite;
 
+typedef enum InputsAuthor { INPUTS_UNKNOWN, INPUTS_OF_PERSON, INPUTS_OF_KEY } InputsAuthor;
+
+/* What a service was deployed with besides its first Compose file, and what a push may lack. It has no values. */
+typedef struct ServiceInputs {
+        InputsAuthor author;
+        Pairs variables;      /* name → its file, or "" for the shell and --env */
+        Pairs lines;          /* a variable of the container → its env_file */
+        StringList overrides; /* the further Compose files */
+        StringList names;     /* that an option has published */
+        StringList
+                uploaded; /* the container's paths near the top of read-only folders that are too large for its bundle */
+} ServiceInputs;
+
 typedef struct Service {
         const char *name;
         ServiceKind kind;
@@ -73,6 +86,7 @@ typedef struct Service {
         const char *unit, *timer; /* the text of all its instances, without the settings for copies */
         const char *bundle, *schedule;
         ServiceImage image;
+        ServiceInputs inputs;
         bool has_buildkit_rules; /* its image was built by them */
         bool has_old_unit;       /* its unit is still the one that 0.3.0 has written */
         bool has_old_variables;  /* its env_file lacks the stored variables, as with 0.4.0 */
