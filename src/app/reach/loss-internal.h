@@ -1,0 +1,25 @@
+#pragma once
+/* What the files behind loss.h share. */
+#include "app/reach/loss.h"
+
+#define LOSS_UNCHANGED ". Nothing was changed. "
+#define LOSS_IF_MEANT ". If the change is meant, an administrator deploys it once with \"faering deploy --name %s\""
+
+/* A wanted service, and the running one whose place it takes. */
+typedef struct LossPair {
+        const LossCheck *check;
+        AppSide running, wanted;
+        const json_t *model;   /* of the wanted one */
+        const json_t *phrases; /* of app_diff() */
+        InputsAuthor author;   /* of the running one */
+} LossPair;
+
+/* loss-variables.c */
+int loss_check_variables(const LossPair *pair, Error *error);
+
+/* loss-files.c */
+int loss_check_files(const LossPair *pair, Error *error);
+int loss_check_secrets(const LossCheck *check, Error *error);
+
+/* The length of the shortest beginning of the absolute path that the archive's .gitignore files leave out, or 0. -ENOMEM. */
+int loss_find_ignored(const LossCheck *check, const char *path);
