@@ -480,7 +480,7 @@ static int read_domains(FleetGroup *group, Deploy *deploy) {
         if (deploy->only.named.length > 0)
                 return 0;
         if (!group->key)
-                return deploy_dns_read(&group->ui, project, &deploy->domains);
+                return deploy_dns_read(&group->ui, project, &deploy->variables, &deploy->domains);
         if (json_object_get(own, "dns") &&
             compose_warn(project, own, "dns",
                          "dns stays as an administrator has deployed it, since a deploy key cannot change it") < 0)

@@ -7,9 +7,19 @@
 #include "cli/entrance/entrance.h"
 #include "cli/files-request.h"
 
-/* `own` is the x-faering, for the place of a mistake. */
-static int read_domain(const Ui *ui, const ComposeProject *project, const json_t *own, json_t *entry, json_t *domains,
-                       Error *error) {
+static int note_used(DeployVariables *variables, const json_t *setting) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(setting, "variables"), name, value)
+                if (list_add_once(&variables->for_dns, name) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int read_domain(const Ui *ui, const ComposeProject *project, DeployVariables *variables, json_t *entry,
+                       json_t *domains, Error *error) {
+        const json_t *own = json_object_get(project->model, "x-faering");
         _cleanup_free_ char *domain = NULL, *path = NULL;
         Error why = {"out of memory"};
         json_t *setting = NULL;
@@ -20,6 +30,9 @@ static int read_domain(const Ui *ui, const ComposeProject *project, const json_t
                 return compose_refuse(
                         project, own, "dns", error,
                         "dns needs domain and provider, and may have env_file, image and resolvers, each as one text");
+        if (dns.env_file && variables->stored.reach_env_file &&
+            (str_equals(dns.env_file, ".env") || str_equals(dns.env_file, "./.env")))
+                dns.stored = variables->stored.values;
         domain = strdup(dns.domain);
         if (dns.env_file && dns.env_file[0] != '/')
                 dns.env_file = path = str_printf("%s/%s", project->directory, dns.env_file);
@@ -30,10 +43,12 @@ static int read_domain(const Ui *ui, const ComposeProject *project, const json_t
                 return compose_refuse(project, entry, "domain", error, "dns names %s twice", domain);
         if (entrance_dns_read(ui, &dns, &setting, &why) < 0)
                 return compose_refuse(project, entry, NULL, error, "%s", why.text);
-        return json_object_set_new(domains, domain, setting) < 0 ? -ENOMEM : 0;
+        if (json_object_set_new(domains, domain, setting) < 0)
+                return -ENOMEM;
+        return dns.stored ? note_used(variables, setting) : 0;
 }
 
-int deploy_dns_read(const Ui *ui, const ComposeProject *project, json_t **ret) {
+int deploy_dns_read(const Ui *ui, const ComposeProject *project, DeployVariables *variables, json_t **ret) {
         json_t *own = json_object_get(project->model, "x-faering"), *value = json_object_get(own, "dns"), *entry;
         json_auto_t *list = json_is_array(value) ? json_incref(value) : json_pack("[O*]", value),
                     *domains = json_object();
@@ -43,7 +58,7 @@ int deploy_dns_read(const Ui *ui, const ComposeProject *project, json_t **ret) {
         if (!list || !domains)
                 return ui_fail(ui, "%s", error.text);
         json_array_foreach (list, i, entry)
-                if (read_domain(ui, project, own, entry, domains, &error) < 0)
+                if (read_domain(ui, project, variables, entry, domains, &error) < 0)
                         return ui_fail(ui, "%s", error.text);
         *ret = take_ptr(domains);
         return 0;

@@ -9,6 +9,8 @@ typedef enum Usage { USAGE_NONE, USAGE_NOT_NOW, USAGE_APPLIES } Usage;
 static Usage find_usage(const DeployVariables *variables, const ComposeProject *project, const char *name) {
         Usage usage = USAGE_NONE;
 
+        if (string_list_contains(&variables->for_dns, name))
+                return USAGE_APPLIES;
         compose_inputs_foreach (project, input) {
                 const bool waits =
                         input->kind == COMPOSE_LINE && string_list_contains(&variables->waiting, input->service);

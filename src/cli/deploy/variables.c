@@ -18,6 +18,7 @@ void deploy_variables_deinit(DeployVariables *variables) {
         string_list_deinit(&variables->given);
         app_variables_deinit(&variables->stored);
         string_list_deinit(&variables->waiting);
+        string_list_deinit(&variables->for_dns);
 }
 
 int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,

@@ -13,6 +13,7 @@ typedef struct DeployVariables {
         StringList given; /* NAME=VALUE */
         AppVariables stored;
         StringList waiting; /* the services whose env_file is drafted without the stored ones */
+        StringList for_dns; /* the names that "x-faering: dns:" takes from .env */
 } DeployVariables;
 
 void deploy_variables_deinit(DeployVariables *variables);

@@ -44,8 +44,12 @@ int entrance_dns_read(const Ui *ui, const EntranceDns *dns, json_t **ret, Error 
         if (!setting || (dns->resolvers && json_object_set(setting, "resolvers", resolvers) < 0))
                 return error_set(error, -EINVAL, "the arguments must be UTF-8");
         r = dns->env_file ? read_variables(ui, dns->env_file, json_object_get(setting, "variables"), error) : 0;
+        if (r == -ENOENT && dns->stored)
+                r = json_object_update(json_object_get(setting, "variables"), dns->stored) < 0 ? -ENOMEM : 0;
         if (r < 0)
                 return r;
+        if (dns->stored && json_object_update_existing(json_object_get(setting, "variables"), dns->stored) < 0)
+                return -ENOMEM;
         r = entrance_domain_check(dns->domain, setting, error);
         if (r < 0)
                 return r;
@@ -105,8 +109,8 @@ int entrance_verb_dns(void *group, VerbCall *call) {
                                domain);
                 return code;
         }
-        if (entrance_dns_read(fleet_ui(group), &(EntranceDns){domain, provider, env_file, image, resolvers}, &setting,
-                              &error) < 0)
+        if (entrance_dns_read(fleet_ui(group), &(EntranceDns){domain, provider, env_file, image, resolvers, NULL},
+                              &setting, &error) < 0)
                 return fleet_fail(group, "%s", error.text);
         code = entrance_dns_set(group, domain, setting, yes);
         if (code == 0)

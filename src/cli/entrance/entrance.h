@@ -15,9 +15,10 @@ const char *entrance_normalize_host(char *host);
 
 /* ---- dns.c ---- */
 
-/* The arguments of "faering entrance dns". The last three may be NULL; `resolvers` has commas between them. */
+/* The arguments of "faering entrance dns". The last three texts may be NULL; `resolvers` has commas between them. */
 typedef struct EntranceDns {
         const char *domain, *provider, *env_file, *image, *resolvers;
+        json_t *stored; /* variables whose values replace those of the file, and stand in for a missing one; may be NULL */
 } EntranceDns;
 
 /* Reads the file, and returns the domain's checked setting, which the caller releases. `error` has no variable's value. */
