@@ -1,9 +1,15 @@
 """What reaches a cluster from afar: files through slow pipes, stored variables, and the pushes of a deploy key. All share one host."""
+import json
+import re
+import shutil
+import tarfile
 from collections.abc import Iterator
 
 import pytest
-from deploy_keys import Key, keyed_machines, needs_sshd
+from applications import Application, service
+from deploy_keys import Key, archive, keyed_machines, needs_sshd
 from host_machines import HostMachines
+from released_build import LAST_RELEASE, build_release
 
 pytestmark = needs_sshd
 
@@ -46,3 +52,192 @@ def test_commands_wait_for_the_writer_of_a_pipe(one):
     Key(one, "piped")
     done = one.run("m1", "bash", "-exc", FILES + PIPED)
     assert done.returncode == 0, done.stderr[-1000:]
+
+
+class Pusher:
+    """A key for a deployed application, whose archives have its Compose file and only the given other files."""
+
+    def __init__(self, app: Application):
+        self.app, self.key = app, Key(app.machines, "ci")
+        self.key.allow(app.name)
+
+    def push(self, files: dict | None = None, options: str = "", code: int = 0) -> str:
+        done = self.key.run(f"deploy {self.app.name} {options}", archive({"compose.yaml": json.dumps(self.app.file), **(files or {})}))
+        assert done.returncode == code, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def refusal(self, files: dict | None = None) -> str:
+        return self.push(files, code=1)
+
+    def cure(self, refusal: str) -> None:
+        """The administrator types the last command that the refusal names."""
+        command = re.findall(r'"(faering [^"]*)"', refusal)[-1]
+        self.app.write("compose.yaml", json.dumps(self.app.file))
+        self.app.machines.sh("m1", f"cd {self.app.folder}; {command}{' --yes' if ' deploy ' in command else ''}")
+
+
+def test_a_push_keeps_the_variables_of_dot_env(one):
+    with Application(one, "values", {"web": service(environment=["WORD=${PASSWORD:-changeme}"], env_file=".env")}) as app:
+        app.write(".env", "PASSWORD=mine\nMAIL=old\n")
+        app.deploy()
+        ci = Pusher(app)
+        assert "faering app env set values --env-file .env" in ci.refusal()
+        one.sh("m1", "faering app env set values EXTRA=1")
+        assert "lacks: PASSWORD." in ci.refusal()
+        one.sh("m1", "faering app env set values PASSWORD=mine")
+        said = ci.refusal()
+        assert "lacks: MAIL." in said
+        ci.cure(said)
+        one.sh("m1", "faering app env set values MAIL=new")
+        said = ci.push()
+        assert "web gains stored values in these variables: EXTRA, MAIL\n" in said and "mine" not in said
+        assert app.sh("web", "echo $WORD $MAIL $EXTRA") == "mine new 1"
+
+        app.write("other.env", "MAIL=other\n")
+        app.services["web"].update(env_file="other.env", volumes=["./.env:/.env:ro"])
+        said = app.deploy("--dry-run")
+        assert "whatever .env says: PASSWORD\n" in said and "uses these stored variables: EXTRA, MAIL." in said
+        assert "web gets MAIL from other.env" in said and "web mounts .env as it is" in said
+
+
+def test_a_push_keeps_what_options_have_set(one):
+    with Application(one, "named", {"web": service("httpd")}) as app:
+        app.deploy("--publish", "web:80=named.test")
+        ci = Pusher(app)
+        app.services["app"] = app.services.pop("web")
+        said = ci.refusal()
+        assert "stop serving https://named.test" in said and "--publish 'app:80=named.test'" in said and "no longer published" not in said
+        assert "named.test" in one.sh("m1", "faering entrance list")
+
+
+@pytest.mark.variant
+def test_options_after_a_rollback_and_a_rename(one):
+    with Application(one, "back", {"web": service("httpd")}) as app:
+        app.deploy("--publish", "web:80=back.test hsts")
+        ci = Pusher(app)
+        app.services["app"] = app.services.pop("web")
+        app.deploy()
+        app.app("rollback", "--yes")
+        app.services["web"] = app.services.pop("app")
+        ci.cure(ci.refusal())
+        assert "back.test" in ci.push()
+
+        app.services["work"] = service()
+        app.deploy("--scale", "work=2")
+        app.services["jobs"] = app.services.pop("work")
+        ci.cure(ci.refusal())
+        ci.push()
+        assert "jobs.2" in app.ps()
+        del app.services["jobs"]
+        ci.push()
+
+
+@pytest.mark.variant
+def test_variables_of_the_command_line_and_of_other_keys(one):
+    web = service(ports=["${PORT:-8000}:80"], configs=["text"])
+    with Application(one, "given", {"web": web}, configs={"text": {"content": "${WORD:-none}"}}) as app:
+        app.deploy("-e", "PORT=8001", "-e", "WORD=mine")
+        ci = Pusher(app)
+        assert "faering app env set given" in ci.refusal()
+        one.sh("m1", "faering app env set given PORT=8001")
+        assert "lacks: WORD." in ci.refusal() and "lacks: WORD." in ci.refusal({".env": "WORD=example"})
+        ci.push(options="-e WORD=none")
+        ci.push()
+        assert app.sh("web", "cat /text") == "none"
+
+
+def test_a_push_keeps_files_and_data(one):
+    files = {"app.conf": "a", "www/page": "a", "www/old": "a", "www/keys/site.key": "a", "www/theme/style": "a", "data/seed": "a", "token": "a",
+             ".gitignore": "keys/\n", ".gitmodules": '[submodule "theme"]\n\tpath = www/theme\n'}
+    web = service(volumes=["./app.conf:/app.conf:ro", "./www:/www/:ro", "./data:/data"], secrets=["token"])
+    submodule = tarfile.TarInfo()
+    submodule.type, submodule.mode = tarfile.DIRTYPE, 0o775
+
+    def without(*paths: str) -> dict:
+        return {path: text for path, text in files.items() if path not in paths}
+
+    with Application(one, "files", {"web": web}, secrets={"token": {"file": "token"}}) as app:
+        for name, content in files.items():
+            app.write(name, content)
+        app.deploy()
+        ci = Pusher(app)
+        assert "lose app.conf," in ci.refusal(without("app.conf"))
+        assert "lose www/keys," in ci.refusal(without("www/keys/site.key"))
+        assert "lose www/theme," in ci.refusal({**without("www/theme/style"), "www/theme": submodule})
+        assert "Git LFS" in ci.refusal({**files, "www/page": "version https://git-lfs.github.com/spec/v1\n"})
+        assert "faering app env set files" in ci.refusal(without("token"))
+        ci.push(without("www/old", "data/seed"))
+        assert app.sh("web", "ls /www; cat /data/seed").split() == ["keys", "page", "theme", "a"]
+        web["volumes"][-1] = "./new/data:/data"
+        assert "take the data at /data away" in ci.refusal(files)
+
+
+@pytest.mark.variant
+def test_a_large_folder_keeps_what_git_ignores(one):
+    with Application(one, "large", {"web": service(volumes=["./www:/www:ro"])}) as app:
+        for name, content in {"www/page": "a", "www/old": "a", "www/vendor/first": "a" * 4_000_000}.items():
+            app.write(name, content)
+        app.deploy()
+        ci, files = Pusher(app), {"www/page": "b", "www/.gitignore": "/vendor"}
+        assert "lose www/vendor," in ci.refusal(files)
+        ci.push({**files, "www/vendor/second": "a"})
+
+
+def test_stored_variables_reach_the_provider_of_dns(one):
+    dns = {"domain": "stored.test", "provider": "exec", "image": "bb", "env_file": ".env"}
+    with Application(one, "dns", {"web": service()}, **{"x-faering": {"dns": dns}}) as app:
+        one.sh("m1", "faering app env set dns TOKEN=new")
+        assert "whatever .env says: TOKEN" in app.deploy("--dry-run")
+        app.write(".env", "TOKEN='in quotes, which the entrance refuses'\n")
+        one.sh("m1", "faering app env set dns OTHER=1")
+        assert "uses these stored variables: OTHER." in app.deploy("--dry-run")
+
+
+def deploy_like_last_release(app: Application) -> None:
+    """Leaves the records as that release writes them."""
+    app.deploy()
+    key = f"/_faering/applications/versions/{app.name}@1"
+    version = json.loads(app.machines.sh("m1", f"etcdctl get {key}"))
+    for notes in version["notes"].values():
+        del notes["inputs"], notes["stored"]
+    app.write("version.json", json.dumps(version))
+    app.write("variables.json", json.dumps({"format": 1, "serial": 1, "variables": {"MAIL": "new"}}))
+    app.machines.sh("m1", f"cd {app.folder}; etcdctl set {key} <version.json; faering files add _variables.{app.name} variables.json")
+
+
+def deploy_with_last_release(app: Application) -> None:
+    shutil.copy(build_release(LAST_RELEASE) / "src/cli/faering", app.machines.hosts["m1"].path("/root/faering"))
+    app.write("compose.yaml", json.dumps(app.file))
+    app.machines.sh("m1", f"cd {app.folder}; /root/faering app env set {app.name} MAIL=new; /root/faering deploy --yes")
+
+
+@pytest.mark.parametrize("name, deploy_old", [("like", deploy_like_last_release), pytest.param("real", deploy_with_last_release, marks=pytest.mark.full)])
+def test_a_service_of_the_last_release_waits_for_its_stored_variables(one, name, deploy_old):
+    with Application(one, name, {"web": service(env_file=".env"), "work": service(env_file=".env")}) as app:
+        app.write(".env", "MAIL=old\nOTHER=1\n")
+        deploy_old(app)
+        starts = app.starts()
+        said = app.deploy()
+        assert "web still runs as an earlier release" in said and "whatever .env says" not in said and app.starts() == starts
+        assert "lacks: OTHER." in Pusher(app).refusal()
+
+        app.services["web"]["working_dir"] = "/tmp"
+        assert "web gains stored values in these variables: MAIL" in app.deploy()
+        assert "work still runs as an earlier release" in app.deploy() and app.starts()["work.1"] == starts["work.1"]
+        one.sh("m1", f"faering app env set {name} MAIL=new")
+        assert "work gains" in app.deploy()
+        assert app.sh("web", "echo $MAIL") == app.sh("work", "echo $MAIL") == "new"
+
+
+@pytest.mark.full
+def test_the_last_release_reads_the_new_records(one):
+    with Application(one, "fall", {"web": service(environment=["MAIL", "WORD=${WORD:-changeme}"])}) as app:
+        app.write(".env", "WORD=mine\n")
+        one.sh("m1", "faering app env set fall MAIL=new")
+        app.deploy()
+        starts = app.starts()
+        deploy_with_last_release(app)
+        assert app.starts() == starts
+        app.services["web"]["working_dir"] = "/tmp"
+        deploy_with_last_release(app)
+        assert "lacks: WORD." in Pusher(app).refusal()

@@ -63,10 +63,14 @@ void project_deinit(Project *project) {
         string_list_deinit(&project->old_placement);
 }
 
-static int draft(Project *project, const AppKnown *known, Error *error) {
-        AppInput input = {
-                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
+AppInput project_input(Project *project) {
+        return (AppInput){.project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME")};
+}
 
+static int draft(Project *project, const AppKnown *known, Error *error) {
+        AppInput input = project_input(project);
+
+        input.known = *known;
         if (!known->old_placement)
                 input.known.old_placement = &project->old_placement;
         app_draft_deinit(&project->draft);

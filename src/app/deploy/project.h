@@ -25,6 +25,9 @@ int project_read_variables(const Ui *ui, const char *path, json_t **ret);
 /* compose_find_name() for the working directory. It says nothing, and returns a negative errno with `error`. */
 int project_find_name(Project *project, Error *error);
 
+/* The project with this computer's files, for pure code. */
+AppInput project_input(Project *project);
+
 /* Drafts it again with what the cluster knows. */
 int project_redraft(const Ui *ui, Project *project, const AppKnown *known);
 

@@ -21,6 +21,7 @@
 #include "cli/deploy/dns.h"
 #include "cli/deploy/only.h"
 #include "cli/deploy/proxies.h"
+#include "cli/deploy/push.h"
 #include "cli/deploy/variables.h"
 #include "cli/fleet/dry-run.h"
 
@@ -333,6 +334,10 @@ static int draft_version(Deploy *deploy) {
         return find_lacking(deploy) != 0 || gather_all(deploy) != 0 ? CLI_FAILED : 0;
 }
 
+static Push push_of(Deploy *deploy) {
+        return (Push){&deploy->app, &deploy->project, &deploy->confinement};
+}
+
 /* A service keeps the rules of an earlier release unless it changes anyway, which only its finished draft shows. */
 static int draft_until_settled(Deploy *deploy) {
         App *app = &deploy->app;
@@ -362,7 +367,9 @@ static int open_for_key(Deploy *deploy) {
             project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
             confinement_read(app, &deploy->confinement) != 0)
                 return CLI_FAILED;
-        return confinement_check_project(app, &deploy->confinement, &deploy->project);
+        if (confinement_check_project(app, &deploy->confinement, &deploy->project) != 0)
+                return push_explain(push_of(deploy), CLI_FAILED);
+        return push_check_draft(push_of(deploy));
 }
 
 static int open_for_person(Deploy *deploy) {
@@ -382,9 +389,13 @@ static int prepare(Deploy *deploy) {
                 return CLI_FAILED;
         code = draft_until_settled(deploy);
         if (code != 0)
-                return code;
+                return push_explain(push_of(deploy), code);
+        if (push_note_inputs(push_of(deploy)) != 0)
+                return CLI_FAILED;
         if ((deploy->only.named.length > 0 ? keep_unnamed(deploy) : keep_other_profiles(deploy)) != 0 ||
             list_uploads(deploy) != 0)
+                return CLI_FAILED;
+        if (app->key && push_check_version(push_of(deploy), deploy->bundles) != 0)
                 return CLI_FAILED;
         if (app->key &&
             confinement_check_version(app, &deploy->confinement, deploy->project.draft.version, &deploy->project) != 0)

@@ -1,0 +1,134 @@
+/* Gives app/reach/loss.h the archive and the sealed files of both versions. */
+#include "cli/deploy/push.h"
+
+#include <dirent.h>
+#include <errno.h>
+
+#include "app/reach/loss.h"
+#include "base/deploy-keys.h"
+#include "base/json.h"
+#include "base/text.h"
+
+enum { UPLOADED_MAX = 200 }; /* of one folder */
+
+static LossCheck check_of(Push push) {
+        return (LossCheck){.app = &push.app->state,
+                           .granted = push.confinement->granted,
+                           .wanted = push.project->draft.version,
+                           .input = project_input(push.project),
+                           .archive = DEPLOY_KEY_ARCHIVE};
+}
+
+/* Adds the entries of a folder of the container, while the list is shorter than `most`. A file has none. */
+static int list_entries(const json_t *mount, const char *inside, size_t most, StringList *paths) {
+        _cleanup_free_ char *source =
+                str_printf("%s%s", json_text(mount, "source"), inside + strlen(json_text(mount, "target")));
+        DIR *folder = source ? opendir(source) : NULL;
+        int r = 0;
+
+        if (!folder)
+                return source ? 0 : -ENOMEM;
+        for (const struct dirent *entry = readdir(folder); entry && r == 0 && paths->length < most;
+             entry = readdir(folder))
+                if (slice_find_word(slice_from(". .. .git"), ' ', slice_from(entry->d_name)) < 0)
+                        r = string_list_take(paths, str_printf("%s/%s", inside, entry->d_name));
+        (void)closedir(folder);
+        return r;
+}
+
+/* The upper levels come first, since what git leaves out is mostly there. */
+static int note_uploaded(const json_t *work, StringList *paths) {
+        const json_t *mount;
+        size_t i;
+
+        json_array_foreach (json_object_get(json_object_get(work, "model"), "volumes"), i, mount) {
+                const size_t first = paths->length, most = first + UPLOADED_MAX;
+
+                if (!json_flag(json_find(json_object_get(work, "uploads"), "source", json_text(mount, "source")),
+                               "mirror"))
+                        continue;
+                if (list_entries(mount, json_text(mount, "target"), most, paths) < 0)
+                        return -ENOMEM;
+                for (size_t next = first; next < paths->length && paths->length < most; next++)
+                        if (list_entries(mount, paths->items[next], most, paths) < 0)
+                                return -ENOMEM;
+        }
+        return 0;
+}
+
+int push_note_inputs(Push push) {
+        const InputsAuthor author = push.app->key ? INPUTS_OF_KEY : INPUTS_OF_PERSON;
+
+        version_foreach (push.project->draft.version, service)
+                if (loss_note_inputs(&push.project->compose, &push.app->state.head.options, author, service) < 0 ||
+                    (author == INPUTS_OF_PERSON &&
+                     note_uploaded(json_object_get(push.project->draft.work, service->name),
+                                   &service->inputs.uploaded) < 0))
+                        return app_out_of_memory(push.app);
+        return 0;
+}
+
+int push_check_draft(Push push) {
+        const LossCheck check = check_of(push);
+        Error error = ERROR_NONE;
+
+        return ui_check(push.app->ui, loss_check_draft(&check, &error), &error);
+}
+
+static int read_files(App *app, const Service *service, json_t **ret) {
+        if (app_read_bundle(app, service->bundle, ret) != 0)
+                return UI_FAILED;
+        return *ret ? 0
+                    : ui_fail(app->ui, "the sealed settings of %s cannot be read. Nothing was changed", service->name);
+}
+
+static int check_service(App *app, const LossCheck *check, AppSide wanted) {
+        Error error = ERROR_NONE;
+
+        version_foreach (app->state.current, running) {
+                json_auto_t *files = NULL;
+
+                if (!loss_is_successor(check, running, wanted.service))
+                        continue;
+                if (read_files(app, running, &files) != 0 ||
+                    ui_check(app->ui, loss_check_service(check, (AppSide){running, files}, wanted, &error), &error) !=
+                            0)
+                        return UI_FAILED;
+        }
+        if (version_service(app->state.current, wanted.service->name))
+                return 0;
+        return ui_check(app->ui, loss_check_service(check, (AppSide){0}, wanted, &error), &error);
+}
+
+int push_check_version(Push push, const json_t *bundles) {
+        const LossCheck check = check_of(push);
+        Error error = ERROR_NONE;
+
+        version_foreach (check.wanted, service) {
+                json_auto_t *files = json_incref(json_object_get(bundles, service->name));
+
+                if (service_equals(service, version_service(check.app->current, service->name)))
+                        continue;
+                if ((!files && read_files(push.app, service, &files) != 0) ||
+                    check_service(push.app, &check, (AppSide){service, files}) != 0)
+                        return UI_FAILED;
+        }
+        return ui_check(push.app->ui, loss_check_version(&check, &error), &error);
+}
+
+int push_explain(Push push, int code) {
+        const LossCheck check = check_of(push);
+        _cleanup_string_list_ StringList unset = {0};
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        if (!push.app->key || loss_list_unset(&check, &unset) < 0 || unset.length == 0)
+                return code;
+        for (size_t i = 0; i < unset.length; i++)
+                text_list(&names, unset.items[i]);
+        ui_complain(
+                push.app->ui,
+                "the cause may be that this push lacks variables which the running version has: %s. An administrator "
+                "stores each with \"faering app env set %s NAME\"",
+                text_of(&names), push.app->name);
+        return code;
+}

@@ -1,0 +1,22 @@
+#pragma once
+/* Refuses the deploy of a key that would lose something; app/reach/loss.h decides. Functions return 0, or the exit code. */
+#include "app/deploy/confine.h"
+
+/* All is borrowed. */
+typedef struct Push {
+        App *app;
+        Project *project;
+        const Confinement *confinement;
+} Push;
+
+/* For every deploy, also a person's, once its draft is final: notes what a later push must not lack. */
+int push_note_inputs(Push push);
+
+/* After confinement_check_project(). */
+int push_check_draft(Push push);
+
+/* `bundles` has the entries of those that are not stored yet, by service. */
+int push_check_version(Push push, const json_t *bundles);
+
+/* After another failure: says so if missing variables may be its cause. Returns `code`. */
+int push_explain(Push push, int code);
