@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The container's main program. It runs Patroni, ends a primary that cannot commit, and answers the checks.
 
-rules.py has the decisions, watch.py gathers their facts, and volume.py keeps the files safe.
+rules.py has the decisions, watch.py gathers their facts, and volume.py and aside.py keep the files safe.
 """
 import contextlib
 import json
@@ -13,12 +13,14 @@ import sys
 import threading
 import time
 
+import aside
 import peers
 import rules
 import server
 import settings
 import store
 import volume
+import wal
 from settings import NAME, log
 from watch import Sensor, Watch
 
@@ -30,12 +32,33 @@ CONSENT_SECONDS = 6  # A standby needs wal_receiver_timeout to notice that the o
 def wait_for_consent() -> str:
     """Patroni asks when it has won the lock, and gives that up again if this returns an objection."""
     deadline = time.monotonic() + CONSENT_SECONDS
-    while objection := peers.objection_to_promotion():
+    while True:
+        objection, is_sure = peers.judge_promotion()
+        if not objection:
+            wal.note_promotion(is_sure)
+            return ""
         if time.monotonic() > deadline:
             log(f"This member does not become the primary, because {objection}.")
-            break
+            return objection
         time.sleep(0.2)
-    return objection
+
+
+def needs_old_data() -> bool:
+    """Whether the primary has gone before this member could clone it. Its old data may then have commits that the others lack."""
+    return aside.can_take_back() and [other.state == rules.State.PRIMARY for other in peers.positions()] == [False] * (rules.MEMBERS - 1)
+
+
+def why_replace(own: rules.Log, leader: str) -> str | None:
+    """Why this member must not follow the primary with its data. Returns None if there is no primary to compare with."""
+    if not leader or volume.is_empty():
+        return None
+    try:
+        current = aside.log_of_primary(leader)
+    except OSError:
+        return None
+    if volume.is_copy():
+        return "its volume is a copy, and the primary has the current data"
+    return "its log has another history than the primary's" if rules.is_astray(own, current) else ""
 
 
 class Member:
@@ -43,9 +66,11 @@ class Member:
         self.watch = Watch()
         self.not_ready = self.not_complete = "it is starting"
         self.judged = time.monotonic()
-        self.said = ""
+        self.said = self.objection = ""
+        self.compared: object = None  # the primary and the own history that were last found to fit
         self.lock_index = 0
         self.leaderless = self.leader_silent = 0.0
+        self.rivalry = Sensor(self.find_rivalry)
 
     def say(self, text: str) -> None:
         if text != self.said:
@@ -56,12 +81,12 @@ class Member:
         stale = "it is not being watched" if time.monotonic() - self.judged > rules.LATE else ""
         not_ready = self.not_ready or stale
         if path == "/position":
-            return True, self.watch.look_now().position._asdict()
+            return True, peers.as_answer(self.watch.look_now().position)
         if path == "/promotion":
             objection = wait_for_consent()
             return not objection, objection or "yes"
         if path == "/report":
-            return True, rules.Report(NAME, not not_ready, len(self.watch.others.get() or []))._asdict()
+            return True, rules.Report(NAME, not not_ready, len(self.watch.others.get() or []), bool(self.watch.kept.get()))._asdict()
         reason = {"/ready": not_ready, "/complete": self.not_complete or stale}.get(path, "there is no such check")
         return not reason, reason or "yes"
 
@@ -70,8 +95,29 @@ class Member:
         if self.leader_silent >= rules.LEADER_SILENT and (keys := store.read()).leader not in ("", NAME) and keys.lock_index == self.lock_index:
             store.forget_member(keys.leader)
         # With keys that no longer fit the data, Patroni promotes nobody. A member that has all commits then asks for it.
-        if self.leaderless >= rules.LATE and not peers.objection_to_promotion() and not store.read().leader:
+        if self.leaderless < rules.LATE:
+            self.objection = ""
+            return
+        before, self.objection = self.objection, peers.judge_promotion()[0]
+        if store.read().leader:
+            return
+        if self.objection not in ("", before):
+            log(f"This member does not become the primary, because {self.objection}.")
+        if not self.objection:
             store.ask_for_promotion()
+
+    def may_start_on_data(self, leader: str, others: list[rules.Position]) -> bool:
+        own = self.watch.look_now().position
+        if why := why_replace(own.log, leader):
+            self.set_aside(why)
+        elif why := rules.why_stay_down(own, others):
+            self.not_ready = self.not_complete = why
+            self.say(f"This member does not start PostgreSQL, because {why}.")
+        return not why
+
+    def set_aside(self, why: str) -> None:
+        with self.watch.sorting:
+            aside.put(why)
 
     def prepare(self) -> bool:
         """Returns whether Patroni may start. An empty member needs a primary to clone, or the right to create the database."""
@@ -79,9 +125,11 @@ class Member:
         leader = store.read().leader
         if leader and server.refuses_password(leader):
             sys.exit("The primary refuses POSTGRES_USER with POSTGRES_PASSWORD. Change a password in the database first, and then the variable.")
-        if not volume.is_empty():
-            return True
         others = list(peers.positions())
+        if not volume.is_empty():
+            return self.may_start_on_data(leader, others)
+        if aside.can_take_back():
+            return True
         if len(others) >= rules.MEMBERS:
             sys.exit(f"The database has its {rules.MEMBERS} members already. With more, a failover could lose commits.")
         if any(other.state == rules.State.PRIMARY for other in others):
@@ -123,12 +171,17 @@ class Member:
     def why_clone(self, facts: rules.Facts) -> str:
         if facts.replay_stuck >= rules.REPLAY_STUCK:
             return "the primary's log does not continue its own"
-        # The copy of a primary goes through crash recovery, and then differs from the others in a way that no rewind finds.
-        if not facts.is_intact and not facts.was_primary and (leader := self.watch.other_leader()) and volume.is_copy():
-            with contextlib.suppress(OSError):
-                if peers.position_of(leader).state == rules.State.PRIMARY:
-                    return "its volume is a copy, and the primary has the current data"
-        return ""
+        leader, own = self.watch.other_leader(), self.watch.look().position.log
+        if facts.was_primary or self.compared == (leader, own.forks):
+            return ""
+        why = why_replace(own, leader)
+        if why == "":
+            self.compared = (leader, own.forks)
+        return why or ""
+
+    def find_rivalry(self) -> str:
+        own = self.watch.look().position
+        return rules.why_stay_down(own, list(peers.positions())) if own.state == rules.State.WAITING else ""
 
     def end(self, why: str) -> None:
         server.kill_all()
@@ -146,6 +199,7 @@ class Member:
     def supervise(self, patroni: subprocess.Popen[bytes]) -> None:
         """Returns when Patroni and PostgreSQL have ended, and should start again."""
         self.watch.reset()
+        self.compared = None
         while patroni.poll() is None:
             time.sleep(TICK_SECONDS)
             facts = self.judge()
@@ -155,7 +209,14 @@ class Member:
                 return
             if why := self.why_clone(facts):
                 self.end(why)
-                volume.set_aside(why)
+                self.set_aside(why)
+                return
+            if facts.state == rules.State.WAITING and (why := self.rivalry.get() or ""):
+                self.end(why)
+                return
+            if facts.state == rules.State.EMPTY and needs_old_data():
+                self.end("there is no primary to clone")
+                aside.take_back()
                 return
         self.end(f"Patroni has exited with {patroni.returncode}")
         with contextlib.suppress(OSError):
@@ -178,7 +239,10 @@ class Member:
         Sensor(self.help_takeover)
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
+            if aside.REWINDING.exists():
+                aside.put("a rewind was interrupted")
             volume.repair()
+            wal.forget_later_histories(settings.DATA)
             self.wait_until_prepared()
             patroni = subprocess.Popen(["patroni", configuration])
             try:

@@ -38,8 +38,14 @@ def ask_others(path: str) -> Iterator[Any]:
             yield answer
 
 
+def as_answer(position: rules.Position) -> dict[str, Any]:
+    fields = position._asdict()
+    return fields.pop("log")._asdict() | fields
+
+
 def as_position(answer: Any) -> rules.Position:
-    return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], answer["timeline"], answer["offset"], answer["source"])
+    return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], rules.as_log(answer), answer["source"],
+                          answer.get("has_old_data", False), answer.get("is_forced", False))
 
 
 def position_of(host: str) -> rules.Position:
@@ -51,11 +57,14 @@ def positions() -> Iterator[rules.Position]:
 
 
 def reports() -> list[rules.Report]:
-    return [rules.Report(answer["name"], answer["is_ready"], answer["peers"]) for answer in ask_others("/report")]
+    return [rules.Report(answer["name"], answer["is_ready"], answer["peers"], answer.get("keeps_data", False)) for answer in ask_others("/report")]
 
 
-def objection_to_promotion() -> str:
-    """Returns as soon as the answers suffice, because waiting for a dead primary would lengthen each failover."""
+def judge_promotion() -> tuple[str, bool]:
+    """Returns the objection, and whether the promotion is sure to lose nothing.
+
+    It returns as soon as the answers suffice, because waiting for a dead primary would lengthen each failover.
+    """
     try:
         own = position_of("127.0.0.1")
     except OSError:
@@ -65,4 +74,4 @@ def objection_to_promotion() -> str:
         others.append(other)
         if not rules.why_not_promote(own, others):
             break
-    return rules.why_not_promote(own, others)
+    return rules.why_not_promote(own, others), rules.is_sure(own, others)

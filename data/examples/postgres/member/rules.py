@@ -1,6 +1,6 @@
 """A member's decisions, as pure functions. Each returns its reason as a text, which is empty if there is none."""
 from enum import Enum
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 MEMBERS = 3
 
@@ -13,6 +13,8 @@ DISK_HANGS = 20
 PATRONI_HANGS = 60
 REPLAY_STUCK = 30
 
+UNDECIDED = 'it and {} may each have commits that the other lacks. Start all members, or choose one with "take-over"; see docs/postgres.md'
+
 
 class State(str, Enum):
     NEW = "new"  # It has never had data.
@@ -23,17 +25,35 @@ class State(str, Enum):
     PRIMARY = "primary"
 
 
+class Fork(NamedTuple):
+    """A promotion, with which a timeline began."""
+    offset: int
+    note: str = ""  # tells it from others at the same offset
+    is_sure: bool = False  # Two intact members agreed on it, so it has left no confirmed commit behind.
+
+
+class Log(NamedTuple):
+    """Only a primary writes log, and only on its own timeline. So two logs with the same forks differ in nothing but their length."""
+    timeline: int = 0
+    offset: int = 0
+    system: int = 0  # identifies the database. A member with an earlier version of this example tells neither this nor its forks.
+    forks: tuple[Fork, ...] = ()
+
+
+class Remains(NamedTuple):
+    """Data that is to be deleted or rewound."""
+    log: Log
+    probes: int | None  # how many of a primary's own commits it has that the database lacks; None if that part is unreadable
+
+
 class Position(NamedTuple):
     name: str
     state: State
     is_intact: bool = False  # It still has all that it ever confirmed: its volume is neither new nor from a copy.
-    timeline: int = 0
-    offset: int = 0
+    log: Log = Log()
     source: str = ""  # the member from which it streams
-
-    @property
-    def end(self) -> tuple[int, int]:
-        return self.timeline, self.offset
+    has_old_data: bool = False  # It is empty, but can go back to the data that it has set aside.
+    is_forced: bool = False  # A person has chosen it with "take-over".
 
 
 class Facts(NamedTuple):
@@ -46,6 +66,7 @@ class Facts(NamedTuple):
     has_right_password: bool = True
     has_store: bool = True
     has_committed: bool = True  # since it became the primary
+    keeps_data: bool = False  # which may have commits that the database lacks
     complaints: int = 0
     postmaster_silent: float = 0  # It neither answers nor starts processes. "Too many clients" is an answer.
     patroni_silent: float = 0
@@ -60,6 +81,7 @@ class Report(NamedTuple):
     name: str
     is_ready: bool
     peers: int  # how many others it reaches
+    keeps_data: bool = False
 
 
 def why_end(facts: Facts) -> str:
@@ -97,6 +119,7 @@ def why_not_ready(facts: Facts) -> str:
 
 def why_not_complete(facts: Facts, others: list[Report]) -> str:
     """Why the database might not survive the loss of any one member. Only the primary can say that it would."""
+    keeper = "this member" if facts.keeps_data else next((other.name for other in others if other.keeps_data), "")
     reasons = (
         (facts.state != State.PRIMARY, "this member is not the primary"),
         (len(others) != MEMBERS - 1, f"{len(others) + 1} of {MEMBERS} members answer"),
@@ -104,29 +127,107 @@ def why_not_complete(facts: Facts, others: list[Report]) -> str:
         (any(other.peers < MEMBERS - 1 for other in others), "a standby does not reach all members"),
         (not facts.is_automatic, "Patroni is paused, or not in strict quorum mode"),
         (not facts.has_right_password, "POSTGRES_PASSWORD is no longer the user's password, so standbys could not log in again"),
+        (bool(keeper), f"{keeper} keeps a folder data.kept.N, which may have commits that the database lacks; see docs/postgres.md"),
     )
     return why_not_ready(facts) or next((reason for holds, reason in reasons if holds), "")
 
 
-def why_not_promote(own: Position, others: list[Position]) -> str:
-    """Each confirmed commit is on two of the three members, so of any two intact ones, the one that is further has them all.
+def as_log(fields: dict[str, Any]) -> Log:
+    return Log(fields["timeline"], fields["offset"], fields.get("system", 0), tuple(Fork(*fork) for fork in fields.get("forks", ())))
 
-    Patroni reasons from its keys instead, which goes wrong when they or a volume have been lost or restored.
+
+def own_forks(log: Log, other: Log) -> tuple[Fork, ...]:
+    """The promotions in `log` since it parted from the other."""
+    return next((log.forks[i:] for i, fork in enumerate(log.forks) if other.forks[i:i + 1] != (fork,)), ())
+
+
+def shared_offset(one: Log, other: Log) -> int:
+    """How far the two logs are known to be the same."""
+    if not one.system or not other.system:
+        return min(one.offset, other.offset) if one.timeline == other.timeline else 0
+    if one.system != other.system:
+        return 0
+    return min(one.offset, other.offset, *(fork.offset for fork in own_forks(one, other) + own_forks(other, one)))
+
+
+def is_astray(log: Log, current: Log) -> bool:
+    """Whether the log is of another database, or on a timeline that does not lead to the current one."""
+    return bool(log.system and current.system) and (log.system != current.system or bool(own_forks(log, current)))
+
+
+def covers(log: Log, other: Log) -> bool:
+    """Whether the log has each confirmed commit of the other. Neither a higher offset nor a higher timeline proves that."""
+    if shared_offset(log, other) == other.offset:
+        return True
+    if log.system != other.system or own_forks(other, log):
+        return False
+    return any(fork.is_sure and fork.offset <= log.offset for fork in own_forks(log, other)[:1])
+
+
+def why_keep(remains: Remains, current: Log) -> str:
+    """Why data may hold the only copy of a confirmed commit. `current` is the log of the primary, or of a member that has caught up."""
+    if shared_offset(remains.log, current) == remains.log.offset:
+        return ""
+    # A primary makes one probe at a time, so a second one shows that the first was confirmed.
+    if remains.probes and remains.probes > 1:
+        return "it has commits that the database lacks"
+    forks = own_forks(current, remains.log)
+    has_lost_nothing = remains.log.system == current.system and forks and all(fork.is_sure for fork in forks)
+    if remains.probes is not None and (has_lost_nothing or covers(current, remains.log)):
+        return ""
+    return "it may have commits that the database lacks"
+
+
+def have_parted(one: Position, other: Position) -> bool:
+    return is_astray(one.log, other.log) and is_astray(other.log, one.log)
+
+
+def why_stay_down(own: Position, others: list[Position]) -> str:
+    """PostgreSQL cannot tell two timelines with the same number apart, and a standby would overwrite its own log with the other's.
+
+    So of members whose histories have parted, only the one that a person has chosen runs, or else the two that agree.
     """
+    if chosen := next((other for other in others if other.is_forced and is_astray(own.log, other.log)), None):
+        return f"{chosen.name} takes over with another history"
+    for rival in (other for other in others if have_parted(own, other)):
+        if not own.is_forced and not any(have_parted(third, rival) and not have_parted(third, own) for third in others):
+            return UNDECIDED.format(rival.name)
+        if own.state == State.UNKNOWN and rival.state != State.UNKNOWN:
+            return f"{rival.name} must stop first"
+    return ""
+
+
+def settled(members: list[Position]) -> list[Position]:
+    """Those that know where their log ends, and confirm no more commits."""
     # Standbys also stream from a demoted primary, and from the winner of the lock before its promotion. Those confirm nothing.
-    standbys = {one.name for one in (own, *others) if one.state in (State.WAITING, State.STREAMING)}
-    if own.state != State.WAITING and own.source not in standbys:
+    standbys = {one.name for one in members if one.state in (State.WAITING, State.STREAMING)}
+    return [one for one in members if (one.state in (State.WAITING, State.NEW, State.EMPTY) and not one.has_old_data) or one.source in standbys]
+
+
+def is_sure(own: Position, others: list[Position]) -> bool:
+    """Each confirmed commit is on two of the three members, so any two intact ones have them all."""
+    witnesses = settled([own, *others])
+    return own.is_intact and any(other in witnesses and other.is_intact and covers(own.log, other.log) for other in others)
+
+
+def why_not_promote(own: Position, others: list[Position]) -> str:
+    """Patroni reasons from its keys instead, which goes wrong when they or a volume have been lost or restored."""
+    witnesses = settled([own, *others])
+    if own.state in (State.NEW, State.EMPTY):
+        return "it has no data"
+    if own not in witnesses:
         return "it does not know yet where its log ends"
     if any(other.state == State.PRIMARY for other in others):
         return "another member is the primary"
-    settled = [other for other in others if other.state in (State.WAITING, State.NEW, State.EMPTY) or other.source in standbys]
-    if own.is_intact and any(other.is_intact and other.end <= own.end for other in settled):
+    if is_sure(own, others):
         return ""
-    if len(settled) < MEMBERS - 1:
+    if own.is_forced:
+        return next((f"{other.name} must stop first" for other in witnesses if is_astray(other.log, own.log)), "")
+    if len(witnesses) < MEMBERS:
         return "a member that is away or not settled may have commits that this one lacks"
-    if any(other.end > own.end for other in settled) or all(other.is_intact for other in settled):
-        return "another member has newer data"
-    return ""
+    if rival := next((other for other in others if not covers(own.log, other.log)), None):
+        return f"{rival.name} has newer data" if covers(rival.log, own.log) else UNDECIDED.format(rival.name)
+    return "the others are intact, and it is not" if all(other.is_intact for other in others) else ""
 
 
 def may_create(own: Position, others: list[Position]) -> bool:

@@ -2,14 +2,17 @@
 import contextlib
 import socket
 import struct
+import time
 from typing import Any, NamedTuple
 
 import psutil
 import psycopg2
 
+import aside
 import volume
-from rules import Position, State
-from settings import DATA, NAME, RUN
+import wal
+from rules import LATE, Log, Position, State
+from settings import DATA, NAME, PROBE, RUN, TAKE_OVER
 
 ERRORS = (OSError, psycopg2.Error, psutil.Error)
 SSL_REQUEST = struct.pack("!II", 8, 80877103)
@@ -52,29 +55,44 @@ class Session:
             return cursor.fetchone()
 
 
+def is_forced() -> bool:
+    try:
+        return abs(time.time() - TAKE_OVER.stat().st_mtime) < 2 * LATE
+    except FileNotFoundError:
+        return False
+
+
+def read_history() -> Log:
+    try:
+        return wal.read(DATA, 0)
+    except OSError:
+        return Log()
+
+
 def look(session: Session) -> Look:
     if volume.is_empty():
-        return Look(Position(NAME, State.EMPTY if volume.ASIDE.exists() else State.NEW))
+        has_had_data = aside.folders("old") or aside.folders("kept")
+        return Look(Position(NAME, State.EMPTY if has_had_data else State.NEW, has_old_data=aside.can_take_back()))
     try:
         is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver = session.row(LOOK)
-        timeline = volume.timeline()
+        log = wal.read(DATA, int(max(applied, received or 0) if is_standby else applied))
     except ERRORS:
-        return Look(Position(NAME, State.UNKNOWN))
+        return Look(Position(NAME, State.UNKNOWN, log=read_history(), is_forced=is_forced()))
     if not is_standby:
-        state, received = State.PRIMARY, None
+        state = State.PRIMARY
     elif source:
         state = State.STREAMING
     elif received or waits_for_log:
         state = State.WAITING
     else:
         state = State.UNKNOWN  # After a start, it accepts queries before it has read all the log on its own disk.
-    position = Position(NAME, state, volume.is_intact(), timeline, int(max(applied, received or 0)), source or "")
+    position = Position(NAME, state, volume.is_intact(), log, source or "", is_forced=is_forced())
     return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver)
 
 
 def commit(session: Session) -> None:
     """Returns when a standby has confirmed a commit that changes no table."""
-    session.row("SELECT pg_logical_emit_message(true, 'faering-probe', '')")
+    session.row(f"SELECT pg_logical_emit_message(true, '{PROBE}', '')")
 
 
 class Postmaster:

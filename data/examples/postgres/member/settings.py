@@ -8,6 +8,8 @@ PROGRAMS = Path(__file__).resolve().parent
 VOLUME = Path("/var/lib/postgresql")
 DATA = VOLUME / "data"
 RUN = Path("/run/postgresql")
+TAKE_OVER = RUN / "take-over"  # The command of that name touches it for as long as it runs.
+PROBE = "faering-probe"  # marks the primary's own commits in the log
 STORE = ("faering-store", 2379)
 MEMBER_PORT = 8009
 
@@ -75,7 +77,9 @@ def patroni() -> dict[str, object]:
             "authentication": {"superuser": {"username": USER}, "replication": {"username": USER}},
             "pg_hba": ["local all all trust", "local replication all trust", "host all all all scram-sha-256", "host replication all all scram-sha-256"],
             # Patroni would create an empty database whenever its keys are missing, so it gets no initdb.
-            "bin_name": {"initdb": "false", "pg_basebackup": "clone", "pg_rewind": "rewind"},
+            "bin_name": {"initdb": "false", "pg_basebackup": "clone", "pg_rewind": "rewind", "postgres": "start"},
+            "remove_data_directory_on_rewind_failure": False,
+            "remove_data_directory_on_diverged_timelines": False,
             "pre_promote": "check promotion",
         },
     }

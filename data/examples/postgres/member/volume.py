@@ -7,14 +7,10 @@ from pathlib import Path
 
 from settings import DATA, DATABASE, PROGRAMS, USER, VOLUME, log
 
-ASIDE = VOLUME / "data.old"  # earlier data, kept until a clone has caught up
-NEW = VOLUME / "data.new"  # a database that is being created or cloned
-REWINDING = VOLUME / "rewinding"
-CLONED = VOLUME / "cloned"
+NEW = VOLUME / "data.new"  # a database that is being created, cloned or deleted
 ANCHOR = VOLUME / "anchor"
 SEAL = VOLUME / "seal"  # has the anchor's inode and time of change, which no copy of the volume can keep
 SCRIPTS = Path("/docker-entrypoint-initdb.d")
-LEAVE_DEAD_SOURCE = " connect_timeout=5 keepalives_idle=3 keepalives_interval=1 keepalives_count=5 tcp_user_timeout=8000"
 
 SET_UP = r"""
 \getenv password PGPASSWORD
@@ -72,32 +68,12 @@ def is_copy() -> bool:
 
 def seal() -> None:
     """Notes that the data has every confirmed commit."""
-    remove(ASIDE)
     write(ANCHOR)
     write(SEAL, fingerprint())
 
 
-def set_aside(why: str) -> None:
-    """Makes room for a clone. If data is set aside already, that stays, since its successor has never caught up."""
-    log(f"This member will be cloned again, because {why}.")
-    remove(NEW)
-    if DATA.exists():
-        rename(DATA, NEW if ASIDE.exists() else ASIDE)
-    remove(REWINDING)
-
-
-def timeline() -> int:
-    """The newest timeline of which the member has log. History files do not count, since a standby fetches those in advance."""
-    return int(max((name for name in os.listdir(DATA / "pg_wal") if len(name) == 24), default="0")[:8], 16)
-
-
 def repair() -> None:
     """Runs before each start of Patroni."""
-    if REWINDING.exists():
-        set_aside("a rewind was interrupted")
-    elif CLONED.exists() and (DATA / "backup_label").exists():
-        # Patroni would take it for a crashed primary, and its recovery would write log that the real primary does not have.
-        set_aside("its clone was never started")
     if is_empty():
         return
     have = (DATA / "PG_VERSION").read_text(encoding="utf-8").strip()
@@ -136,28 +112,3 @@ def create() -> None:
         run_script(script, {**os.environ, "PGDATABASE": DATABASE, "POSTGRES_USER": USER, "POSTGRES_DB": DATABASE})
     subprocess.run(["pg_ctl", "stop", "--silent", "--timeout=3600", "--pgdata", NEW], check=True)
     install_new()
-
-
-def clone(arguments: list[str]) -> int:
-    """Takes Patroni's arguments for pg_basebackup, and returns its exit code."""
-    source = next(argument for argument in arguments if argument.startswith("--dbname="))
-    log("Cloning the primary.")
-    remove(NEW)
-    # With a slot, the unfinished clone would confirm commits while there is no standby. The member's own slot keeps the log.
-    options = ["--no-slot", "--checkpoint=fast", "--compress=server-lz4", "--sync-method=syncfs"]
-    code = subprocess.call(["pg_basebackup", *options, *arguments, source + LEAVE_DEAD_SOURCE, f"--pgdata={NEW}"])
-    if code == 0:
-        write(CLONED)
-        install_new()
-    return code
-
-
-def rewind(arguments: list[str]) -> int:
-    """Takes Patroni's arguments for pg_rewind, of which the source is the last. Half a rewind leaves data that must never start."""
-    remove(CLONED)
-    write(REWINDING)
-    code = subprocess.call(["pg_rewind", "--sync-method=syncfs", *arguments[:-1], arguments[-1] + LEAVE_DEAD_SOURCE])
-    if code != 0:
-        set_aside("its rewind has failed")
-    remove(REWINDING)
-    return code

@@ -6,11 +6,12 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+import aside
 import peers
 import server
 import store
 import volume
-from rules import Facts, Position, State
+from rules import Facts, Position, State, shared_offset
 from settings import NAME
 
 T = TypeVar("T")
@@ -62,6 +63,7 @@ class Watch:
     def __init__(self) -> None:
         self.looks, self.commits = server.Session("look"), server.Session("commit")
         self.looking = threading.Lock()
+        self.sorting = threading.Lock()  # keeps the data in place while it is sealed
         self.confirmed = 0  # commits since this member became the primary
         self.goal: Position | None = None  # A new standby is intact once it has come this far.
         self.followed = 0
@@ -72,6 +74,7 @@ class Watch:
         self.silence = Sensor(server.Postmaster().is_silent)
         self.wrong_password = Sensor(lambda: self.is_primary() and server.refuses_password("127.0.0.1"), PASSWORD_SECONDS)
         self.stuck = Sensor(self.follow)
+        self.kept = Sensor(lambda: aside.folders("kept"), 2)
         Sensor(self.commit)
         Sensor(self.seal)
 
@@ -105,17 +108,24 @@ class Watch:
         self.confirmed += 1
 
     def seal(self) -> None:
+        with self.sorting:
+            self.seal_if_current()
+
+    def seal_if_current(self) -> None:
         """Marks the volume as intact when this member is the primary, or has caught up with it."""
         look, leader = self.look(), self.other_leader()
         if volume.is_intact() or look.position.state not in (State.PRIMARY, State.STREAMING):
             self.goal = None
-        elif self.look_now().position.state == State.PRIMARY:
+        elif (own := self.look_now().position).state == State.PRIMARY:
+            aside.sort_out(aside.folders("old"), own.log)
             volume.seal()
         elif leader and not volume.is_copy():
-            if not self.goal or self.goal.state != State.PRIMARY:
+            if not self.goal or self.goal.state != State.PRIMARY or self.goal.log.timeline != own.log.timeline:
                 self.goal = peers.position_of(leader)
             look = self.look_now()
-            if self.goal.state == State.PRIMARY and (look.position.timeline, look.applied) >= self.goal.end:
+            applied = look.position.log._replace(offset=look.applied)
+            if self.goal.state == State.PRIMARY and shared_offset(applied, self.goal.log) == self.goal.log.offset:
+                aside.sort_out(aside.folders("old"), applied)
                 volume.seal()
 
     def follow(self) -> bool:
@@ -130,7 +140,7 @@ class Watch:
             store.complain_of(leader)
             return False
         primary = peers.position_of(leader)
-        return primary.state == State.PRIMARY and primary.offset != look.applied and not server.refuses_password(leader)
+        return primary.state == State.PRIMARY and primary.log.offset != look.applied and not server.refuses_password(leader)
 
     def facts(self) -> Facts:
         keys, look, last_look, held = self.keys.get(), self.look(), self.local.last[1], self.timers.held
@@ -151,6 +161,7 @@ class Watch:
             has_right_password=not self.wrong_password.get(),
             has_store=bool(keys),
             has_committed=self.confirmed > 0,
+            keeps_data=bool(self.kept.get()),
             complaints=keys.complaints if keys else 0,
             postmaster_silent=held("postmaster", self.silence.get()),
             patroni_silent=held("patroni", keys, keys.member_index if keys else 0),
