@@ -130,6 +130,12 @@ def python(host, program):
     return host.ok("docker", "exec", "-w", "/opt/member", container(host), "python3", "-c", program)
 
 
+def get_ahead(host):
+    """Cuts the primary off, and gives it log that only a rewind removes."""
+    host.cut()
+    sql(host, "SET synchronous_commit = local; INSERT INTO rows VALUES ('unconfirmed')")
+
+
 def volume_of(host):
     return next(mount for mount in json.loads(host.ok("docker", "inspect", container(host)))[0]["Mounts"] if mount["Type"] == "volume")
 
@@ -155,6 +161,17 @@ def stopped(*hosts):
     finally:
         for host, name in names.items():
             host.ok("docker", "start", name)
+
+
+@contextlib.contextmanager
+def without_writer(shop):
+    """All members have all rows when the block begins."""
+    shop.faering("app", "stop", "shop", "writer")
+    shop.wait("the standbys have all rows", lambda: len({try_sql(host, "SELECT count(*) FROM rows").stdout for host in shop.hosts}) == 1)
+    try:
+        yield
+    finally:
+        shop.faering("app", "start", "shop", "writer")
 
 
 @pytest.fixture(scope="module")
@@ -192,6 +209,7 @@ def shop(deployed):
     confirmed = deployed.confirmed()
     for host in deployed.hosts:
         deployed.wait(f"{host.name} has all rows", lambda host=host: {row for row, _ in confirmed} <= set(try_sql(host, "TABLE rows").stdout.split()))
+        assert "data." not in inside(host, "ls ~")
     times = sorted(float(at) for _, at in confirmed[first:])
     print(f"{len(confirmed)} rows; longest gap {max(b - a for a, b in zip(times, times[1:])):.1f} s")
 
@@ -207,6 +225,7 @@ def test_the_variables_may_have_any_characters_and_guard_both_ports(shop):
 def test_a_primary_comes_back_after_a_power_cut_without_a_clone(shop):
     old, *standbys = shop.members()
     inside(old, "stat -c %i.%W ~/data >~/before; sync ~/before ~")
+    get_ahead(old)
     shop.cut_power(old)
     shop.wait_for_takeover(standbys)
     shop.wait_red()
@@ -289,6 +308,7 @@ def test_a_power_cut_in_a_rewind_and_in_the_next_clone(shop):
     for program in ("pg_rewind", "pg_basebackup"):
         inside(old, f"""printf '%s\\n' '#!/bin/sh' "real=$(which {program})" '[ ! -e ~/{program} ] || exec $real "$@"' 'touch ~/{program}; sync ~' \
             '$real --no-sync "$@"; exec sleep 600' >/opt/member/{program}; chmod +x /opt/member/{program}; sync -f /opt""", "-u", "root")
+    get_ahead(old)
     shop.cut_power(old)
     shop.wait_for_takeover(standbys)
     for program in ("pg_rewind", "pg_basebackup"):
@@ -344,6 +364,96 @@ def test_a_primary_that_is_rewound_to_a_copy_does_not_take_the_others_back(shop)
         with shop.says(first, "does not become the primary"):
             pass
     assert rewind.wait(SECONDS) == 0
+
+
+def test_two_copies_do_not_win_against_the_intact_member(shop):
+    first, second, third = shop.members()
+    volumes = [volume_of(host)["Name"] for host in (first, second)]
+    sql(first, "SELECT pg_switch_wal()")  # Crash recovery would take the copy to the next segment, which the others do not reach.
+    for volume in volumes:
+        shop.faering("volume", "copy", volume)
+    shop.wait_for_rows()
+    with without_writer(shop):
+        shop.faering("app", "stop", "shop", "postgres")
+        for volume in volumes:
+            shop.faering("volume", "rewind", volume, "--to", "latest", "--yes")
+        shop.faering("app", "start", "shop", "postgres")
+    assert shop.members()[0] is third
+
+
+def test_data_that_was_set_aside_comes_back_if_the_primary_is_lost(shop):
+    first, behind, cloning = shop.members()
+    lost, data = volume_of(first)["Source"], volume_of(cloning)["Source"]
+    with stopped(behind):
+        shop.wait_for_rows()
+        with stopped(cloning, first):
+            cloning.ok("mv", f"{data}/data", f"{data}/data.old.1")
+            first.ok("find", lost, "-mindepth", "1", "-delete")
+    assert shop.members()[0] is cloning
+
+
+def test_a_clone_that_was_never_started(shop):
+    standby = shop.members()[1]
+    data = volume_of(standby)["Source"]
+    inside(standby, "primary pg_basebackup --checkpoint=fast -D ~/data.new")
+    with stopped(standby):
+        standby.ok("sh", "-ec", f"cd {data}; mv data data.old; rm seal; mv data.new data")
+
+
+def read_and_remove_kept(shop, host, query):
+    shop.wait("the data is kept", lambda: inside(host, "ls ~").count("data.kept.1"))
+    shop.wait("the primary says so", lambda: "data.kept.N" in inside(shop.members()[0], "check complete || true"))
+    shop.wait_red()
+    return inside(host, f'kept 1 psql -Atc "{query}" postgres; rm -r ~/data.kept.1').strip()
+
+
+@pytest.mark.parametrize("how", ["take-over", "snapshot"])
+def test_the_only_copy_of_a_commit_is_not_rewound(shop, how):
+    first, behind, other = shop.members()
+    data, row = volume_of(other)["Source"], f"only-{how}"
+    with without_writer(shop):
+        with contextlib.ExitStack() as away:
+            with stopped(behind):
+                with stopped(other):
+                    other.ok("cp", "-a", f"{data}/data", f"{data}/snapshot")
+                sql(first, f"INSERT INTO rows VALUES ('{row}'); SELECT pg_sleep(4)")  # the length of the fault: several probes
+                with stopped(other):
+                    away.enter_context(stopped(first))
+                    other.ok("sh", "-ec", f"cd {data}; " + ("rm -r data; mv snapshot data" if how == "snapshot" else "rm -r ./*"))
+            if how == "take-over":
+                assert "is the primary" in inside(behind, "take-over --lose-commits")
+            shop.members()
+        assert read_and_remove_kept(shop, first, f"SELECT count(*) FROM rows WHERE id = '{row}'") == "1"
+
+
+def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
+    first, lone, other = shop.members()
+    with without_writer(shop):
+        with contextlib.ExitStack() as away:
+            with stopped(other, first):
+                inside(lone, "take-over --lose-commits")
+                away.enter_context(stopped(lone))
+            first = shop.members()[0]
+            other = next(host for host in shop.hosts if host not in (first, lone))
+            sql(first, "INSERT INTO rows VALUES ('parted')")
+            data = volume_of(first)["Source"]
+            with shop.says(other, "may each have commits"), stopped(first):
+                first.ok("find", data, "-mindepth", "1", "-delete")
+                away.close()
+        assert not primary(shop.hosts)
+        inside(lone, "take-over --lose-commits")
+        assert read_and_remove_kept(shop, other, "SELECT count(*) FROM rows WHERE id = 'parted'") == "1"
+
+
+def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
+    host, tree = shop.hosts[0], "3c89e9ec:data/examples/postgres/member"
+    for name in subprocess.check_output(["git", "-C", ROOT, "ls-tree", "--name-only", tree], text=True).split():
+        host.write(f"/root/shop/earlier/{name}", subprocess.check_output(["git", "-C", ROOT, "show", f"{tree}/{name}"], text=True), 0o755)
+    current = host.read(INCLUDED)
+    for text in (current + "      - ../earlier:/opt/member:ro\n", current):
+        host.write(INCLUDED, text)
+        shop.deploy()
+        shop.wait_for_rows()
 
 
 def test_a_deploy_with_a_wrong_password_goes_back(shop):
