@@ -37,6 +37,8 @@ faering files add piped value=<(slow value)
 faering fleet submit piped.service; faering fleet update piped.service --file <(slow newer); faering fleet cat piped.service | grep 998
 docker run --rm --env-file <(slow env) --label-file <(slow env) --security-opt seccomp=<(slow seccomp) bb env | grep A=b
 docker build -f <(slow Dockerfile) --secret id=s,src=<(slow value) empty
+cat /etc/faering/cluster/machine.pem /etc/faering/cluster/machine-key.pem >both; url=$(etcdctl member list | grep -o 'clientURLs=[^ ,]*' | cut -d= -f2)
+slow both | etcdctl --endpoints $url --cert-file /dev/stdin --key-file /dev/stdin --ca-file <(slow /etc/faering/cluster/ca.pem) ls /_faering
 mkfifo named; (slow /dev/null; cat value >named) & faering restore --check saved --passphrase-file named
 (faering offsite set <(slow env) 2>&1 || true) | grep RESTIC_REPOSITORY
 """

@@ -393,6 +393,8 @@ static void test_grants_have_an_extent(_unused_ void **state) {
                 {THEIRS("'vol:/v:ro'") HEIR, THEIRS("'vol:/w:ro'") HEIR, .refusal = "give other more of vol"},
                 {NFS("'vol:/v:ro'"), NFS("vol:/v"), .refusal = "more of project_vol"},
                 {NFS(PART("a")), OWN("vol:/v"), .refusal = "without its driver_opts"},
+                {OWN("{type: bind, source: /srv, target: /s, bind: {recursive: disabled}}"), OWN("/srv:/s"),
+                 .refusal = "more of /srv"},
                 {OWN(PART("a")), OWN("vol:/v"), .refusal = NULL},
                 {OWN("./pg:/d"), OWN("./data/pg:/d"), .refusal = "take the data at /d away from web"},
                 {OWN("vol:/d"), OWN("vol:/e"), .refusal = "take the data at /d away"},

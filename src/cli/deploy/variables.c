@@ -58,7 +58,9 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
 }
 
 int deploy_variables_hold(DeployVariables *variables, const App *app, Project *project) {
-        version_foreach (variables->stored.reach_env_file ? NULL : app->state.current, service) {
+        if (variables->stored.reach_env_file)
+                return 0;
+        version_foreach (app->state.current, service) {
                 if (!service->has_old_variables || !json_object_get(project->compose.covered, service->name))
                         continue;
                 if (string_list_add(&variables->waiting, service->name) < 0 ||
