@@ -142,6 +142,12 @@ int user_file_read_repeatably(const char *path, size_t max, Buffer *to, Error *e
         return read_opened(copy, path, max, to, error);
 }
 
+int user_file_read_unattended(const char *path, size_t max, Buffer *to, Error *error) {
+        if (find_descriptor(path) >= 0)
+                return user_file_read_repeatably(path, max, to, error);
+        return file_read(path, max, to, error);
+}
+
 int user_file_settle(char **path, size_t max, Error *error) {
         struct stat status;
         char *name;

@@ -17,5 +17,8 @@ int user_file_read(const char *path, size_t max, Buffer *to, Error *error);
 /* The same for a file that is read several times. The process keeps what a stream has given. Only for one thread at a time. */
 int user_file_read_repeatably(const char *path, size_t max, Buffer *to, Error *error);
 
+/* The same for a program that also runs at boot. It waits only for a pipe that its caller has opened, as with /dev/stdin or <(…). */
+int user_file_read_unattended(const char *path, size_t max, Buffer *to, Error *error);
+
 /* For libraries that open a file by its name: replaces the heap string *path, if it names a stream, by the name of such a copy. */
 int user_file_settle(char **path, size_t max, Error *error);

@@ -33,6 +33,7 @@ slow chain key | faering entrance add-cert /dev/stdin /dev/stdin
 faering backup saved --passphrase-file <(slow value)
 faering restore --check <(slow saved) --passphrase-file <(slow value)
 faering boot validate <(slow config)
+slow config | faering-boot -validate -from-file /dev/stdin
 faering files add piped value=<(slow value)
 faering fleet submit piped.service; faering fleet update piped.service --file <(slow newer); faering fleet cat piped.service | grep 998
 docker run --rm --env-file <(slow env) --label-file <(slow env) --security-opt seccomp=<(slow seccomp) bb env | grep A=b

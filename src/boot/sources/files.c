@@ -23,7 +23,7 @@ static int file_look(const Datasource *source, Fetch *fetch, Error *error) {
 
 static int file_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
         (void)fetch;
-        return user_file_read(source->location, CONFIG_TEXT_MAX, to, error);
+        return user_file_read_unattended(source->location, CONFIG_TEXT_MAX, to, error);
 }
 
 /* coreos-cloudinit waits for the file to come, up to the end of its five minutes. Here a file is there or it is not:

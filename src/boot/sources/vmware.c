@@ -85,7 +85,7 @@ static int ovf_look(const Datasource *source, Fetch *fetch, Error *error) {
 
 static int read_properties(const Datasource *source, StringList *properties, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = user_file_read_repeatably(source->location, METADATA_DOCUMENT_MAX, &text, error);
+        int r = user_file_read_unattended(source->location, METADATA_DOCUMENT_MAX, &text, error);
 
         if (r < 0 || buffer_length(&text) == 0)
                 return r;
