@@ -13,13 +13,14 @@ from hostimage.common import ROOT, run
 from hostimage.kept import keep
 from roots import KEPT, Root, debian_root
 
-RELEASED = "2f994627"
+RELEASED = "3c89e9ec"
+RELEASE_0_3 = "2f994627"  # it has no deploy keys and no faering-cli, and setup cannot add it
 NAMES = ["faering", "faering-docker", "faering-etcdctl"]
 
 
 def packages_of(commit: str, foreign: str = "") -> Path:
     """The folder that tools/package has filled: an apt repository. `foreign`: an architecture that it has besides this machine's."""
-    # Without nocheck, the tools/package of the last release runs the unit tests.
+    # Without nocheck, the tools/package of 0.3.0 runs the unit tests.
     options = " ".join(sorted({"nocheck", *os.environ.get("DEB_BUILD_OPTIONS", "").split()}))
     files = [line for line in run("git", "ls-tree", commit, cwd=ROOT).splitlines() if not line.endswith("\ttests")]
 

@@ -1,9 +1,9 @@
-"""Deploy keys with the real packages: beside the last release, during an upgrade, after a fall-back, and at a purge."""
+"""Deploy keys with the real packages: beside release 0.3.0, during an upgrade, after a fall-back, and at a purge."""
 import json
 
 from applications import CHECK, Application, prepare, service
 from debian_hosts import DebianHosts
-from debs import NAMES, RELEASED, packages_of, root_for
+from debs import NAMES, RELEASE_0_3, packages_of, root_for
 from deploy_keys import DROP_IN, Key, archive, read_until
 from host_machines import HostMachines
 from hosts import needs_hosts, wait_until
@@ -16,7 +16,7 @@ def test_keys_follow_the_packages_and_nobody_else_notices(tmp_path):
     def admits(machine: str) -> bool:
         return "running" in key.run("ps shop", machine=machine).stdout
 
-    old, new = packages_of(RELEASED), packages_of("HEAD")
+    old, new = packages_of(RELEASE_0_3), packages_of("HEAD")
     with DebianHosts(tmp_path, 2, root_for([old, new], ["busybox-static", "openssh-server"]), {"/old": old, "/new": new}) as hosts:
         for host in hosts:
             host.write("/etc/hostname", f"m{host.number}\n")

@@ -1,4 +1,4 @@
-"""An application goes from the packages of the last release to those of HEAD, uses what is new there, and falls back."""
+"""An application goes from the packages of release 0.3.0 to those of HEAD, uses what is new there, and falls back."""
 import json
 import subprocess
 from collections.abc import Iterator
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 from applications import CHECK, service
 from debian_hosts import DebianHost, DebianHosts
-from debs import RELEASED, packages_of, root_for
+from debs import RELEASE_0_3, packages_of, root_for
 from hosts import import_image, needs_hosts, wait_until
 from test_packages import install, upgrade
 
@@ -17,7 +17,7 @@ DEPLOY = "cd /srv/shop; faering deploy --yes"
 
 @pytest.fixture(name="host")
 def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHost]:
-    old, new = packages_of(RELEASED), packages_of("HEAD")
+    old, new = packages_of(RELEASE_0_3), packages_of("HEAD")
     with DebianHosts(tmp_path_factory.mktemp("fallback"), 1, root_for([old, new], ["busybox-static", "restic"]), {"/old": old, "/new": new}) as hosts:
         hosts.power_on()
         install(hosts[0], "/old")
@@ -73,7 +73,7 @@ def test_an_application_outlasts_the_upgrade_and_the_fall_back(host: DebianHost)
     before = starts(host)
 
     host.apt("install --allow-downgrades /old/faering*.deb")
-    assert RELEASED[:7] in host.ok("faering", "--version")
+    assert RELEASE_0_3[:7] in host.ok("faering", "--version")
     wait_running(host)
     assert starts(host) == before
     host.sh(DEPLOY)

@@ -1,4 +1,4 @@
-"""Setup with folders of real packages, on new servers: it upgrades a cluster of the last release, and adds machines. test_readme.py has the build."""
+"""Setup with folders of real packages, on new servers: it upgrades a cluster of release 0.3.0, and adds machines. test_readme.py has the build."""
 import re
 import shutil
 from collections.abc import Iterator
@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from debian_hosts import DebianHost, DebianHosts
-from debs import RELEASED, deb, packages_of
+from debs import RELEASE_0_3, deb, packages_of
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from servers import new_servers
@@ -22,7 +22,7 @@ HOOK = "/etc/dpkg/dpkg.cfg.d/test"
 @pytest.fixture(scope="module", name="hosts")
 def old_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
     """m1 to m3 were set up by hand, m2 without faering-docker. m4 and m5 are empty, and the last host is the computer."""
-    with new_servers(tmp_path_factory.mktemp("setup"), 6, {"/old": packages_of(RELEASED), "/new": packages_of("HEAD")}) as hosts:
+    with new_servers(tmp_path_factory.mktemp("setup"), 6, {"/old": packages_of(RELEASE_0_3), "/new": packages_of("HEAD")}) as hosts:
         hosts.power_on()
         prepare_computer(hosts[5], hosts.hosts[:5], has_sshd=True)
         first = hosts[0]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from debian_hosts import DebianHosts
-from debs import RELEASED, deb, packages_of, release
+from debs import RELEASE_0_3, deb, packages_of, release
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from releasing.debs import SYSTEMS
@@ -26,8 +26,8 @@ FAULTS = {
 
 
 def make_older_repository(work: Path) -> Path:
-    """The last release had no faering-cli, without which setup takes no repository."""
-    folder = shutil.copytree(packages_of(RELEASED), work / "older")
+    """Release 0.3.0 had no faering-cli, without which setup takes no repository."""
+    folder = shutil.copytree(packages_of(RELEASE_0_3), work / "older")
     shutil.copy(deb(packages_of("HEAD"), "faering-cli"), folder)
     env = {"GNUPGHOME": str(work)}
     try:
@@ -40,7 +40,7 @@ def make_older_repository(work: Path) -> Path:
 
 @pytest.fixture(scope="module", name="hosts")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
-    """m1 has a cluster of the last release, and m2 is empty. The last host is the computer."""
+    """m1 has a cluster of release 0.3.0, and m2 is empty. The last host is the computer."""
     repositories = {"/old": make_older_repository(tmp_path_factory.mktemp("gpg")), "/new": packages_of("HEAD")}
     with new_servers(tmp_path_factory.mktemp("repository"), 3, repositories) as hosts:
         hosts.power_on()

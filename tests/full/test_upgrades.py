@@ -1,4 +1,4 @@
-"""Three hosts with the real packages of an earlier release are upgraded under load, one after the other. Those of 0.3.0 also fall back.
+"""Three hosts with the real packages of an earlier release are upgraded under load, one after the other. From 0.3.0 on, they also fall back.
 
 test_packages.py looks at the files of such an upgrade, and test_fallback_application.py at a fall-back after new features were used."""
 import contextlib
@@ -12,9 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
+import pytest
 from certificates import Authority
 from debian_hosts import DebianHost, DebianHosts
-from debs import RELEASED, packages_of, root_for
+from debs import RELEASE_0_3, RELEASED, packages_of, root_for
 from hosts import import_image, needs_hosts, wait_until
 from pebble import Pebble
 from projects import IMAGE, image_archive
@@ -189,11 +190,11 @@ def copies(host: DebianHost) -> set[str]:
 
 def fall_back(host: DebianHost) -> None:
     host.apt("install --allow-downgrades /old/faering*.deb")
-    assert RELEASED[:7] in host.ok("faering", "--version")
 
 
-def test_an_application_of_0_3_0_keeps_its_visitors_copies_and_certificates(tmp_path: Path) -> None:
-    with cluster_of(RELEASED, tmp_path / "hosts") as hosts:
+@pytest.mark.parametrize("release", [RELEASED, RELEASE_0_3])
+def test_an_application_keeps_its_visitors_copies_and_certificates(tmp_path: Path, release: str) -> None:
+    with cluster_of(release, tmp_path / "hosts") as hosts:
         first = hosts[0]
         visitors = open_shop(hosts, Authority(tmp_path / "authority"))
         before, local_ca = starts(hosts), first.ok("faering", "entrance", "local-ca")
@@ -202,6 +203,7 @@ def test_an_application_of_0_3_0_keeps_its_visitors_copies_and_certificates(tmp_
                 for host in hosts:
                     visitors.stage = f"{change.__name__} of {host.name}"
                     change(host)
+                    assert (release[:7] in host.ok("faering", "--version")) == (change is fall_back)
                     wait_for_daemons(host)
                     visitors.wait_for_more()
                     wait_until("a scheduled copy arrives", lambda known=copies(first): copies(first) - known, 180)

@@ -55,7 +55,7 @@ def make_hosts(folder: Path, now: int) -> Iterator[Hosts]:
             host.write("/etc/machine-id", host.id + "\n")
             host.path("/etc/shifted-clock.so").write_bytes(library.read_bytes())
             host.write("/etc/ld.so.preload", "/etc/shifted-clock.so\n")
-        for host in hosts.hosts[:2]:
+        for host in hosts:
             host.write("/root/mock.py", MOCK)
             host.write("/etc/systemd/system/mock.service", MOCK_UNIT)
             host.enable("mock.service")
@@ -63,15 +63,15 @@ def make_hosts(folder: Path, now: int) -> Iterator[Hosts]:
 
 
 @contextlib.contextmanager
-def open_data(folder: Path) -> Iterator[Hosts]:
+def open_data(folder: Path, data: Path = DATA) -> Iterator[Hosts]:
     """The hosts with the files that the release has left, still off."""
     with make_hosts(folder, OPENED) as hosts:
-        subprocess.run(["tar", "-C", hosts.binds[REPOSITORY], "-xf", DATA / "offsite.tar.gz"], check=True)
-        for host in hosts.hosts[:2]:
-            subprocess.run(["tar", "-C", host.root, "--numeric-owner", "--xattrs", "--xattrs-include=*", "-xf", DATA / f"{host.name}.tar.gz"], check=True)
+        subprocess.run(["tar", "-C", hosts.binds[REPOSITORY], "-xf", data / "offsite.tar.gz"], check=True)
+        for host in (host for host in hosts if (data / f"{host.name}.tar.gz").exists()):
+            subprocess.run(["tar", "-C", host.root, "--numeric-owner", "--xattrs", "--xattrs-include=*", "-xf", data / f"{host.name}.tar.gz"], check=True)
             # The data has no journal, so 0.3.0 showed nothing of what applications wrote before the boot. Later releases would find it here.
             for record in host.path("/var/lib/faering/containers/containers").glob("*/config.json"):
-                if '"faering.application"' in record.read_text():
+                if data == DATA and '"faering.application"' in record.read_text():
                     record.with_name("log").unlink()
             # The user of the store may have had another number there.
             host.write("/etc/tmpfiles.d/upgrade.conf", "Z /var/lib/faering/store - faering-store faering-store\n"
@@ -86,8 +86,8 @@ def ask(host: Host, *words: str) -> Any:
 
 
 def received(hosts: Hosts) -> str:
-    """What the mocks have noted. Either machine may be the sender of notifications."""
-    return "".join(host.read("/run/mock.log") for host in hosts.hosts[:2] if host.path("/run/mock.log").exists())
+    """What the mocks have noted. Any machine may be the sender of notifications."""
+    return "".join(host.read("/run/mock.log") for host in hosts if host.path("/run/mock.log").exists())
 
 
 def wait_for(what: str, look: Callable[[], object], wanted: object) -> None:

@@ -132,9 +132,9 @@ def work(host: Host, script: str) -> None:
         print(line, host.sh(f"cd /root/work; {line}"), sep="\n", flush=True)
 
 
-def pack(name: str, root: Path, kept: list[str]) -> None:
+def pack(archive: Path, root: Path, kept: list[str]) -> None:
     subprocess.run(["tar", "-C", root, "--numeric-owner", "--xattrs", "--sparse", "--sort=name", *(f"--exclude={one}" for one in LEFT_OUT),
-                    "-I", "gzip -9n", "-cf", DATA / f"{name}.tar.gz", *(one for one in kept if (root / one).exists())], check=True)
+                    "-I", "gzip -9n", "-cf", archive, *(one for one in kept if (root / one).exists())], check=True)
 
 
 def make_data(hosts: Hosts) -> None:
@@ -155,8 +155,8 @@ def make_data(hosts: Hosts) -> None:
     for host in (first, second):
         host.pull_plug()
     for host in (first, second):
-        pack(host.name, host.root, KEPT)
-    pack("offsite", hosts.binds[REPOSITORY], ["."])
+        pack(DATA / f"{host.name}.tar.gz", host.root, KEPT)
+    pack(DATA / "offsite.tar.gz", hosts.binds[REPOSITORY], ["."])
 
 
 def record(hosts: Hosts, names: set[str]) -> None:

@@ -18,7 +18,7 @@ SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1:intercept_
 # those at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
 WORKERS = min(2 * CORES, 8)
 # These files are mostly of that kind. Some others boot a machine or two, but then wait.
-BOOTS_MACHINES = re.compile(r"test_(host_image|hosts_|demo|entrance|machines|deploy|dry_runs|sealed|fleet_scenarios|upgrade_0_3)")
+BOOTS_MACHINES = re.compile(r"test_(host_image|hosts_|demo|entrance|machines|deploy|dry_runs|sealed|fleet_scenarios|upgrade_0_)")
 EVENT = "check-event "  # see pytest_events.py
 
 
