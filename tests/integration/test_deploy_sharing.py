@@ -2,9 +2,12 @@
 import json
 import os
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from applications import Application, prepare, service
+from deploy_keys import Key, archive, keyed_machines
+from hosts import needs_hosts
 from machines import Machines
 from released_build import LAST_RELEASE, build_release
 
@@ -83,6 +86,22 @@ def test_a_symbolic_link_does_not_hide_the_files(one: Machines) -> None:
         one.sh("m1", "ln -s real /data/link")
         done = linked.try_deploy()
         assert done.returncode == 1 and one.sh("m1", "cat /data/real/who") == "real\n"
+
+
+@needs_hosts
+@pytest.mark.variant
+def test_a_push_adds_no_server_and_cannot_say_that_it_means_to(tmp_path: Path) -> None:
+    db = service(volumes=[f"data:{DATA}"])
+    with keyed_machines(tmp_path) as machines, Application(machines, "shop", {"db": db}, volumes={"data": {}}) as app:
+        app.deploy()
+        key = Key(machines, "ci")
+        key.allow("shop", "--max-instances", "2")
+        for change, wanted in (({"scale": 2}, "would write to volume shop_data"), ({"x-faering": {"several_writers": True}}, "a deploy key cannot give db")):
+            db.update(change)
+            done = key.run("deploy shop", archive({"compose.yaml": json.dumps(app.file)}))
+            assert done.returncode == 1 and wanted in done.stderr, done
+        app.deploy()
+        key.ok("deploy shop", archive({"compose.yaml": json.dumps(app.file)}))
 
 
 @pytest.mark.full

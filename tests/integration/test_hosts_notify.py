@@ -99,6 +99,22 @@ def test_each_condition_begins_and_ends(hosts: Hosts, receiver: Receiver) -> Non
     wait_alerts(two)
 
 
+@pytest.mark.variant
+def test_a_second_writer_and_an_unfinished_deploy_are_told(hosts: Hosts, receiver: Receiver) -> None:
+    host, conditions = hosts[0], [("writer", "till_rows"), ("change", "broken")]
+    import_image(host)
+    host.write("/root/till.yaml", "volumes: {rows: }\nservices:\n  db:\n    image: bb\n    init: true\n    command: sleep 1d\n    scale: 2\n"
+                                  "    volumes: [rows:/var/lib/mysql]\n    x-faering: {several_writers: true}\n")
+    host.write("/root/broken.yaml", "services: {web: {image: bb, command: sh -c 'exit 1'}}")
+    host.sh("""cd /root; faering deploy --yes --name till till.yaml; sed -i /several/d till.yaml; faering deploy --yes --name till till.yaml
+        ! faering deploy --yes --name broken broken.yaml""")
+    for condition in conditions:
+        receiver.wait("problems", *condition)
+    host.sh("faering app remove till --yes --volumes; faering app remove broken --yes")
+    for condition in conditions:
+        receiver.wait("over", *condition)
+
+
 @pytest.mark.full
 def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receiver) -> None:
     one, two, _ = hosts
