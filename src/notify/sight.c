@@ -86,13 +86,12 @@ static const char *name_of(const Looking *looking, const char *id) {
 
 /* NULL: the receivers are not told of this kind. */
 static const NotifyTopic *topic_of_kind(const ProblemInfo *kind) {
-        const NotifyTopic *topic = notify_topics;
-
         if (kind->why_silent)
                 return NULL;
-        while (topic[1].name && !str_equals(topic->name, kind->topic ?: ""))
-                topic++;
-        return topic; /* the last one takes all others */
+        for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
+                if (str_equals(topic->name, kind->topic ?: "") || !topic[1].name) /* the last one takes all others */
+                        return topic;
+        return NULL;
 }
 
 /* A machine that reboots for an update is away, and so are the units that cannot run elsewhere. */

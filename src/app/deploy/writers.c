@@ -128,8 +128,8 @@ static int survey_open(Survey *survey, const Deployment *own, Error *error) {
                 return -ENOMEM;
         /* All are chosen first, since `guessed` points to the writes that the bundles replace. */
         for (size_t i = 0; i < survey->count; i++)
-                opens[i] = needs_a_closer_look(survey->all[i].version, &guessed) ||
-                           (own && str_equals(survey->all[i].version->name, own->version->name));
+                opens[i] = (own && str_equals(survey->all[i].version->name, own->version->name)) ||
+                           needs_a_closer_look(survey->all[i].version, &guessed);
         for (size_t i = 0; i < survey->count; i++) {
                 r = opens[i] ? open_bundles(survey->fleet, survey->all[i].version, error) : 0;
                 if (r < 0)

@@ -67,7 +67,7 @@ static bool is_stuck(const RegistryState *state, const UnitVerdict *verdict) {
 }
 
 static const char *find_reason(const RegistryState *state, const UnitVerdict *verdict, Condition condition) {
-        if (condition == CONDITION_WAITING)
+        if (state && condition == CONDITION_WAITING)
                 return state->record.progress;
         if (condition < CONDITION_HELD)
                 return "";
