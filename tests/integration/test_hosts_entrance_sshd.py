@@ -3,7 +3,9 @@ from collections.abc import Iterator
 
 import pytest
 from fleets import wait_for
-from hosts import Host, Hosts, needs_hosts
+from hosts import Host, Hosts, needs_hosts, run
+from released_build import build_release
+from stores import BUILD
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 
@@ -66,3 +68,18 @@ def test_a_socket_unit_decides_in_place_of_the_settings(host: Host) -> None:
     await_owners(host, {22: "", 2201: ""})
     host.sh("systemctl mask ssh.service ssh.socket")
     await_owners(host, {22: "haproxy", 2201: "haproxy"})
+
+
+@pytest.mark.full
+def test_an_upgrade_frees_the_port_that_0_4_0_has_taken(host: Host) -> None:
+    def install(build: object) -> None:
+        run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
+        host.sh("systemctl kill --kill-whom=main -s KILL faering-fleet; systemctl start faering-fleet")
+
+    install(build_release("3c89e9ec"))
+    assert "0.4.0" in host.sh("faering-fleet --version")
+    host.sh("systemctl unmask ssh.service; ! systemctl start ssh")
+    master = host.sh("systemctl show -p MainPID faering-entrance")
+    install(BUILD)
+    await_owners(host, {22: "sshd", 2201: "haproxy"})
+    assert host.sh("systemctl show -p MainPID faering-entrance") == master
