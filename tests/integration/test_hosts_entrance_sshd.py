@@ -74,7 +74,8 @@ def test_a_socket_unit_decides_in_place_of_the_settings(host: Host) -> None:
 def test_an_upgrade_frees_the_port_that_0_4_0_has_taken(host: Host) -> None:
     def install(build: object) -> None:
         run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
-        host.sh("systemctl kill --kill-whom=main -s KILL faering-fleet; systemctl start faering-fleet")
+        host.sh("systemctl kill --kill-whom=main -s KILL faering-fleet")
+        wait_for("fleet is back", lambda: host.run("faering", "fleet", "list-machines").returncode == 0, seconds=SECONDS)
 
     install(build_release("3c89e9ec"))
     assert "0.4.0" in host.sh("faering-fleet --version")
