@@ -99,7 +99,7 @@ static void test_old_facts_begin_and_end_nothing(void **state) {
         assert_false(notify_sight_knows(sight, "unit/c") || notify_sight_knows(sight, "machine/3"));
 }
 
-/* The name of the topic under which a problem of this kind is told, or "". */
+/* The name of the topic under which a problem of this kind is reported, or "". */
 static const char *topic_for(const char *kind) {
         json_auto_t *report =
                 json_pack("{s:b, s:[{s:s, s:s}]}", "unitsCurrent", true, "problems", "kind", kind, "subject", "shop");

@@ -141,7 +141,7 @@ static int save_archive(const Offsite *offsite, const Images *images, const char
                 return -ENOMEM;
         guarded.must_stop = lacks_room;
         r = restic_run_faering(&guarded, (const char *const *)words.items, NULL, error);
-        if (r == -ECANCELED)
+        if (r == -ECANCELED || lacks_room()) /* it may have ended between two looks */
                 return error_set(error, -ENOSPC,
                                  "the disk of " OFFSITE_DIRECTORY
                                  " has no room for twice their archive, beside its reserve");

@@ -1,6 +1,7 @@
 """Whoever pins an image keeps it: only a new image needs the registry, and what is kept fills no disk."""
 import contextlib
 import json
+import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -62,7 +63,7 @@ def holders(app: Application) -> list[set[str]]:
 
 def lose_images(app: Application) -> None:
     def are_gone() -> bool:
-        for name in app.machines.names:
+        for name in (name for name, host in app.machines.hosts.items() if host.leader):
             app.machines.sh(name, f"docker container prune -f; for tag in {' '.join(tags(app, name))}; do docker rmi $tag; done")
         return holders(app) == [set()]
     wait_until("no machine has the image", are_gone, 60)
@@ -80,6 +81,11 @@ def small_disks(machines: HostMachines, *names: str) -> Iterator[None]:
         for name in names:
             machines.sh(name, f"systemctl stop faering-containers; umount -l {IMAGES}; systemctl start faering-containers")
         prepare(machines)
+
+
+def set_off_site(machines: HostMachines, name: str) -> None:
+    machines.write("m1", "/root/offsite.env", f"RESTIC_REPOSITORY=/mnt/offsite/{name}\nRESTIC_PASSWORD=for a test\n")
+    machines.sh("m1", "echo also for a test | faering offsite set /root/offsite.env --passphrase-file /dev/stdin")
 
 
 def leave_free(machines: HostMachines, name: str, mebibytes: int) -> None:
@@ -109,12 +115,18 @@ def test_what_the_last_release_has_pinned_is_kept_after_an_upgrade_and_runs_afte
         prepare(machines)
         app.deploy()
         assert app.starts() == starts
+        machines.sh("m1", "faering app env set new WORD=stored")
+        new = Application(machines, "new", {"web": service(env_file=".env", volumes=["rows:/rows"], **{"x-faering": {"several_writers": True}})},
+                          volumes={"rows": {}})
+        new.deploy()
 
         install(build_release(LAST_RELEASE), 1, 2, 3)
         prepare(machines)
         app.services["web"].update(on("m2"))
         app.deploy()
         assert (app.home(), app.sh("web", "cat /edition")) == ("m2", "first")
+        new.app("restart")
+        assert new.sh("web", "echo $WORD") == "stored"
         wait_until("all is right", lambda: status(machines)["ok"])
 
 
@@ -153,13 +165,11 @@ def test_only_a_new_image_needs_the_registry(three: HostMachines, registry: Publ
 
 
 def test_the_current_images_come_back_from_off_site(three: HostMachines, registry: PublicRegistry) -> None:
-    three.write("m1", "/root/offsite.env", "RESTIC_REPOSITORY=/mnt/offsite\nRESTIC_PASSWORD=for a test\n")
-    three.write("m1", "/root/passphrase", "also for a test\n")
     with Application(three, "wiki", {"web": service(image=registry.publish("wiki"), **on("m3"))}) as app:
         app.deploy()
         registry.publish("wiki", "second")
-        three.hosts["m1"].ok("faering", "offsite", "set", "/root/offsite.env", "--passphrase-file", "/root/passphrase")
-        three.hosts["m1"].ok("faering", "offsite", "run")
+        set_off_site(three, "wiki")
+        three.sh("m1", "faering offsite run")
         three.sh("m1", "faering offsite off --yes")
         app.app("stop")
         lose_images(app)
@@ -168,6 +178,21 @@ def test_the_current_images_come_back_from_off_site(three: HostMachines, registr
         app.app("start")
         assert app.sh("web", "cat /edition") == "first"
         wait_until("all is right", lambda: status(three)["ok"])
+
+
+@pytest.mark.variant
+def test_an_archive_that_does_not_fit_leaves_out_only_the_images_of_registries(three: HostMachines, registry: PublicRegistry) -> None:
+    image = registry.publish("bulky", files={"noise": os.urandom(40 * MIB)}, architectures=(ARCHITECTURE,))
+    with Application(prepare(three), "bulky", {"web": service(image=image), "loaded": service()}) as app, contextlib.ExitStack() as stack:
+        app.deploy()
+        for name in three.names:
+            three.sh(name, "mkdir -p /var/lib/faering/offsite; mount -t tmpfs -o size=48M small /var/lib/faering/offsite")
+            stack.callback(three.sh, name, "umount -l /var/lib/faering/offsite")
+        stack.callback(three.sh, "m1", "faering offsite off --yes")
+        set_off_site(three, "bulky")
+        done = three.run("m1", "faering", "offsite", "run")
+        assert done.returncode == 1 and "those of registries are left out" in done.stdout + done.stderr, done
+        assert {"images", "backup"} <= {row["kind"] for row in json.loads(three.sh("m1", "faering offsite list --json"))}
 
 
 def test_a_copy_that_does_not_fit_is_reported_and_made_once_there_is_room(three: HostMachines, registry: PublicRegistry) -> None:
@@ -201,20 +226,25 @@ def test_a_full_machine_gives_up_the_earlier_images_that_can_be_had_again(three:
         assert app.sh("web", "cat /edition") == "second"
 
 
-def test_a_recovery_whose_service_cannot_start_exits_with_1(three: HostMachines, registry: PublicRegistry) -> None:
-    db = service("test ! -e /rows/torn || { echo the rows are torn; exit 3; }", image=registry.publish("rows"), volumes=["rows:/rows"])
-    with Application(three, "torn", {"db": db}, volumes={"rows": {}}) as app:
+@pytest.mark.parametrize("fault, reason", [("torn", "the rows are torn"), pytest.param("deleted", "not found", marks=pytest.mark.variant),
+                                           pytest.param("tied", "machine", marks=pytest.mark.variant)])
+def test_a_recovery_whose_service_cannot_start_exits_with_1(three: HostMachines, registry: PublicRegistry, fault: str, reason: str) -> None:
+    db = service("test ! -e /rows/torn || { echo the rows are torn; exit 3; }", image=registry.publish(fault), volumes=["rows:/rows"],
+                 **(on("m3") if fault == "tied" else on("m2", "m3")))
+    with Application(three, fault, {"db": db}, volumes={"rows": {}}) as app:
         app.deploy()
-        app.sh("db", ": >/rows/torn")
-        three.sh("m1", "faering volume copy torn_rows")
+        app.sh("db", f": >/rows/{fault}")
+        three.sh("m1", f"faering volume copy {fault}_rows")
         home = app.home()
-        asked = "m2" if home == "m1" else "m1"
         three.ok("down", home, "--plug")
-        wait_until("the home is away", lambda: "faering volume recover" in three.run(asked, "faering", "status").stdout, 60)
-        done = three.run(asked, "faering", "volume", "recover", "torn_rows", "--yes")
+        wait_until("the home is away", lambda: "faering volume recover" in three.run("m1", "faering", "status").stdout, 60)
+        if fault == "deleted":
+            registry.publish(fault, "second")
+            lose_images(app)
+        done = three.run("m1", "faering", "volume", "recover", f"{fault}_rows", "--yes")
         three.up(home)
         wait_until("it is back", lambda: three.run("m1", "fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3, 60)
-        assert done.returncode == 1 and "Recovered volume torn_rows" in done.stdout and "cannot start" in done.stderr and "are torn" in done.stderr, done
+        assert done.returncode == 1 and "Recovered volume" in done.stdout and reason in done.stderr.partition("cannot start")[2], done
 
 
 def test_each_architecture_keeps_its_image_and_the_status_says_where_one_is_missing(three: HostMachines, registry: PublicRegistry) -> None:
