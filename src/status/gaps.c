@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "status/judge.h"
 
-#define TRY_AGAIN "Try again. If it lasts, look at the journals of faering-store and faering-fleet."
+#define ADVICE "Try again. If it lasts, look at the journals of faering-store and faering-fleet."
 
 static bool may_hide_a_problem(Fact fact) {
         for (ProblemKind kind = 0; kind < PROBLEM_KIND_COUNT; kind++)
@@ -32,9 +32,9 @@ static void judge_unreadable(Judge *judge, Fact fact) {
                         judge, PROBLEM_BACKUP, "", take_ptr(text),
                         strdup("If a later release has written the note, use that release. Otherwise try again."));
         else if (fact == FACT_OFFSITE)
-                judge_add_problem(judge, PROBLEM_OFFSITE, "", take_ptr(text), strdup(TRY_AGAIN));
+                judge_add_problem(judge, PROBLEM_OFFSITE, "", take_ptr(text), strdup(ADVICE));
         else if (may_hide_a_problem(fact))
-                judge_add_problem(judge, PROBLEM_UNREADABLE, info->name, take_ptr(text), strdup(TRY_AGAIN));
+                judge_add_problem(judge, PROBLEM_UNREADABLE, info->name, take_ptr(text), strdup(ADVICE));
         else
                 judge_add_note(judge, "%s", text);
 }
