@@ -130,6 +130,9 @@ static void follow(Starts *starts, Start *start, const Instance *instance, Usec 
         _cleanup_buffer_ Buffer why = BUFFER_INIT, news = BUFFER_INIT;
 
         start->outcome = instance->desired == UNIT_LAUNCHED ? judge(starts, start, verdict, now, &why) : WATCH_PASSED;
+        verdict_describe(&verdict, &news);
+        if (start->outcome == WATCH_PASSED && start->told != REASON_NOT_STARTED) /* its last line was about a wait */
+                ui_remark(fleet_ui(starts->group), "  %s: %s\n", start->unit, text_of(&news));
         if (start->outcome == WATCH_PASSED)
                 return;
         if (start->outcome != WATCH_OPEN) {
@@ -139,7 +142,6 @@ static void follow(Starts *starts, Start *start, const Instance *instance, Usec 
                         fleet_print_own_lines(starts->group, start->unit, instance->machine, FLEET_TAIL_LINES);
                 return;
         }
-        verdict_describe(&verdict, &news);
         if (now < starts->begun + TELL_AFTER || verdict.kind == VERDICT_WORKS || verdict.reason <= start->told ||
             buffer_length(&news) == 0)
                 return;
