@@ -72,11 +72,11 @@ class Pusher:
     def refusal(self, files: dict | None = None) -> str:
         return self.push(files, code=1)
 
-    def cure(self, refusal: str) -> None:
+    def cure(self, refusal: str) -> str:
         """The administrator types the last command that the refusal names."""
         command = re.findall(r'"(faering [^"]*)"', refusal)[-1]
         self.app.write("compose.yaml", json.dumps(self.app.file))
-        self.app.machines.sh("m1", f"cd {self.app.folder}; {command}{' --yes' if ' deploy ' in command else ''}")
+        return self.app.machines.sh("m1", f"cd {self.app.folder}; {command}{' --yes' if ' deploy ' in command else ''}")
 
 
 def test_a_push_keeps_the_variables_of_dot_env(one):
@@ -84,14 +84,16 @@ def test_a_push_keeps_the_variables_of_dot_env(one):
         app.write(".env", "PASSWORD=mine\nMAIL=old\n")
         app.deploy()
         ci = Pusher(app)
-        assert "faering app env set values --env-file .env" in ci.refusal()
+        assert "faering app env set values --if-missing --env-file .env" in ci.refusal()
         one.sh("m1", "faering app env set values EXTRA=1")
         assert "lacks: PASSWORD." in ci.refusal()
         one.sh("m1", "faering app env set values PASSWORD=mine")
         said = ci.refusal()
         assert "lacks: MAIL." in said
-        ci.cure(said)
-        one.sh("m1", "faering app env set values MAIL=new")
+        app.write(".env", "PASSWORD=of-production\nMAIL=old\n")
+        assert "values keeps the stored PASSWORD.\nThe next deploy of values will apply the change to MAIL." in ci.cure(said)
+        assert "will apply" not in ci.cure(said)
+        assert "This replaces the stored MAIL.\n" in one.sh("m1", "faering app env set values MAIL=new EXTRA=1")
         said = ci.push()
         assert "web gains stored values in these variables: EXTRA, MAIL\n" in said and "mine" not in said
         assert app.sh("web", "echo $WORD $MAIL $EXTRA") == "mine new 1"

@@ -268,7 +268,7 @@ int loss_check_secrets(const LossCheck *check, Error *error) {
                                 project, declared, "file", error,
                                 "%s does not exist in the archive" LOSS_UNCHANGED
                                 "Write \"environment: NAME\" instead, and let an administrator store the content with "
-                                "\"faering app env set %s NAME\"",
+                                "\"faering app env set %s --if-missing NAME\"",
                                 shown(check, path), check->app->name);
                         return -EPERM;
                 }

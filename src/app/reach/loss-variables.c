@@ -180,12 +180,12 @@ static int refuse(const LossPair *pair, const StringList *lost, const char *othe
                 text_list(&names, lost->items[i]);
         if (lost->length > NAMED_MAX)
                 (void)buffer_printf(&names, " and %zu more", lost->length - NAMED_MAX);
-        return error_set(
-                error, -EPERM,
-                "%s would lose values that the running version has and this push lacks: %s" LOSS_UNCHANGED
-                "An administrator stores each with \"faering app env set %s NAME\", or a whole file with \"faering app "
-                "env set %s --env-file .env\". %s",
-                pair->wanted.service->name, text_of(&names), app, app, other_way);
+        return error_set(error, -EPERM,
+                         "%s would lose values that the running version has and this push lacks: %s" LOSS_UNCHANGED
+                         "An administrator stores each with \"faering app env set %s --if-missing NAME\". If the key "
+                         "may read all of .env, "
+                         "\"faering app env set %s --if-missing --env-file .env\" takes them from there. %s",
+                         pair->wanted.service->name, text_of(&names), app, app, other_way);
 }
 
 int loss_check_variables(const LossPair *pair, Error *error) {

@@ -14,6 +14,8 @@
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
+typedef enum IfStored { STORED_IS_REPLACED, STORED_IS_KEPT } IfStored;
+
 /* A word that is refused may be a value, so the message does not repeat it. */
 static int check_name(const Ui *ui, const char *name) {
         if (!*name || !strchr(LETTERS, name[0]) || name[strspn(name, LETTERS "0123456789")])
@@ -85,9 +87,9 @@ static int load(App *app, AppVariables *variables) {
 }
 
 /* `changes` has a text for each variable to set, and null for each to remove. */
-static int change(App *app, json_t *changes) {
+static int change(App *app, json_t *changes, IfStored if_stored) {
         _cleanup_app_variables_ AppVariables variables = {0};
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        _cleanup_buffer_ Buffer names = BUFFER_INIT, kept = BUFFER_INIT, replaced = BUFFER_INIT;
         Error error = {.text = "out of memory"};
         const char *name;
         json_t *value;
@@ -95,6 +97,14 @@ static int change(App *app, json_t *changes) {
         if (app_lock(app) != 0 || app_read(app, false) != 0 || load(app, &variables) != 0)
                 return CLI_FAILED;
         json_object_foreach (changes, name, value) {
+                const json_t *stored = json_object_get(variables.values, name);
+
+                if (stored && if_stored == STORED_IS_KEPT) {
+                        text_list(&kept, name);
+                        continue;
+                }
+                if (stored && !json_is_null(value) && !json_equal(stored, value))
+                        text_list(&replaced, name);
                 if (json_is_null(value) && json_object_del(variables.values, name) < 0)
                         return ui_fail(
                                 app->ui,
@@ -105,16 +115,24 @@ static int change(App *app, json_t *changes) {
                 variables.reach_env_file |= !json_is_null(value);
                 text_list(&names, name);
         }
+        if (buffer_failed(&names))
+                return app_out_of_memory(app);
+        if (buffer_length(&kept) > 0)
+                printf("%s keeps the stored %s.\n", app->name, text_of(&kept));
+        if (buffer_length(&names) == 0)
+                return CLI_OK;
         if (app_check_lock(app) != 0)
                 return CLI_FAILED;
         if (app_variables_store(app->fleet, app->name, &variables, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
+        if (buffer_length(&replaced) > 0)
+                printf("This replaces the stored %s.\n", text_of(&replaced));
         printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
                app->name, text_of(&names));
         return CLI_OK;
 }
 
-static int set(App *app, char *const *words, const char *file) {
+static int set(App *app, char *const *words, const char *file, IfStored if_stored) {
         json_auto_t *given = json_object();
 
         if (file && read_file(app->ui, file, given) != 0)
@@ -122,7 +140,8 @@ static int set(App *app, char *const *words, const char *file) {
         for (; *words; words++)
                 if (read_word(app->ui, *words, given) != 0)
                         return CLI_FAILED;
-        return json_object_size(given) > 0 ? change(app, given) : ui_fail(app->ui, "%s has no variables", file);
+        return json_object_size(given) > 0 ? change(app, given, if_stored)
+                                           : ui_fail(app->ui, "%s has no variables", file);
 }
 
 static int unset(App *app, char *const *words) {
@@ -131,7 +150,7 @@ static int unset(App *app, char *const *words) {
         for (; *words; words++)
                 if (check_name(app->ui, *words) != 0 || json_object_set_new(given, *words, json_null()) < 0)
                         return CLI_FAILED;
-        return change(app, given);
+        return change(app, given, STORED_IS_REPLACED);
 }
 
 static int list(App *app, bool as_json) {
@@ -152,10 +171,12 @@ static int list(App *app, bool as_json) {
 int app_verb_env(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_free_ char *file = NULL;
-        bool as_json = false;
+        bool as_json = false, if_missing = false;
         const Option options[] = {
                 {"env-file", 0, OPTION_STRING, "FILE", NULL, "for set: take the variables of a file like .env", &file,
                  NULL},
+                {"if-missing", 0, OPTION_SWITCH, NULL, NULL, "for set: keep each value that is already stored",
+                 &if_missing, NULL},
                 VERB_FORM_OPTION(as_json),
                 {0},
         };
@@ -174,7 +195,9 @@ int app_verb_env(void *userdata, VerbCall *call) {
                 return fleet_refuse(group,
                                     "the name of the application must follow the action, as in \"env set shop NAME\"");
         if (str_equals(action, "set") && (*words || file) && !as_json)
-                return set(&app, words, file);
+                return set(&app, words, file, if_missing ? STORED_IS_KEPT : STORED_IS_REPLACED);
+        if (if_missing && !str_equals(action, "set"))
+                return fleet_refuse(group, "--if-missing is only for \"env set\"");
         if (str_equals(action, "unset") && *words && !file && !as_json)
                 return unset(&app, words);
         if (str_equals(action, "list") && !*words && !file)
