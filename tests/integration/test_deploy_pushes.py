@@ -105,6 +105,28 @@ def test_a_push_keeps_the_variables_of_dot_env(one):
         assert "web gets MAIL from other.env" in said and "web mounts .env as it is" in said
 
 
+def test_a_deploy_warns_that_it_blocks_pushes_and_the_advice_ends_that(one):
+    with Application(one, "meant", {"web": service(env_file=["public.env", ".env"], environment=["VIA=${FAERING_PROXIES}"])}) as app:
+        committed = {"public.env": "COLOUR=red\n"}
+        override = 'services: {web: {volumes: ["./own.conf:/own.conf:ro", "./public.env:/public:ro", "./data:/data"]}}'
+        for name, content in {**committed, "compose.yaml": json.dumps(app.file), ".env": "PASSWORD=other\nSTRIPE=live\n"}.items():
+            app.write(name, content)
+        one.sh("m1", f"cd {app.folder}; git init -q; git add compose.yaml public.env; git -c user.name=a -c user.email=a@a.test commit -qm a")
+        one.sh("m1", "faering app env set meant PASSWORD=mine")
+        assert "pushes of" not in app.deploy()
+        ci = Pusher(app)
+        app.write("compose.override.yaml", override)
+        app.write("own.conf", "a")
+        app.write("data/seed", "a")
+        said = one.sh("m1", f"cd {app.folder}; faering deploy --name meant --dry-run 2>&1")
+        assert "the pushes of ci are refused" in said and "not from the cluster: STRIPE." in said
+        assert "not in git: compose.override.yaml, own.conf\n" in said
+        command = ci.refusal(committed).split('"')[-2]
+        assert "pushes of" not in one.sh("m1", f"cd {app.folder}; {command} --yes 2>&1")
+        ci.push(committed)
+        assert app.sh("web", "echo $PASSWORD $STRIPE $COLOUR") == "mine red"
+
+
 def test_a_push_keeps_what_options_have_set(one):
     with Application(one, "named", {"web": service("httpd")}) as app:
         app.deploy("--publish", "web:80=named.test")

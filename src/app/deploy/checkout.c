@@ -202,6 +202,10 @@ static bool has_only_moved(const App *app, const Project *project, const Checkou
                resembles(project, deployed);
 }
 
+bool checkout_has_file(const Checkout *checkout, const char *path) {
+        return has_object(checkout, "HEAD:./", path);
+}
+
 int checkout_claim(App *app, const Project *project, const Checkout *checkout) {
         Origin *stored = &app->state.head.options.origin;
         const OriginMatch match = origin_compare(stored, &checkout->origin);

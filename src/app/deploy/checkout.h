@@ -20,5 +20,8 @@ int checkout_read(const App *app, const Project *project, Checkout *checkout);
 /* Fails if the application is that of another project. Otherwise it notes the project in the head, without writing that. */
 int checkout_claim(App *app, const Project *project, const Checkout *checkout);
 
+/* Whether the current commit has that file or folder, whose path is relative to the project's folder. */
+bool checkout_has_file(const Checkout *checkout, const char *path);
+
 /* Whether it is certain that the checkout does not have that commit in its history. */
 bool checkout_lacks(const Checkout *checkout, const char *commit);

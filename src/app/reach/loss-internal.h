@@ -3,7 +3,11 @@
 #include "app/reach/loss.h"
 
 #define LOSS_UNCHANGED ". Nothing was changed. "
-#define LOSS_IF_MEANT ". If the change is meant, an administrator deploys it once with \"faering deploy --name %s\""
+/* A deploy from the administrator's own folder would bring again what the push lacks. */
+#define LOSS_IF_MEANT                                                                                                  \
+        ". If the change is meant, an administrator deploys this commit once with the push's options, and "            \
+        "without the files that are not in git: "                                                                      \
+        "\"d=$(mktemp -d) && git archive HEAD | tar -xC $d && cd $d && faering deploy --name %s\""
 
 /* A wanted service, and the running one whose place it takes. */
 typedef struct LossPair {

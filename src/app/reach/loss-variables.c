@@ -190,6 +190,7 @@ static int refuse(const LossPair *pair, const StringList *lost, const char *othe
 
 int loss_check_variables(const LossPair *pair, Error *error) {
         _cleanup_string_list_ StringList lost = {0};
+        _cleanup_free_ char *other_way = NULL;
 
         compose_inputs_foreach (pair->check->input.project, input)
                 if (input->kind == COMPOSE_VARIABLE &&
@@ -200,10 +201,9 @@ int loss_check_variables(const LossPair *pair, Error *error) {
                 return refuse(pair, &lost, "If the new value is meant, push once with -e NAME=VALUE", error);
         if (add_lines(pair, &lost) < 0)
                 return -ENOMEM;
-        if (lost.length > 0)
-                return refuse(pair, &lost,
-                              "They reach the service if .env is its last env_file. If they are meant to go, an "
-                              "administrator deploys this once",
-                              error);
-        return 0;
+        if (lost.length == 0)
+                return 0;
+        other_way =
+                str_printf("They reach the service if .env is its last env_file" LOSS_IF_MEANT, pair->check->app->name);
+        return other_way ? refuse(pair, &lost, other_way, error) : -ENOMEM;
 }

@@ -449,6 +449,9 @@ static int run(Deploy *deploy) {
         if (deploy_variables_describe(&deploy->variables, app, &deploy->project) != 0 ||
             app_show_plan(app, &deploy->plan) != 0)
                 return CLI_FAILED;
+        if (!app->key &&
+            push_warn_of_refusals(push_of(deploy), &deploy->checkout, deploy->variables.stored.values) != 0)
+                return CLI_FAILED;
         deploy_only_describe(&deploy->only);
         app_describe_waiting_keys(&deploy->project.draft);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);

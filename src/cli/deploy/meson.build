@@ -3,6 +3,7 @@ cli_sources += files(
   'dns.c',
   'only.c',
   'proxies.c',
+  'push-plan.c',
   'push.c',
   'variables-plan.c',
   'variables.c',

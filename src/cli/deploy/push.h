@@ -1,5 +1,6 @@
 #pragma once
 /* Refuses the deploy of a key that would lose something; app/reach/loss.h decides. Functions return 0, or the exit code. */
+#include "app/deploy/checkout.h"
 #include "app/deploy/confine.h"
 
 /* All is borrowed. */
@@ -17,6 +18,9 @@ int push_check_draft(Push push);
 
 /* `bundles` has the entries of those that are not stored yet, by service. */
 int push_check_version(Push push, const json_t *bundles);
+
+/* push-plan.c: warns a person whose deploy uses what the pushes of a key will lack. `stored` has the cluster's variables. */
+int push_warn_of_refusals(Push push, const Checkout *checkout, const json_t *stored);
 
 /* After another failure: says so if missing variables may be its cause. Returns `code`. */
 int push_explain(Push push, int code);
