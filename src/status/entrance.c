@@ -1,13 +1,24 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "base/time-text.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
 #include "status/amounts.h"
 #include "status/judge.h"
 
-static void judge_ports(Judge *judge, const json_t *machine) {
+/* The owner of a route is a unit or an application, whose name has no dot. */
+static void advise_other_port(const json_t *entrance, const char *host, Buffer *to) {
+        const char *owner = json_text(json_find(json_object_get(entrance, "routes"), "host", host), "owner");
+
+        if (*owner && !strchr(owner, '.'))
+                (void)buffer_printf(to, "take the port back with \"faering deploy --name %s --unpublish %s\" and ",
+                                    shell_word(owner).text, host);
+        (void)buffer_append_string(to, "publish another port");
+}
+
+static void judge_ports(Judge *judge, const json_t *entrance, const json_t *machine) {
         const char *name = json_text(machine, "name");
         const json_t *port;
         size_t i;
@@ -15,23 +26,25 @@ static void judge_ports(Judge *judge, const json_t *machine) {
         json_array_foreach (json_object_get(machine, "takenPorts"), i, port) {
                 _cleanup_free_ char *host = str_printf(":%lld", (long long)json_integer_value(port));
                 const char *unit = host ? json_text(json_object_get(machine, "sshdPorts"), host) : "";
+                _cleanup_buffer_ Buffer other = BUFFER_INIT;
 
+                advise_other_port(entrance, host ?: "", &other);
                 if (*unit) {
                         judge_add_problem(judge, PROBLEM_ENTRANCE, name,
                                           str_printf("%s does not answer at the published port %s, since sshd is set "
                                                      "to listen there.",
                                                      name, host + 1),
-                                          str_printf("Publish another port, or move sshd. If that machine needs no "
+                                          str_printf("Move sshd, or %s. If that machine needs no "
                                                      "sshd, mask its unit %s.",
-                                                     unit));
+                                                     text_of(&other), unit));
                         continue;
                 }
                 judge_add_problem(judge, PROBLEM_ENTRANCE, name,
                                   str_printf("%s does not answer at the published port %lld, since another program has "
                                              "it or a unit reserves it.",
                                              name, (long long)json_integer_value(port)),
-                                  strdup("\"ss -ltnp\" there names a program that listens. Free the port, or publish "
-                                         "another one."));
+                                  str_printf("\"ss -ltnp\" there names a program that listens. Free the port, or %s.",
+                                             text_of(&other)));
         }
 }
 
@@ -56,7 +69,7 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
         json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
                 const char *state = json_text(machine, "state"), *name = json_text(machine, "name");
 
-                judge_ports(judge, machine);
+                judge_ports(judge, entrance, machine);
                 working += str_equals(state, "serving") || str_equals(state, "starting");
                 stopped += str_equals(state, "stopped");
                 failed += str_equals(state, "failed");

@@ -2,6 +2,7 @@
 import json
 import re
 import shutil
+import subprocess
 import tarfile
 from collections.abc import Iterator
 
@@ -49,6 +50,24 @@ mkfifo named; (slow /dev/null; cat value >named) & faering restore --check saved
 def one_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
     with keyed_machines(tmp_path_factory.mktemp("pushes")) as machines:
         yield machines
+
+
+def test_a_deploy_names_only_the_tcp_ports_that_are_served(one):
+    with Application(one, "git", {"web": service("httpd")}) as app:
+        one.sh("m1", "faering entrance set --machines nobody=has")  # so nothing is known of sshd beforehand
+        with subprocess.Popen(app.command("--publish", "web:80=:22"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            assert any("TCP port 22 leads" in line for line in deploy.stdout)
+            one.sh("m1", "faering entrance set --machines all")
+            said = deploy.stdout.read()
+        assert deploy.returncode == 1 and "no machine serves the TCP port 22, since sshd" in said and "git is running on m1" in said, said
+        said = app.deploy("--publish", "web:80=:2222")
+        assert "warning: no machine serves the TCP port 22," in said and "git is running: TCP port 2222\n" in said
+        assert app.app("ps").count("sshd is set to listen") == 1
+        advice = "faering deploy --name git --unpublish :22"
+        assert advice in said and advice in one.sh("m1", "faering status -o json")
+        assert "no machine" not in one.sh("m1", f"cd {app.folder}; {advice} --yes 2>&1")
+        done = app.try_deploy("--publish", "web:80=:22")
+        assert done.returncode == 1 and "no machine could serve the TCP port 22" in done.stderr and ":22 " not in app.app("ps")
 
 
 def test_commands_wait_for_the_writer_of_a_pipe(one):

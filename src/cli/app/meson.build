@@ -21,6 +21,7 @@ cli_sources += files(
   'remove.c',
   'run.c',
   'switch.c',
+  'tcp-ports.c',
   'top.c',
   'update.c',
   'verbs.c',

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/app/change.h"
+#include "cli/app/tcp-ports.h"
 #include "cli/entrance/entrance.h"
 
 /* "shop.example.org" or "shop.example.org/api", as a version has it. The caller frees it. */
@@ -191,7 +192,8 @@ static json_t *describe_name(const json_t *entrance, const Service *service, con
                 entrance_describe_certificate(certificate, &state);
         return json_pack("{s:o, s:s, s:i, s:s, s:s, s:s*, s:s*}", "url", app_address_of(name), "service", service->name,
                          "port", (int)strtol(pairs_get(&service->publish, name), NULL, 10), "certificate",
-                         buffer_string(&state) ?: "", "problem", json_text(certificate, "problem"), "options",
+                         buffer_string(&state) ?: "", "problem",
+                         app_port_problem(entrance, name) ?: json_text(certificate, "problem"), "options",
                          *options ? options : NULL, "redirect", *target ? target : NULL);
 }
 

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/tcp-ports.h"
 
 enum { LINKS_MAX = 3 };
 
@@ -59,7 +60,7 @@ static void name_conflicts(App *app, const Version *before) {
         }
 }
 
-static void print_running(const App *app) {
+static void print_running(const App *app, const StringList *unserved) {
         const Version *version = app->state.current;
         _cleanup_string_list_ StringList machines = {0};
         _cleanup_buffer_ Buffer places = BUFFER_INIT;
@@ -69,8 +70,9 @@ static void print_running(const App *app) {
         printf("%s is running", app->name);
         (void)app_publish_list(version, &names);
         for (size_t i = 0; i < names.keys.length; i++)
-                printf("%s%s%s", count++ > 0 ? ", " : ": ", app_publish_prefix(names.keys.items[i]),
-                       app_publish_shown(names.keys.items[i]));
+                if (!string_list_contains(unserved, names.keys.items[i]))
+                        printf("%s%s%s", count++ > 0 ? ", " : ": ", app_publish_prefix(names.keys.items[i]),
+                               app_publish_shown(names.keys.items[i]));
         for (size_t i = version->n_services; i-- > 0 && count < LINKS_MAX;) {
                 const Service *service = version->services[i];
                 const char *address = application_instance(&app->state, service->name, 1)->address;
@@ -150,6 +152,9 @@ static int report_undoing(App *app, bool is_well) {
 }
 
 static int report_success(App *app, const Before *before, const RolloutStep *result) {
+        _cleanup_string_list_ StringList unserved = {0};
+        int code;
+
         record_success(app, before, result->touched);
         name_conflicts(app, before->version);
         if ((before->version ? result->touched > 0 || before->is_undo : app->state.head.current > 1) &&
@@ -161,10 +166,11 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
                             app->name);
         if (!result->is_well)
                 return CLI_FAILED;
-        print_running(app);
+        code = app_await_ports(app, before->version, &unserved);
+        print_running(app, &unserved);
         if (before->copies_begin)
                 app_report_first_copy(app);
-        return CLI_OK;
+        return code;
 }
 
 Version *app_choose_version(App *app, Version *drafted, const char *folder, const char *commit) {

@@ -15,6 +15,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/tcp-ports.h"
 #include "cli/confirm.h"
 #include "cli/containers/containers.h"
 #include "cli/deploy/deploy.h"
@@ -399,6 +400,8 @@ static int prepare(Deploy *deploy) {
                 return CLI_FAILED;
         if (app->key &&
             confinement_check_version(app, &deploy->confinement, deploy->project.draft.version, &deploy->project) != 0)
+                return CLI_FAILED;
+        if (app_check_new_ports(app, deploy->project.draft.version) != 0)
                 return CLI_FAILED;
         return settle_orders(deploy);
 }

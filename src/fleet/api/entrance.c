@@ -55,8 +55,9 @@ static json_t *describe_machine(const FleetApi *api, const PictureUnit *unit, co
                 word = "stopped";
         else if (holder || problem)
                 word = holder ? "displaced" : "failed";
-        return json_pack("{ss,ss,ss,ss,sO*,sO*,sO*,so*}", "id", machine->id, "name", machine->hostname ?: machine->id,
-                         "address", machine->address ?: "", "state", word, "takenPorts",
+        return json_pack("{ss,ss,ss,ss,sO*,sO*,sO*,sO*,so*}", "id", machine->id, "name",
+                         machine->hostname ?: machine->id, "address", machine->address ?: "", "state", word, "ports",
+                         is_placed ? json_object_get(report, "ports") : NULL, "takenPorts",
                          is_placed ? json_object_get(report, "takenPorts") : NULL, "sshdPorts",
                          is_placed ? json_object_get(report, "sshdPorts") : NULL, "errors",
                          is_placed ? json_object_get(report, "errors") : NULL, "why",

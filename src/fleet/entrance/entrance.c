@@ -183,8 +183,8 @@ int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
 
 static void set_report(Entrance *entrance, const char *problem, const json_t *taken_ports) {
         json_auto_t *report =
-                json_pack("{si,ss*,sO*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
-                          "sshdPorts", taken_ports ? entrance->sshd_ports : NULL, "errors", entrance->errors);
+                json_pack("{si,ss*,sO*,sO*,sO*,sO*}", "format", 1, "problem", problem, "takenPorts", taken_ports,
+                          "ports", entrance->ports, "sshdPorts", entrance->sshd_ports, "errors", entrance->errors);
 
         if (!report || json_equal(report, entrance->report))
                 return;
