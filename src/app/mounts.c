@@ -306,7 +306,8 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         if (json_int(source, "kind") == APP_SOURCE_MISSING) {
                 if (looks_like_file(path) && looks_like_file(json_text(mount, "target")))
                         r = compose_warn(service->project, mount, NULL,
-                                         "%s does not exist, so %s gets an empty folder there", path, service->name);
+                                         "%s does not exist, so a deploy would give %s an empty folder there", path,
+                                         service->name);
         } else if (json_int(source, "kind") == APP_SOURCE_CLOSED) {
                 r = json_object_update_recursive(service->work, closed) < 0 ? -ENOMEM : 0;
         } else if (bundled) {

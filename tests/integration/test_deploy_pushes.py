@@ -114,7 +114,7 @@ def test_a_push_keeps_the_variables_of_dot_env(one):
         assert "will apply" not in ci.cure(said)
         assert "This replaces the stored MAIL.\n" in one.sh("m1", "faering app env set values MAIL=new EXTRA=1")
         said = ci.push()
-        assert "web gains stored values in these variables: EXTRA, MAIL\n" in said and "mine" not in said
+        assert "web gets new values from the cluster in these variables: EXTRA, MAIL\n" in said and "mine" not in said and ".env says" not in said
         assert app.sh("web", "echo $WORD $MAIL $EXTRA") == "mine new 1"
 
         app.write("other.env", "MAIL=other\n")
@@ -153,6 +153,7 @@ def test_a_push_keeps_what_options_have_set(one):
         app.services["app"] = app.services.pop("web")
         said = ci.refusal()
         assert "stop serving https://named.test" in said and "--publish 'app:80=named.test'" in said and "no longer published" not in said
+        assert "for the service web, which is not in this push" in said
         assert "named.test" in one.sh("m1", "faering entrance list")
 
 
@@ -207,7 +208,8 @@ def test_a_push_keeps_files_and_data(one):
             app.write(name, content)
         app.deploy()
         ci = Pusher(app)
-        assert "lose app.conf," in ci.refusal(without("app.conf"))
+        said = ci.refusal(without("app.conf"))
+        assert "lose app.conf," in said and "a deploy would give web an empty folder" in said
         assert "lose www/keys," in ci.refusal(without("www/keys/site.key"))
         assert "lose www/theme," in ci.refusal({**without("www/theme/style"), "www/theme": submodule})
         assert "Git LFS" in ci.refusal({**files, "www/page": "version https://git-lfs.github.com/spec/v1\n"})
@@ -233,7 +235,7 @@ def test_stored_variables_reach_the_provider_of_dns(one):
     dns = {"domain": "stored.test", "provider": "exec", "image": "bb", "env_file": ".env"}
     with Application(one, "dns", {"web": service()}, **{"x-faering": {"dns": dns}}) as app:
         one.sh("m1", "faering app env set dns TOKEN=new")
-        assert "whatever .env says: TOKEN" in app.deploy("--dry-run")
+        assert "are from the cluster: TOKEN" in app.deploy("--dry-run")
         app.write(".env", "TOKEN='in quotes, which the entrance refuses'\n")
         one.sh("m1", "faering app env set dns OTHER=1")
         assert "uses these stored variables: OTHER." in app.deploy("--dry-run")
@@ -268,10 +270,10 @@ def test_a_service_of_the_last_release_waits_for_its_stored_variables(one, name,
         assert "lacks: OTHER." in Pusher(app).refusal()
 
         app.services["web"]["working_dir"] = "/tmp"
-        assert "web gains stored values in these variables: MAIL" in app.deploy()
+        assert "web gets new values from the cluster in these variables: MAIL" in app.deploy()
         assert "work still runs as an earlier release" in app.deploy() and app.starts()["work.1"] == starts["work.1"]
         one.sh("m1", f"faering app env set {name} MAIL=new")
-        assert "work gains" in app.deploy()
+        assert "work gets new values" in app.deploy()
         assert app.sh("web", "echo $MAIL") == app.sh("work", "echo $MAIL") == "new"
 
 

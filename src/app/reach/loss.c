@@ -58,10 +58,13 @@ static int refuse_name(const LossCheck *check, const Service *service, const cha
         if (!option)
                 return -ENOMEM;
         return error_set(error, -EPERM,
-                         "this push would stop serving %s%s: an option has given that to the service %s, and no longer "
-                         "fits" LOSS_UNCHANGED
+                         "this push would stop serving %s%s: an earlier deploy has published it with an option for the "
+                         "service %s, which %s" LOSS_UNCHANGED
                          "An administrator deploys this once with \"faering deploy --name %s %s\"",
-                         app_publish_prefix(name), app_publish_shown(name), service->name, check->app->name, option);
+                         app_publish_prefix(name), app_publish_shown(name), service->name,
+                         version_service(check->wanted, service->name) ? "this push would not publish there"
+                                                                       : "is not in this push",
+                         check->app->name, option);
 }
 
 int loss_check_draft(const LossCheck *check, Error *error) {

@@ -36,9 +36,8 @@ void rollout_tell_aftermath(Rollout *run, bool will_go_back) {
                 tell_copies(run);
         }
         if (run->switches && (has_used_data || run->was_too_slow))
-                rollout_tell(run, ROLLOUT_COMPLAIN,
-                             "--wait 30m gives a service that runs more time to start, and --no-rollback leaves a "
-                             "version that has failed as it is");
+                rollout_tell(run, ROLLOUT_COMPLAIN, "%s--no-rollback leaves a version that has failed as it is",
+                             run->was_too_slow ? "--wait 30m gives a service that runs more time to start, and " : "");
 }
 
 static void sort_part(const Rollout *run, const Part *part, Buffer *done, Buffer *open, Buffer *off) {

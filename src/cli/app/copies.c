@@ -189,7 +189,7 @@ int app_preview_copy(App *app, const Version *version, AppCopyScope scope) {
                 if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; i < json_array_size(names); i++)
-                printf("The volume %s would be copied first.\n", json_item(names, i));
+                printf("The change begins with a copy of the volume %s.\n", json_item(names, i));
         return code;
 }
 

@@ -42,7 +42,8 @@ static void describe_usage(const DeployVariables *variables, const App *app, con
                         text_list(&applied, name);
         }
         if (buffer_length(&applied) > 0)
-                ui_say(app->ui, "These variables are from the cluster, whatever .env says: %s\n", text_of(&applied));
+                ui_say(app->ui, "These variables are from the cluster%s: %s\n",
+                       string_list_contains(&project->files, ".env") ? ", whatever .env says" : "", text_of(&applied));
         if (buffer_length(&unused) > 0)
                 ui_complain(app->ui,
                             "warning: nothing in this deploy uses these stored variables: %s. A service gets one with "
@@ -130,7 +131,8 @@ static int describe_gains(App *app, const Project *project, const Service *servi
         for (size_t i = 0; i < gained.length; i++)
                 text_list(&names, gained.items[i]);
         if (gained.length > 0)
-                ui_say(app->ui, "%s gains stored values in these variables: %s\n", service->name, text_of(&names));
+                ui_say(app->ui, "%s gets new values from the cluster in these variables: %s\n", service->name,
+                       text_of(&names));
         return 0;
 }
 

@@ -348,7 +348,7 @@ static int judge_job(const TransferCase *known, TransferAction *action) {
 
         action->why_has_problem = job_state(known->job) == JOB_RUNNING && *problem;
         if (job_state(known->job) == JOB_RUNNING && !*json_text(known->job, "doing") && !*problem)
-                return error_set(&action->why, 0, "it waits for %s", worker);
+                return error_set(&action->why, 0, "the next step waits for %s", worker);
         if (job_state(known->job) == JOB_RUNNING)
                 return error_set(&action->why, 0, "%s %s%s%s", worker,
                                  *json_text(known->job, "doing") ? json_text(known->job, "doing") : "tries again",
