@@ -22,6 +22,7 @@ fleet_agent_sources = files(
   'attempt-retry.c',
   'attempt-watch.c',
   'bounded-call.c',
+  'database-look.c',
   'crashes.c',
   'disk-room.c',
   'end-reason.c',

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "fleet/agent/database-look.h"
 #include "fleet/agent/path-look.h"
 #include "fleet/api/tunnel.h"
 #include "fleet/registry/paths.h"
@@ -21,6 +22,27 @@ static json_t *resolve_all(const json_t *paths) {
                                                   r == 0 ? json_string(real) : json_null());
         }
         return resolved;
+}
+
+/* `source` is a path, or a volume and perhaps a path in it. */
+static json_t *find_database(FleetApi *api, const char *source) {
+        const size_t length = strcspn(source, "/");
+        _cleanup_free_ char *volume = strndup(source, length), *files = NULL, *path = NULL;
+        DatabaseFinding found;
+
+        if (!volume)
+                return json_null();
+        if (!volume_is_path(source)) {
+                if (!api->volume_files || volume_name_check(volume, &(Error){0}) < 0)
+                        return json_object();
+                files = api->volume_files(api->userdata, volume);
+                if (!files)
+                        return json_object();
+        }
+        path = str_printf("%s%s", files ?: "", source + length);
+        if (!path || database_look(path, &found) < 0)
+                return json_null();
+        return found.name ? json_pack("{s:s, s:s+}", "name", found.name, "files", source, found.below) : json_object();
 }
 
 static void respond_own(FleetApi *api, HttpRequest *request) {
@@ -49,6 +71,8 @@ static void respond_own(FleetApi *api, HttpRequest *request) {
         report = path_findings_write(&findings);
         if (json_flag(body, "resolve"))
                 (void)json_object_set_new(report, "resolved", resolve_all(paths));
+        if (*json_text(body, "databaseIn"))
+                (void)json_object_set_new(report, "database", find_database(api, json_text(body, "databaseIn")));
         dump = json_dumps(report, JSON_COMPACT);
         if (r < 0 || !dump || buffer_append_string(&answer, dump) < 0)
                 fleet_fail(request, 500, "out of memory");
