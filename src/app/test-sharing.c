@@ -13,6 +13,8 @@
 #define PG "/var/lib/postgresql/data"
 #define DB(mount) "db: {image: 'postgres:17', volumes: [" mount "]}"
 #define WEB(mount) "web: {image: shop, volumes: [" mount "]}"
+#define TWICE(keys) "db: {image: x, scale: 2, volumes: ['own:/a'], " keys "}"
+#define ON(name, keys) name ": {image: x, volumes: ['/srv/a:/a'], " keys "}, "
 #define PART(path) "{type: volume, source: named, target: " PG ", volume: {subpath: " path "}}"
 
 /* It goes through its stored form. */
@@ -34,6 +36,7 @@ static Version *make(const char *name, const char *services, bool is_old) {
         version_foreach (draft.version, service) {
                 service->image.name =
                         json_text(json_object_get(json_object_get(draft.work, service->name), "model"), "image");
+                service->image.tag = "";
                 assert_int_equal(app_draft_finish(&draft, service, "b@v", &(AppEarlier){.number = 1}), 0);
         }
         record = version_write(draft.version);
@@ -42,6 +45,8 @@ static Version *make(const char *name, const char *services, bool is_old) {
                         json_object_del(json_object_get(json_object_get(record, "notes"), service->name), "writable"),
                         0);
         assert_int_equal(version_read(record, &version), 0);
+        version_foreach (version, service)
+                service->command = version_service(draft.version, service->name)->command;
         return version;
 }
 
@@ -73,6 +78,17 @@ static void test_within_one_application(void **state) {
                 {"database", "db: {image: x, scale: 2, volumes: ['/nas:" PG "'], x-faering: {shared: /nas}}"},
                 {"database", DB("'own:" PG "'") ", two: {image: x, volumes: ['own:" PG "']}"},
                 {"database", DB(PG) ", two: {image: postgres, volumes_from: [db]}"},
+                {"database", TWICE("command: postgres -D /a")},
+                {"database", TWICE("command: gosu postgres /usr/bin/postgres -D/a/b")},
+                {"database", TWICE("command: postgres -c data_directory=/a")},
+                {"database", TWICE("command: postgres, environment: [PGDATA=/a/b]")},
+                {"database", TWICE("entrypoint: mysqld, command: --datadir=/a")},
+                {"database", TWICE("command: [sh, -ec, 'init && exec redis-server --dir /a; true']")},
+                {"named", TWICE("command: pg_basebackup -U postgres -D /a")},
+                {"named", TWICE("command: postgres -D /b")},
+                {"named", TWICE("command: postgres -D")},
+                {"named", TWICE("command: [sh, -c, 'redis-server & site --dir /a']")},
+                {"named", TWICE("command: [sh, -c, 'postgres -D /a/$$HOSTNAME']")},
                 {"named", DB("'own:" PG "'") ", tool: {image: x, volumes_from: [db]}"},
                 {"named", DB("'own:" PG "'") ", tool: {image: x, volumes: ['own:/source']}"},
                 {"named", DB("'own:" PG "'") ", tool: {image: pgbackrest, volumes: ['own:" PG "']}"},
@@ -124,7 +140,9 @@ static void test_between_two_applications(void **state) {
                 {"named", .first = "web: {image: x, volumes: ['/srv/a:/data'], x-faering: {shared: /srv}}"},
                 {"named",
                  .first = "web: {image: x, volumes: ['/srv/a:/a'], deploy: {mode: global}, x-faering: {shared: /srv}}"},
-                {"named", .first = WEB("'/srv/media:/data'"), .name = "wiki"},
+                {"project", .first = WEB("'/srv/a:/data'"), .name = "staging"},
+                {"named", ON("web", "command: shop"), ON("web", "command: wiki"), "wiki"},
+                {"named", ON("web", "") "till: {image: x}", ON("web", "") "pages: {image: x}", "wiki"},
                 {"named", WEB("'/srv/media:/data'"), .second = "web: {image: films, volumes: ['/srv/media:/data']}"},
                 {"apart", DB(PART("a")), .second = DB(PART("ab"))},
                 {"apart", .first = DB("'own:" PG "', './logs:/logs', './a.conf:/a.conf', /cache")},
@@ -141,6 +159,66 @@ static void test_between_two_applications(void **state) {
                 if (!str_equals(verdict(one, other), cases[i].wanted) ||
                     !str_equals(verdict(other, one), cases[i].wanted))
                         fail_msg("case %zu, %s, is \"%s\"", i, cases[i].first, verdict(one, other));
+        }
+}
+
+static void test_one_commit_is_one_project(void **state) {
+        _cleanup_version_ Version *first = make("shop", ON("web", ""), false);
+        _cleanup_version_ Version *second = make("staging", ON("web", "command: debug"), false);
+
+        (void)state;
+        first->commit = second->commit = "0123abcd";
+        assert_string_equal(verdict((Deployment){first, &here}, (Deployment){second, &elsewhere}), "project");
+}
+
+static void test_built_images_are_compared_by_their_digests(void **state) {
+        _cleanup_version_ Version *first = make("shop", ON("web", ""), false),
+                                  *second = make("staging", ON("web", ""), false);
+        const Deployment one = {first, &here}, other = {second, &elsewhere};
+
+        (void)state;
+        first->services[0]->image.is_built = second->services[0]->image.is_built = true;
+        first->services[0]->image.tag = "app:shop.0123";
+        second->services[0]->image.tag = "app:staging.0123";
+        assert_string_equal(verdict(one, other), "project");
+        second->services[0]->image.tag = "app:staging.4567";
+        assert_string_equal(verdict(one, other), "named");
+}
+
+static void test_files_show_a_database(void **state) {
+        static const struct {
+                bool is_refused;
+                const char *files, *from, *to;
+        } cases[] = {
+                {true, "/srv/a", ON("db", ""), ON("db", "scale: 2")},
+                {true, "/srv/a/pg", ON("db", ""), ON("db", "scale: 2") ON("backup", "")},
+                {true, "/srv/a", ON("db", ""), ON("db", "") ON("two", "")},
+                {true, "/srv/a", ON("db", "scale: 2"), ON("db", "scale: 3")},
+                {true, "/srv/a", ON("db", "") ON("backup", ""), ON("db", "") ON("two", "")},
+                {false, "/srv/a", ON("db", "scale: 3"), ON("renamed", "scale: 2")},
+                {false, "/srv/a", ON("db", "") ON("two", "command: old"), ON("two", "") ON("db", "")},
+                {false, "/srv/a", ON("db", ""), ON("db", "") ON("tool", "command: tar")},
+                {false, "/srv/a", ON("db", ""), ON("db", "") ON("backup", "scale: 2")},
+                {false, "/srv/a/pg", ON("db", ""),
+                 ON("db", "environment: [DIR=/a/pg]") ON("two", "environment: [DIR=/a/two]")},
+                {false, "/srv/a/pg", ON("db", ""), ON("db", "") ON("web", "scale: 2, command: site")},
+                {false, "/srv/a", ON("db", ""), ON("db", "command: postgres -D /a") ON("tool", "scale: 2")},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_version_ Version *from = make("shop", cases[i].from, false),
+                                          *to = make("shop", cases[i].to, false);
+                _cleanup_sharings_ Sharings before = {0}, after = {0};
+                bool is_refused = false;
+
+                assert_int_equal(sharings_add(&before, (Deployment){from, &here}, NULL, 0), 0);
+                assert_int_equal(sharings_add(&after, (Deployment){to, &here}, NULL, 0), 0);
+                sharings_note_database(&after, "/srv/a", "PostgreSQL", cases[i].files);
+                sharings_foreach (&after, sharing)
+                        is_refused |= sharing_is_harmful(sharing) && sharing_is_new(sharing, &before);
+                if (is_refused != cases[i].is_refused)
+                        fail_msg("case %zu: %s", i, cases[i].to);
         }
 }
 
@@ -195,6 +273,9 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_within_one_application),
                 cmocka_unit_test(test_between_two_applications),
+                cmocka_unit_test(test_one_commit_is_one_project),
+                cmocka_unit_test(test_built_images_are_compared_by_their_digests),
+                cmocka_unit_test(test_files_show_a_database),
                 cmocka_unit_test(test_a_change_is_refused_exactly_if_it_adds_a_second_server),
                 cmocka_unit_test(test_a_server_stops_before_another_starts_on_its_files),
         };

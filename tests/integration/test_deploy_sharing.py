@@ -58,10 +58,31 @@ def test_a_database_gets_no_second_server_unless_the_file_means_it(one: Machines
         assert not reported(one)
 
 
+@pytest.mark.parametrize("source, folder", [("files", "/pg/17/main"), pytest.param("/data/files", "/pg", marks=pytest.mark.variant)])
+def test_a_database_is_known_by_its_files(one: Machines, source: str, folder: str) -> None:
+    db = service(volumes=[f"{source}:/pg"])
+    volumes = {"files": {"name": "files"}}
+    with Application(one, "till", {"db": db}, volumes=volumes) as app:
+        app.deploy()
+        app.app("exec", "db", "--", "sh", "-c", f"mkdir -p {folder}; touch {folder}/PG_VERSION")
+        app.app("scale", "db=2")
+        assert not reported(one)
+        app.app("exec", "db", "--", "touch", f"{folder}/postmaster.opts")
+        assert reported(one) == [source]
+        assert "unchanged" in app.deploy()
+        app.app("scale", "db=1")
+        assert "docs/postgres.md" in refusal(app, "app scale db=2")
+        refusal(app, "app run db")
+        assert "two PostgreSQL servers" in refusal(Application(one, "other", {"main": db}, volumes=volumes), "deploy --yes")
+        app.services["saver"] = service("echo saving", volumes=db["volumes"])
+        assert "Several containers can write" in app.deploy("--dry-run")
+
+
 def test_staging_keeps_off_the_data_of_production_and_another_project_shares_it(one: Machines) -> None:
     with Application(one, "blog", {"web": service(volumes=["${UPLOADS:-/data/uploads}:/up"])}) as app:
         app.deploy()
         assert "web of test and web of blog would write to /data/uploads" in refusal(app, "deploy --yes --name test")
+        assert "under two names" in refusal(Application(one, "staging", app.services), "deploy --yes")
         assert "Several" not in app.deploy("--dry-run", "--name", "test", "-e", "UPLOADS=/data/test")
         other = Application(one, "photos", {"scan": service(volumes=["/data/uploads/new:/in"])})
         assert "Several containers can write to /data/uploads/new: web of blog, scan." in other.deploy("--dry-run")

@@ -25,6 +25,7 @@ app_deploy_sources = files(
   'units.c',
   'upload.c',
   'variables.c',
+  'writers-files.c',
   'writers.c',
 )
 app_deploy_dependencies = [app_dep, app_reach_dep, dockerclient_dep]

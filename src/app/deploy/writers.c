@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/writers-files.h"
 #include "app/diff.h"
 #include "app/model/databases.h"
 #include "app/model/sharing.h"
@@ -62,24 +63,33 @@ static int survey_read(Survey *survey, Error *error) {
         return 0;
 }
 
+/* *ret is NULL if fleet refuses the service's files. */
+static int read_container(FleetClient *fleet, const Service *service, json_t **ret, Error *error) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", service->bundle);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int r = fleet_client_send(
+                fleet, &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true}, &answer, error);
+
+        if (r < 0)
+                return r;
+        *ret = app_container_of(json_object_get(answer.json, "files"));
+        return 0;
+}
+
 /* ---- older versions ---- */
 
 /* A service keeps its guess if fleet refuses its files, as it does on a worker. */
 static int open_bundles(FleetClient *fleet, const Version *version, Error *error) {
         version_foreach (version, service) {
-                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", service->bundle);
-                _cleanup_json_answer_ JsonAnswer answer = {0};
                 json_auto_t *container = NULL;
                 int r;
 
                 if (!service->has_guessed_writes ||
                     (service->n_writes == 0 && !service->writes_data && !service_shares_machine(service)))
                         continue;
-                r = fleet_client_send(fleet, &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true},
-                                      &answer, error);
+                r = read_container(fleet, service, &container, error);
                 if (r < 0)
                         return r;
-                container = app_container_of(json_object_get(answer.json, "files"));
                 if (container && service_find_writes(version, service, container) < 0)
                         return -ENOMEM;
         }
@@ -93,8 +103,8 @@ static bool may_hide_a_database(const Service *service) {
 
 static bool needs_a_closer_look(const Version *version, const Sharings *guessed) {
         sharings_foreach (guessed, sharing) {
-                const bool matters = sharing->harm != HARM_NONE || *sharing->first.write->database ||
-                                     *sharing->second.write->database;
+                const bool matters = sharing->harm != HARM_NONE || sharing_has_one_image(sharing) ||
+                                     *sharing->first.write->database || *sharing->second.write->database;
 
                 if (matters && (sharing->first.of.version == version || sharing->second.of.version == version))
                         return true;
@@ -113,6 +123,36 @@ static int add_sharings(const Survey *survey, const Deployment *own, Sharings *f
                 if (sharings_add(found, survey->all[i], survey->all, i) < 0)
                         return -ENOMEM;
         return 0;
+}
+
+static int read_command(FleetClient *fleet, const Writer *writer, Error *error) {
+        json_auto_t *container = NULL;
+        const int r = writer->service->command == 0 ? read_container(fleet, writer->service, &container, error) : 0;
+
+        if (container)
+                service_note_command(version_service(writer->of.version, writer->service->name), container);
+        return r;
+}
+
+/* As add_sharings(), but it first reads the commands that matter. */
+static int judge_sharings(const Survey *survey, const Deployment *own, Sharings *found, Error *error) {
+        _cleanup_sharings_ Sharings rough = {0};
+
+        if (add_sharings(survey, own, &rough) < 0)
+                return -ENOMEM;
+        sharings_foreach (&rough, sharing) {
+                int r;
+
+                if (sharing->first.service == sharing->second.service || !sharing_has_one_image(sharing))
+                        continue;
+                r = read_command(survey->fleet, &sharing->first, error);
+                if (r < 0)
+                        return r;
+                r = read_command(survey->fleet, &sharing->second, error);
+                if (r < 0)
+                        return r;
+        }
+        return add_sharings(survey, own, found);
 }
 
 /* Reads the cluster, with the bundles that matter for `own`, or with NULL for any application. */
@@ -316,19 +356,24 @@ int app_check_writers(App *app, const Version *version, char **ret_remarks) {
                 return ui_fail(app->ui, "%s", error.text);
         if (!writes_anything(version))
                 return 0;
+        if (!copy)
+                return app_out_of_memory(app);
         version_foreach (version, service)
-                if (!copy || version_copy_service(copy, service) < 0)
+                if (version_copy_service(copy, service) < 0)
                         return app_out_of_memory(app);
+        copy->commit = version->commit;
         if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (follow_links(app, &survey, copy) != 0)
                 return UI_FAILED;
-        if (add_sharings(&survey, &own, &after) < 0)
-                return app_out_of_memory(app);
+        if (judge_sharings(&survey, &own, &after, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
         for (size_t i = 0; i < survey.count; i++)
                 if (str_equals(survey.all[i].version->name, app->name) &&
-                    add_sharings(&survey, &survey.all[i], &before) < 0)
-                        return app_out_of_memory(app);
+                    judge_sharings(&survey, &survey.all[i], &before, &error) < 0)
+                        return ui_fail(app->ui, "%s", error.text);
+        if (app_find_new_databases(app, &after, &before) != 0)
+                return UI_FAILED;
         sharings_foreach (&after, sharing)
                 if (sharing_is_harmful(sharing) && sharing_is_new(sharing, &before))
                         return refuse(app, sharing);
@@ -354,26 +399,43 @@ static int is_launched(FleetClient *fleet, const Version *version, const Service
         return r < 0 ? r : str_equals(json_text(answer.json, "desiredState"), "launched");
 }
 
-static int check_servers(App *app, const Service *service, const Version *version) {
-        version_foreach (version, other) {
-                Error error = {"out of memory"};
-                int r;
+/* Fails if `other` of that version is running. */
+static int check_stopped(App *app, const Service *service, const Version *version, const Service *other) {
+        Error error = {"out of memory"};
+        const int r = is_launched(app->fleet, version, other, 1, &error);
 
-                if (other->kind != SERVICE_LASTING || other->has_several_writers ||
-                    !services_share_database(service, other))
-                        continue;
-                r = is_launched(app->fleet, version, other, 1, &error);
-                if (r < 0)
-                        return ui_fail(app->ui, "%s", error.text);
-                if (r > 0)
-                        return ui_fail(app->ui,
-                                       "this would start a second database server on the files of %s of %s, which "
-                                       "loses data. Nothing was "
-                                       "changed: give another command after \"--\", or run \"faering app stop %s %s\" "
-                                       "first. If you mean it, "
-                                       "give %s \"x-faering: {several_writers: true}\"",
-                                       other->name, version->name, version->name, other->name, service->name);
-        }
+        if (r < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        if (r == 0)
+                return 0;
+        return ui_fail(app->ui,
+                       "this would start a second database server on the files of %s of %s, which "
+                       "loses data. Nothing was "
+                       "changed: give another command after \"--\", or run \"faering app stop %s %s\" "
+                       "first. If you mean it, "
+                       "give %s \"x-faering: {several_writers: true}\"",
+                       other->name, version->name, version->name, other->name, service->name);
+}
+
+static int check_servers(App *app, const Service *service, const Version *version) {
+        version_foreach (version, other)
+                if (other->kind == SERVICE_LASTING && !other->has_several_writers &&
+                    services_share_database(service, other) && check_stopped(app, service, version, other) != 0)
+                        return UI_FAILED;
+        return 0;
+}
+
+static int check_unknown_server(App *app, const Survey *survey, const Deployment *own, const Service *service) {
+        _cleanup_sharings_ Sharings before = {0}, after = {0};
+
+        if (add_sharings(survey, own, &before) < 0 || add_sharings(survey, own, &after) < 0 ||
+            sharings_add_one_off(&after, *own, service) < 0)
+                return app_out_of_memory(app);
+        if (app_find_new_databases(app, &after, &before) != 0)
+                return UI_FAILED;
+        sharings_foreach (&after, sharing)
+                if (sharing->found && sharing->first.service == service)
+                        return check_stopped(app, service, own->version, service);
         return 0;
 }
 
@@ -387,14 +449,17 @@ static bool has_common_database(const Service *service) {
 
 int app_check_one_off_server(App *app, const Version *version, const Service *service) {
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
+        const Deployment own = {version, &app->state.head.options};
         Error error = {"out of memory"};
 
         if (open_bundles(app->fleet, version, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        if (service->kind != SERVICE_LASTING || service->has_several_writers || !has_common_database(service))
+        if (service->kind != SERVICE_LASTING || service->has_several_writers || service->n_writes == 0)
                 return 0;
-        if (survey_open(&survey, &(Deployment){version, &app->state.head.options}, &error) < 0)
+        if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
+        if (!has_common_database(service))
+                return check_unknown_server(app, &survey, &own, service);
         for (size_t i = 0; i < survey.count; i++)
                 if (check_servers(app, service, survey.all[i].version) != 0)
                         return UI_FAILED;
@@ -430,8 +495,12 @@ int app_list_harmful_writers(FleetClient *fleet, json_t **ret, Error *error) {
 
         if (r < 0)
                 return r;
-        if (add_sharings(&survey, NULL, &sharings) < 0)
-                return -ENOMEM;
+        r = judge_sharings(&survey, NULL, &sharings, error);
+        if (r < 0)
+                return r;
+        r = app_find_databases(fleet, &sharings, error);
+        if (r < 0)
+                return r;
         sharings_foreach (&sharings, sharing) {
                 if (!sharing_is_harmful(sharing))
                         continue;

@@ -1,6 +1,7 @@
 /* The table of databases, with the folders of their official images and of Bitnami's. */
 #include "app/model/databases.h"
 
+#include "base/json.h"
 #include "base/path.h"
 
 const Database known_databases[] = {
@@ -58,4 +59,93 @@ bool database_is_server(const char *program) {
                                       "mysqld mysqld_safe opensearch postgres redis-server sqlservr valkey-server";
 
         return slice_find_word(slice_from(servers), ' ', database_short_name(program)) >= 0;
+}
+
+/* ---- commands ---- */
+
+typedef struct Server {
+        const char *database, *programs, *options;
+} Server;
+
+static const Server servers_with_options[] = {
+        {"PostgreSQL", "postgres postmaster", "-D data_directory --data_directory --data-directory"},
+        {"MySQL", "mysqld mysqld_safe mariadbd mariadbd-safe", "--datadir -h"},
+        {"MongoDB", "mongod", "--dbpath"},
+        {"Redis", "redis-server valkey-server keydb-server", "--dir"},
+};
+
+typedef struct Reading {
+        enum { AT_PROGRAM, AT_USER, AT_OTHER_ARGUMENT, AT_OPTION, AT_FOLDER } place;
+        const Server *server;
+        Slice folder;
+} Reading;
+
+static bool is_among(const char *words, Slice word) {
+        return word.length > 0 && slice_find_word(slice_from(words), ' ', word) >= 0;
+}
+
+/* Only a program counts, since "postgres" is also the name of a user and of a host. */
+static void read_program(Reading *reading, Slice word) {
+        const char *slash = memrchr(word.data, '/', word.length);
+        const Slice name = slash ? (Slice){slash + 1, (size_t)(word.data + word.length - slash - 1)} : word;
+
+        if (word.data[0] == '-' || memchr(word.data, '=', word.length) ||
+            is_among("ash bash dash docker-entrypoint.sh dumb-init entrypoint.sh env exec sh tini", name))
+                return;
+        reading->place = is_among("gosu su su-exec", name) ? AT_USER : AT_OTHER_ARGUMENT;
+        for (size_t i = 0; i < ARRAY_SIZE(servers_with_options); i++)
+                if (is_among(servers_with_options[i].programs, name))
+                        *reading = (Reading){.place = AT_OPTION, .server = &servers_with_options[i]};
+}
+
+static void read_folder(Reading *reading, Slice word) {
+        if (word.length > 0 && word.data[0] == '/' && !memchr(word.data, '$', word.length))
+                reading->folder = word;
+        reading->place = AT_OPTION;
+}
+
+/* The value follows as the next word, after "=", or at once as in "-D/pg". */
+static void read_option(Reading *reading, Slice word) {
+        size_t length = min_of(strcspn(word.data, "=/"), word.length);
+
+        if (!is_among(reading->server->options, (Slice){word.data, length}))
+                return;
+        length += word.data[length] == '=';
+        reading->place = AT_FOLDER;
+        if (length < word.length)
+                read_folder(reading, (Slice){word.data + length, word.length - length});
+}
+
+static void read_word(Reading *reading, Slice word) {
+        if (reading->place == AT_PROGRAM)
+                read_program(reading, word);
+        else if (reading->place == AT_USER && word.data[0] != '-')
+                reading->place = AT_PROGRAM;
+        else if (reading->place == AT_OPTION)
+                read_option(reading, word);
+        else if (reading->place == AT_FOLDER)
+                read_folder(reading, word);
+}
+
+static void read_arguments(Reading *reading, const json_t *arguments) {
+        for (size_t i = 0; i < json_array_size(arguments); i++)
+                for (const char *at = json_item(arguments, i); *at;) {
+                        const Slice word = {at, strcspn(at, " \t\"'\\;&|\n")};
+
+                        if (word.length > 0)
+                                read_word(reading, word);
+                        else if (str_starts_with(at, "\\\n"))
+                                at++;
+                        else if (strchr(";&|\n", *at))
+                                reading->place = AT_PROGRAM;
+                        at += word.length ?: 1;
+                }
+}
+
+ServerCommand database_read_command(const json_t *body) {
+        Reading reading = {.place = AT_PROGRAM};
+
+        read_arguments(&reading, json_object_get(body, "Entrypoint"));
+        read_arguments(&reading, json_object_get(body, "Cmd"));
+        return (ServerCommand){reading.server ? reading.server->database : "", reading.folder};
 }

@@ -1,5 +1,6 @@
 #pragma once
 /* The databases that are known to lose data if two servers run on the same files. Pure. */
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "base/str.h"
@@ -27,3 +28,11 @@ bool database_is_helper(const char *name);
 
 /* Whether the program is the server of one of them, and not a client. */
 bool database_is_server(const char *program);
+
+typedef struct ServerCommand {
+        const char *database; /* its name, or "" if the command starts no server */
+        Slice folder;         /* the absolute path that its options name, or empty */
+} ServerCommand;
+
+/* Finds a server in "Entrypoint" and "Cmd" of a container, also within a shell's script. It borrows from `body`. */
+ServerCommand database_read_command(const json_t *body);

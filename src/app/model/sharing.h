@@ -28,6 +28,7 @@ typedef enum Harm {
 typedef struct Sharing {
         Writer first, second;
         Harm harm;
+        const char *found; /* the name of a database that only its files have shown, or NULL */
 } Sharing;
 
 /* Zeroed is empty. It borrows from the deployments. */
@@ -46,10 +47,22 @@ void sharings_deinit(Sharings *sharings);
 /* Adds what `own` shares within itself, and with those of `others` that have another name. It has each first writer. -ENOMEM. */
 int sharings_add(Sharings *sharings, Deployment own, const Deployment *others, size_t count);
 
+/* Adds what a one-off container would share with the instances of its service. -ENOMEM. */
+int sharings_add_one_off(Sharings *sharings, Deployment own, const Service *service);
+
+/* Whether it seems harmless, but has one image twice on the same files. The services' commands matter then. */
+bool sharing_has_one_image(const Sharing *sharing);
+
+/* Whether it seems harmless, but would be a second server if the first writer's source had a database's files. */
+bool sharing_depends_on_files(const Sharing *sharing);
+
+/* Judges again, now that a machine has found that database at `files`, which is `source` or a folder in it. */
+void sharings_note_database(Sharings *sharings, const char *source, const char *name, const char *files);
+
 /* Whether it does harm, and neither service has "several_writers". */
 bool sharing_is_harmful(const Sharing *sharing);
 
-/* Whether a harmful sharing goes beyond those that its first application had before. */
+/* Whether a sharing that is harmful, or depends on files, goes beyond those that its first application had before. */
 bool sharing_is_new(const Sharing *sharing, const Sharings *before);
 
 /* Appends the data's name for people, such as "volume shop_db" or "./uploads". */

@@ -334,6 +334,7 @@ int version_copy_service(Version *to, const Service *service) {
 
         if (!record || !notes || read_service(to, service->name, record, notes) < 0)
                 return -ENOMEM;
+        version_service(to, service->name)->command = service->command;
         return string_list_add_all(&version_service(to, service->name)->apart,
                                    &service->apart); /* a draft's is not stored */
 }

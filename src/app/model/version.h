@@ -122,6 +122,7 @@ typedef struct Service {
         size_t n_writes, writes_capacity;
         bool has_guessed_writes;  /* its version is from before 0.5.0, and does not list them */
         bool has_several_writers; /* the file says that others may write to its data, too */
+        uint64_t command; /* a digest, which is not stored because a command may have a password; 0: not known */
 
         StringList room; /* owns the texts */
 } Service;

@@ -10,6 +10,7 @@
 #include "app/model/databases.h"
 #include "base/array.h"
 #include "base/json.h"
+#include "base/siphash.h"
 #include "base/text.h"
 #include "fleet/unit/run-mounts.h"
 
@@ -119,20 +120,35 @@ static int mark_database(Service *service, const Database *database, const json_
         const json_t *command = is_its_image ? json_object_get(body, "Cmd") : NULL;
         const char *named =
                 find_setting(database->setting[0] == '-' ? command : json_object_get(body, "Env"), database->setting);
+        const ServerCommand server = database_read_command(body);
+        const bool is_its_command = str_equals(server.database, database->name);
+        const bool is_certain = is_its_image || is_its_command;
+        _cleanup_free_ char *option = NULL;
 
+        if (is_its_command && server.folder.length > 0) {
+                option = slice_dup(server.folder);
+                if (!option)
+                        return -ENOMEM;
+                named = option;
+        }
         if (volume_is_path(named)) {
                 _cleanup_free_ char *folder = join_cleanly(named, "");
 
-                return folder ? mark_folder(service, database, folder, is_its_image || strstr(named, "/postgres"))
+                return folder ? mark_folder(service, database, folder, is_certain || strstr(named, "/postgres"))
                               : -ENOMEM;
         }
-        if (mark_folders(service, database, database->folders, is_its_image) < 0)
+        if (mark_folders(service, database, database->folders, is_certain) < 0)
                 return -ENOMEM;
         return is_its_image ? mark_folders(service, database, database->image_folders, true) : 0;
 }
 
+bool service_is_database_helper(const Service *service) {
+        return database_is_helper(service->name) ||
+               (!service->image.is_built && database_is_helper(service->image.name));
+}
+
 static int mark_databases(Service *service, const json_t *body) {
-        if (database_is_helper(service->name) || (!service->image.is_built && database_is_helper(service->image.name)))
+        if (service_is_database_helper(service))
                 return 0;
         for (const Database *database = known_databases; database->name; database++)
                 if (mark_database(service, database, body) < 0)
@@ -232,10 +248,35 @@ static int inherit(const Version *version, Service *service, const char *from) {
         return 0;
 }
 
+static uint64_t digest_of(const char *text) {
+        return siphash24(text, strlen(text), (SipKey){0});
+}
+
+/* A variable that names a place in the data is part of the command, since it may give each server its own folder. */
+void service_note_command(Service *service, const json_t *container) {
+        const json_t *body = json_object_get(container, "create"), *item;
+        uint64_t digest = 1;
+        size_t i;
+
+        json_array_foreach (json_object_get(body, "Entrypoint"), i, item)
+                digest = 31 * digest + digest_of(json_as_text(item));
+        json_array_foreach (json_object_get(body, "Cmd"), i, item)
+                digest = 31 * digest + digest_of(json_as_text(item));
+        json_array_foreach (json_object_get(body, "Env"), i, item) {
+                const char *equals = strchr(json_as_text(item), '=');
+
+                for (size_t k = 0; equals && k < service->data.keys.length; k++)
+                        if (volume_contains(service->data.keys.items[k], equals + 1))
+                                digest += digest_of(json_as_text(item));
+        }
+        service->command = digest;
+}
+
 int service_find_writes(const Version *version, Service *service, const json_t *container) {
         const json_t *body = json_object_get(container, "create"), *host = json_object_get(body, "HostConfig"), *item;
         size_t i;
 
+        service_note_command(service, container);
         service->n_writes = 0;
         service->has_guessed_writes = false;
         json_array_foreach (json_object_get(host, "Binds"), i, item) {
@@ -253,7 +294,9 @@ int service_find_writes(const Version *version, Service *service, const json_t *
                 if (inherit(version, service, json_as_text(item)) < 0)
                         return -ENOMEM;
         /* The place of an inherited mount says nothing about the program that uses it. */
-        return i > 0 && database_find(service->image.name) ? mark_databases(service, body) : 0;
+        if (i > 0 && (database_find(service->image.name) || *database_read_command(body).database))
+                return mark_databases(service, body);
+        return 0;
 }
 
 int service_guess_writes(Service *service) {

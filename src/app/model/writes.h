@@ -8,6 +8,12 @@ int service_add_write(Service *service, const ServiceWrite *write);
 /* Sets the writes by the service's container.json. The services that it has under volumes_from must have theirs. */
 int service_find_writes(const Version *version, Service *service, const json_t *container);
 
+/* Sets only the digest of its command. */
+void service_note_command(Service *service, const json_t *container);
+
+/* Whether it, or its image, is named like a tool that works on the files of a running database. */
+bool service_is_database_helper(const Service *service);
+
 /* For a version from before 0.5.0: takes all data of the service for writable, and for its own. */
 int service_guess_writes(Service *service);
 

@@ -1,0 +1,10 @@
+#pragma once
+/* Asks the machines whether data on which one program runs twice has the files of a database. */
+#include "app/deploy/app.h"
+#include "app/model/sharing.h"
+
+/* For a change: judges those again that go beyond `before`, and warns if a machine does not answer. 0 or UI_FAILED. */
+int app_find_new_databases(App *app, Sharings *sharings, const Sharings *before);
+
+/* For what runs: asks only the machines that volumes are on, and passes over one that does not answer. */
+int app_find_databases(FleetClient *fleet, Sharings *sharings, Error *error);
