@@ -187,7 +187,9 @@ def test_variables_of_the_command_line_and_of_other_keys(one):
         ci = Pusher(app)
         assert "faering app env set given" in ci.refusal()
         one.sh("m1", "faering app env set given PORT=8001")
-        assert "lacks: WORD." in ci.refusal() and "lacks: WORD." in ci.refusal({".env": "WORD=example"})
+        said = ci.refusal()
+        assert "came from -e or the shell" in said and "--env-file" not in said
+        assert "lacks: WORD." in said and "lacks: WORD." in ci.refusal({".env": "WORD=example"})
         ci.push(options="-e WORD=none")
         ci.push()
         assert app.sh("web", "cat /text") == "none"

@@ -8,12 +8,13 @@
 #include "app/reach/internal.h"
 #include "app/reach/loss-internal.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "containers/dockerfile/path.h"
 
 #define KEYS_WITH_FILES "configs extends include secrets volumes"
 
-enum { NAMED_MAX = 8 };
+enum { NAMES_BYTES = 100 }; /* so that an Error has room for the advice */
 
 /* In ascending order. */
 typedef enum Effect { EFFECT_NONE, EFFECT_PERHAPS, EFFECT_CHANGES, EFFECT_REMOVES } Effect;
@@ -172,25 +173,55 @@ static int add_lines(const LossPair *pair, StringList *lost) {
         return 0;
 }
 
-static int refuse(const LossPair *pair, const StringList *lost, const char *other_way, Error *error) {
-        const char *app = pair->check->app->name;
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+/* The file that the running version had the variable from, or "" for the shell and --env. For 0.4.0, that is a guess. */
+static const char *find_source(const LossPair *pair, ComposeInputKind kind, const char *name) {
+        const ComposeInput *absent = find_input(pair, COMPOSE_ABSENT_FILE, NULL);
 
-        for (size_t i = 0; i < min_of(lost->length, (size_t)NAMED_MAX); i++)
-                text_list(&names, lost->items[i]);
-        if (lost->length > NAMED_MAX)
-                (void)buffer_printf(&names, " and %zu more", lost->length - NAMED_MAX);
+        if (kind == COMPOSE_LINE) {
+                if (pairs_has(&pair->running.service->inputs.lines, name))
+                        return pairs_get(&pair->running.service->inputs.lines, name);
+                return absent && !find_input(pair, COMPOSE_ABSENT_FILE, ".env") ? absent->file : ".env";
+        }
+        version_foreach (pair->check->app->current, service)
+                if (pairs_has(&service->inputs.variables, name))
+                        return pairs_get(&service->inputs.variables, name);
+        return ".env";
+}
+
+/* It names those that have the source of the first, so that one command stores them. */
+static int refuse(const LossPair *pair, ComposeInputKind kind, const StringList *lost, Error *error) {
+        const char *app = pair->check->app->name, *file = find_source(pair, kind, lost->items[0]);
+        _cleanup_buffer_ Buffer names = BUFFER_INIT, ways = BUFFER_INIT;
+        size_t more = 0;
+
+        for (size_t i = 0; i < lost->length; i++) {
+                if (buffer_length(&names) < NAMES_BYTES && str_equals(file, find_source(pair, kind, lost->items[i])))
+                        text_list(&names, lost->items[i]);
+                else
+                        more++;
+        }
+        if (more > 0)
+                (void)buffer_printf(&names, " and %zu more", more);
+        if (*file)
+                (void)buffer_printf(&ways,
+                                    "If the key may read their whole file, \"faering app env set %s --if-missing "
+                                    "--env-file %s\" stores that. ",
+                                    app, shell_word(file).text);
+        else
+                (void)buffer_append_string(&ways, "They came from -e or the shell. ");
+        if (kind == COMPOSE_LINE)
+                (void)buffer_printf(&ways, "They then reach each service whose last env_file is .env" LOSS_IF_MEANT,
+                                    app);
+        else
+                (void)buffer_append_string(&ways, "If the new value is meant, push once with -e NAME=VALUE");
         return error_set(error, -EPERM,
                          "%s would lose values that the running version has and this push lacks: %s" LOSS_UNCHANGED
-                         "An administrator stores each with \"faering app env set %s --if-missing NAME\". If the key "
-                         "may read all of .env, "
-                         "\"faering app env set %s --if-missing --env-file .env\" takes them from there. %s",
-                         pair->wanted.service->name, text_of(&names), app, app, other_way);
+                         "An administrator stores each with \"faering app env set %s --if-missing NAME\". %s",
+                         pair->wanted.service->name, text_of(&names), app, text_of(&ways));
 }
 
 int loss_check_variables(const LossPair *pair, Error *error) {
         _cleanup_string_list_ StringList lost = {0};
-        _cleanup_free_ char *other_way = NULL;
 
         compose_inputs_foreach (pair->check->input.project, input)
                 if (input->kind == COMPOSE_VARIABLE &&
@@ -198,12 +229,8 @@ int loss_check_variables(const LossPair *pair, Error *error) {
                     add_variable(pair, input, &lost) < 0)
                         return -ENOMEM;
         if (lost.length > 0)
-                return refuse(pair, &lost, "If the new value is meant, push once with -e NAME=VALUE", error);
+                return refuse(pair, COMPOSE_VARIABLE, &lost, error);
         if (add_lines(pair, &lost) < 0)
                 return -ENOMEM;
-        if (lost.length == 0)
-                return 0;
-        other_way =
-                str_printf("They reach the service if .env is its last env_file" LOSS_IF_MEANT, pair->check->app->name);
-        return other_way ? refuse(pair, &lost, other_way, error) : -ENOMEM;
+        return lost.length > 0 ? refuse(pair, COMPOSE_LINE, &lost, error) : 0;
 }

@@ -42,7 +42,8 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
                 advice = str_printf(
                         "Variables that are not in git belong in the cluster, where they stand in for .env. An "
                         "administrator stores them with \"faering app env set %s --if-missing --env-file .env\", if "
-                        "the key may read all of that file",
+                        "the key may read all of that file. Another env_file is stored in the same way, and .env takes "
+                        "its place in the Compose file",
                         name);
         request->stored = variables->stored.values;
         request->if_missing = advice;
