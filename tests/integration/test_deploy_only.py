@@ -183,6 +183,7 @@ def test_update_rolls_out_newer_images_and_data_only_if_named(three: Machines, r
 
         done = three.run("m1", "env", "-C", app.folder, "faering", "app", "update", "db", "--yes")
         assert done.returncode == 0 and "dump has shared its image" in done.stderr, done.stderr
+        assert "The change begins with a copy of the volume up" in done.stdout
         assert done.stdout.index("To return to it: faering volume rewind up") < done.stdout.index("replacing")
         assert replaced(app, starts) == ["db.1"] and app.sh("db", "cat /name") == "db-2"
         assert app.sh("db", "busybox wc -c </large/file") == "4000000" and "too large" not in app.app("logs", "db")

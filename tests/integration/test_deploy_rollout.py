@@ -131,6 +131,10 @@ def test_a_slow_service_with_data_gets_time_and_the_failure_says_what_became_of_
         rewind = re.findall(r"to return to the data from before: (.*)", app.try_deploy("--wait", "2s").stderr)
         three.sh("m1", f"{rewind[0]} --yes")
 
+        app.services["db"]["command"] = ["sh", "-c", "exit 1"]
+        said = app.try_deploy("--no-copy").stderr
+        assert "--no-rollback leaves" in said and "--wait 30m" not in said, said
+
 
 def test_at_a_terminal_the_deploy_asks_before_it_ends_a_migration(three: Machines) -> None:
     with database(three, "asks") as app:
