@@ -5,7 +5,6 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/deploy/push.h"
-#include "fleet/unit/volume-name.h"
 
 typedef struct Survey {
         const Checkout *checkout;
@@ -58,7 +57,7 @@ static int add_files(Survey *survey, const Service *service, const json_t *work)
         json_array_foreach (json_object_get(work, "files"), i, file) {
                 const char *source = json_text(file, "source");
 
-                if (json_find(seeds, "from", json_text(file, "path")) || !volume_contains(folder, source) ||
+                if (json_find(seeds, "from", json_text(file, "path")) || !str_starts_with(source, folder) ||
                     source[strlen(folder)] != '/')
                         continue;
                 if (add_file(survey, source + strlen(folder) + 1) < 0)
