@@ -44,7 +44,7 @@ def test_a_service_that_only_ends_fails_its_deploy(host: Host) -> None:
         return {"image": "bb", "command": ["sh", "-c", f"echo no database; exit {status}"], "restart": restart}
 
     projects = {"crash": {"web": ending(1, "unless-stopped")},
-                "quiet": {"web": ending(0, "always")},
+                "quiet": {"web": ending(0, "always") | {"ports": ["8080:80"]}},
                 "awaited": {"db": ending(1, "on-failure") | {"healthcheck": {"test": ["CMD", "false"]}},
                             "web": service(depends_on={"db": {"condition": "service_healthy"}})},
                 "finished": {"web": ending(0, "on-failure")}}
