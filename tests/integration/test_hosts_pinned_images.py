@@ -178,6 +178,11 @@ def test_the_current_images_come_back_from_off_site(three: HostMachines, registr
         app.app("start")
         assert app.sh("web", "cat /edition") == "first"
         wait_until("all is right", lambda: status(three)["ok"])
+        registry.tags.clear()
+        with Application(three, "preview", app.services) as preview:
+            assert preview.try_deploy("--pull").returncode == 1
+            assert "the cluster has kept for that name" in preview.deploy()
+            assert preview.sh("web", "cat /edition") == "first"
 
 
 @pytest.mark.variant

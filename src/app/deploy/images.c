@@ -207,6 +207,53 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
         return 0;
 }
 
+static bool is_same_wish(const Service *service, const json_t *wanted) {
+        return service && !service->image.is_built && str_equals(service->image.name, json_text(wanted, "name")) &&
+               str_equals(service->image.platform, json_text(wanted, "platform"));
+}
+
+/* *ret stays NULL unless that version has pinned the name. */
+static int fix_as_in(Resolver *resolver, const json_t *wanted, const char *app, unsigned number, json_t **ret) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_version_ Version *version = NULL;
+
+        if (app_load_version(resolver->app->fleet, app, number, &version, &(Error){0}) < 0)
+                return 0;
+        version_foreach (version, service) {
+                const ServiceImage *image = &service->image;
+
+                if (!is_same_wish(service, wanted) || str_equals(image->use, image->tag))
+                        continue;
+                if (app_provide_image(resolver->engine, image) != 0 ||
+                    inspect(resolver->engine, image->use, &answer) != 0)
+                        return UI_FAILED;
+                ui_complain(
+                        resolver->app->ui,
+                        "warning: %s cannot be pulled, so the image that the cluster has kept for that name is used",
+                        image->name);
+                return fix(resolver, resolver->engine, resolver->first, wanted, answer.json, image->use, ret);
+        }
+        return 0;
+}
+
+/* Only the machine that has pulled an image knows its name. The versions still do when that machine is lost. */
+static int fix_as_before(Resolver *resolver, const json_t *wanted, json_t **ret) {
+        const App *app = resolver->app;
+        const Numbers *own = &app->state.head.versions;
+        _cleanup_heads_ Heads heads = {0};
+        Error error = ERROR_NONE;
+
+        for (size_t i = own->length; !*ret && i-- > 0;)
+                if (fix_as_in(resolver, wanted, app->name, own->items[i], ret) != 0)
+                        return UI_FAILED;
+        if (!*ret && ui_check(app->ui, app_load_heads(app->fleet, &heads, &error), &error) != 0)
+                return UI_FAILED;
+        for (size_t i = 0; !*ret && i < heads.names.length; i++)
+                if (fix_as_in(resolver, wanted, heads.names.items[i], heads.items[i].current, ret) != 0)
+                        return UI_FAILED;
+        return 0;
+}
+
 static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
         const char *name = json_text(wanted, "name");
         const bool may_pull = !str_equals(json_text(wanted, "pull"), "never");
@@ -226,6 +273,8 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
                 return fix(resolver, resolver->engine, resolver->first, wanted, answer.json,
                            find_digest(answer.json, name), ret);
         }
+        if (!upgrades && fix_as_before(resolver, wanted, ret) == 0 && *ret)
+                return 0;
         code = upgrades ? fix_present(resolver, wanted, true, ret) : 0;
         if (code == 0 && *ret)
                 ui_complain(resolver->app->ui, "%s was loaded and not pulled, so the loaded image is used", name);
@@ -456,11 +505,6 @@ static int build(Resolver *resolver, Service *service, const json_t *wanted, jso
 }
 
 /* ---- all services ---- */
-
-static bool is_same_wish(const Service *service, const json_t *wanted) {
-        return service && !service->image.is_built && str_equals(service->image.name, json_text(wanted, "name")) &&
-               str_equals(service->image.platform, json_text(wanted, "platform"));
-}
 
 /* The service's own image counts first, because pull_policy can have upgraded another service alone. The caller releases it. */
 static json_t *find_fixed(const App *app, const char *name, const json_t *wanted) {
