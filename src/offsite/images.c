@@ -253,8 +253,8 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at
                 return r;
         missing = count_missing(offsite, &images, false);
         if (missing == 0 && images.all.length > 0)
-                ui_say(offsite->ui, "The cluster has all %ss, so those in the repository were not read.\n",
-                       kind_of(&images));
+                ui_say(offsite->ui, "The cluster has all %s, so those in the repository were not read.\n",
+                       images.pinned.length > 0 ? "current and built images" : "built images");
         if (missing == 0)
                 return 0;
         snapshot = choose_archive(snapshots, images.digest, at);

@@ -79,7 +79,7 @@ static int ask_and_remove(App *app, const char *facts, bool yes) {
         Error error = ERROR_NONE;
 
         if (!yes)
-                printf("This stops all services of %s, and forgets its versions and secrets.%s\n", app->name,
+                printf("This stops all services of %s, and forgets its versions, images and secrets.%s\n", app->name,
                        *facts ? "" : " Its volumes stay.");
         printf("%s", facts);
         version_foreach (change.request.version, service)
