@@ -1,6 +1,8 @@
 """No command adds a second writer that surely does harm. src/app/test-sharing.c has the rules, and the spellings of a path."""
 import json
 import os
+import shlex
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -24,7 +26,7 @@ def one_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
 
 def refusal(app: Application, words: str) -> str:
     app.command()
-    done = app.machines.run("m1", "env", "-C", app.folder, "faering", *words.split())
+    done = app.machines.run("m1", "env", "-C", app.folder, "faering", *shlex.split(words))
     assert done.returncode == 1 and "Nothing was changed" in done.stderr and "several_writers" in done.stderr, done
     return done.stderr
 
@@ -73,9 +75,32 @@ def test_a_database_is_known_by_its_files(one: Machines, source: str, folder: st
         app.app("scale", "db=1")
         assert "docs/postgres.md" in refusal(app, "app scale db=2")
         refusal(app, "app run db")
+        refusal(app, f"app run db -- {shlex.join(word.replace('$$', '$') for word in db['command'])}")
+        refusal(app, f"app run db -- sh -c 'exec postgres -D {folder}'")
+        app.app("run", "db", "--", "sh", "-c", "true")
+        louder = {**db, "command": [*db["command"], "--verbose"]}
+        assert "two PostgreSQL servers" in refusal(Application(one, "trial", {"db": louder}, volumes=volumes), "deploy --yes")
         assert "two PostgreSQL servers" in refusal(Application(one, "other", {"main": db}, volumes=volumes), "deploy --yes")
         app.services["saver"] = service("echo saving", volumes=db["volumes"])
         assert "Several containers can write" in app.deploy("--dry-run")
+
+
+def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) -> None:
+    def begin(*words: str) -> subprocess.Popen:
+        return subprocess.Popen(one.command("exec", "m1", "--", "faering", "app", *words), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT, text=True)
+
+    db = service(f'test -z "$BY_HAND" || {{ echo repairing; cat {DATA}/done; exit; }}', volumes=[f"/data/hand:{DATA}"])
+    with Application(one, "hand", {"db": db}) as app:
+        app.deploy()
+        app.sh("db", f"mkfifo {DATA}/done")
+        app.app("stop")
+        with begin("run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
+            assert any("repairing" in line for line in by_hand.stdout)
+            with begin("start", "hand") as start:
+                has_waited = any("waiting until that ends" in line for line in start.stdout)
+                one.sh("m1", ": >/data/hand/done")
+                assert (has_waited, by_hand.wait(), start.wait()) == (True, 0, 0)
 
 
 def test_staging_keeps_off_the_data_of_production_and_another_project_shares_it(one: Machines) -> None:

@@ -425,7 +425,8 @@ static int check_servers(App *app, const Service *service, const Version *versio
         return 0;
 }
 
-static int check_unknown_server(App *app, const Survey *survey, const Deployment *own, const Service *service) {
+static int check_unknown_server(App *app, const Survey *survey, const Deployment *own, const Service *service,
+                                bool *is_server) {
         _cleanup_sharings_ Sharings before = {0}, after = {0};
 
         if (add_sharings(survey, own, &before) < 0 || add_sharings(survey, own, &after) < 0 ||
@@ -434,8 +435,10 @@ static int check_unknown_server(App *app, const Survey *survey, const Deployment
         if (app_find_new_databases(app, &after, &before) != 0)
                 return UI_FAILED;
         sharings_foreach (&after, sharing)
-                if (sharing->found && sharing->first.service == service)
+                if (sharing->found && sharing->first.service == service) {
+                        *is_server = true;
                         return check_stopped(app, service, own->version, service);
+                }
         return 0;
 }
 
@@ -447,7 +450,7 @@ static bool has_common_database(const Service *service) {
         return false;
 }
 
-int app_check_one_off_server(App *app, const Version *version, const Service *service) {
+int app_check_one_off_server(App *app, const Version *version, const Service *service, bool *is_server) {
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
         const Deployment own = {version, &app->state.head.options};
         Error error = {"out of memory"};
@@ -459,7 +462,8 @@ int app_check_one_off_server(App *app, const Version *version, const Service *se
         if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (!has_common_database(service))
-                return check_unknown_server(app, &survey, &own, service);
+                return check_unknown_server(app, &survey, &own, service, is_server);
+        *is_server = true;
         for (size_t i = 0; i < survey.count; i++)
                 if (check_servers(app, service, survey.all[i].version) != 0)
                         return UI_FAILED;

@@ -8,8 +8,9 @@
  */
 int app_check_writers(App *app, const Version *version, char **ret_remarks);
 
-/* Fails if a one-off container of the service would start a database on files that another server has open. */
-int app_check_one_off_server(App *app, const Version *version, const Service *service);
+/* Fails if a one-off container of the service would start a database on files that another server has open.
+ * Sets *is_server if it would start one on files that others can use, and leaves it alone otherwise. */
+int app_check_one_off_server(App *app, const Version *version, const Service *service, bool *is_server);
 
 /*
  * Lists the harmful sharing among services that are not stopped, as rows with "subject", "text" and "next". -ENOKEY: some is

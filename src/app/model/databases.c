@@ -149,3 +149,19 @@ ServerCommand database_read_command(const json_t *body) {
         read_arguments(&reading, json_object_get(body, "Cmd"));
         return (ServerCommand){reading.server ? reading.server->database : "", reading.folder};
 }
+
+bool database_repeats_program(const json_t *body, const json_t *words) {
+        const json_t *own = json_object_get(body, "Cmd");
+        bool is_shell;
+
+        if (json_array_size(own) == 0 || json_item(own, 0)[0] == '-')
+                own = json_object_get(body, "Entrypoint");
+        if (json_array_size(own) == 0 ||
+            !str_equals(path_base_name(json_item(own, 0)), path_base_name(json_item(words, 0))))
+                return false;
+        is_shell = is_among("ash bash dash sh", slice_from(path_base_name(json_item(own, 0))));
+        for (size_t i = 1; i < json_array_size(own) && (is_shell || json_item(own, i)[0] != '-'); i++)
+                if (!str_equals(json_item(own, i), json_item(words, i)))
+                        return false;
+        return true;
+}

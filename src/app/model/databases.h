@@ -36,3 +36,6 @@ typedef struct ServerCommand {
 
 /* Finds a server in "Entrypoint" and "Cmd" of a container, also within a shell's script. It borrows from `body`. */
 ServerCommand database_read_command(const json_t *body);
+
+/* Whether the `words` start the program of that container, with whichever options. A shell's script must be the same. */
+bool database_repeats_program(const json_t *body, const json_t *words);

@@ -205,7 +205,8 @@ static bool may_be_unknown_server(const Service *service) {
 bool sharing_depends_on_files(const Sharing *sharing) {
         const Writer *a = &sharing->first, *b = &sharing->second;
 
-        return sharing_has_one_image(sharing) && have_same_command(a->service, b->service) &&
+        return sharing_has_one_image(sharing) &&
+               (have_same_command(a->service, b->service) || are_namesakes(a->service, b->service)) &&
                may_be_unknown_server(a->service) && may_be_unknown_server(b->service) &&
                !(may_have_own_disk(a, b) && may_have_own_disk(b, a));
 }

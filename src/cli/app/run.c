@@ -26,6 +26,7 @@ typedef struct OneOff {
         AppCommand command;
         char *entrypoint;
         bool no_dependencies;
+        bool is_server; /* it runs a database on the service's files */
         Version *version;
         const Service *record;
         const char *service;
@@ -178,6 +179,23 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
         return r < 0 ? error_set(error, -EINVAL, "the command or one of its options is not UTF-8") : 0;
 }
 
+/* The images of databases start their server if they get no command, or only options. 
+ * `body` is the service's container with the defaults of its image, or NULL before that exists. */
+static bool starts_server(const OneOff *run, const json_t *body) {
+        const StringList *arguments = run->command.arguments;
+        json_auto_t *words = list_of(arguments->items + 2, arguments->length - 2);
+        json_auto_t *given = json_pack("{s:O}", "Cmd", words);
+        const char *program;
+
+        if (run->entrypoint && *run->entrypoint)
+                (void)json_array_insert_new(words, 0, json_string_nocheck(run->entrypoint));
+        if (json_has_text(words, "--version") || json_has_text(words, "--help"))
+                return false;
+        program = json_item(words, 0);
+        return !*program || program[0] == '-' || database_is_server(program) ||
+               database_read_command(given).folder.length > 0 || database_repeats_program(body, words);
+}
+
 static int create_again(OneOff *run, DockerClient *engine) {
         _cleanup_free_ char *target = str_printf("/containers/create?name=%s", run->container.text);
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
@@ -187,6 +205,9 @@ static int create_again(OneOff *run, DockerClient *engine) {
 
         if (code != 0 || found.status != 200)
                 return code ?: docker_complain(engine, &found);
+        if (!starts_server(run, NULL) && starts_server(run, body) &&
+            app_check_one_off_server(&run->command.app, run->version, run->record, &run->is_server) != 0)
+                return CLI_FAILED;
         if (!target || change_body(run, found.json, body, &error) < 0)
                 return ui_fail(run->command.app.ui, "%s", error.text);
         code = docker_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
@@ -207,21 +228,16 @@ static int run_one_off(OneOff *run) {
         if (code != 0)
                 return code;
         code = await_container(run, &machine) ?: app_engine_open(app, machine, &engine) ?: create_again(run, engine);
-        app_unlock(app);
+        if (code == 0 && run->is_server) /* the lock keeps other commands from starting a second one */
+                ui_remark(app->ui,
+                          "This container runs the database of %s, so changes of %s wait until it has ended.\n",
+                          run->service, app->name);
+        else
+                app_unlock(app);
         code = code
                        ?: containers_follow(&(ContainersGroup){.program = app->ui->program, .docker = engine},
                                             run->container.text, true, true, NULL);
         return app_remove_one_off(app, engine, run->unit.text) ?: code;
-}
-
-/* The images of databases start their server if they get no command, or only options. */
-static bool starts_server(const OneOff *run) {
-        const StringList *words = run->command.arguments;
-        const char *program = run->entrypoint && *run->entrypoint ? run->entrypoint : words->items[2];
-
-        if (string_list_contains(words, "--version") || string_list_contains(words, "--help"))
-                return false;
-        return !program || program[0] == '-' || database_is_server(program);
 }
 
 int app_verb_run(void *group, VerbCall *call) {
@@ -242,7 +258,8 @@ int app_verb_run(void *group, VerbCall *call) {
         run.service = call->arguments.items[1];
         run.version = version_service(app->state.current, run.service) ? app->state.current : app->state.pending;
         run.record = version_service(run.version, run.service);
-        if (starts_server(&run) && app_check_one_off_server(&run.command.app, run.version, run.record) != 0)
+        if (starts_server(&run, NULL) &&
+            app_check_one_off_server(&run.command.app, run.version, run.record, &run.is_server) != 0)
                 return CLI_FAILED;
         random_secret(&run.number, sizeof(run.number));
         run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
