@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "fleet/unit/resources.h"

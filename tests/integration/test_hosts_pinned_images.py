@@ -161,7 +161,8 @@ def test_only_a_new_image_needs_the_registry(three: HostMachines, registry: Publ
         wait_until("the copy is made up for", lambda: sum(earlier in tags(app, name) for name in three.names) >= 2)
         app.app("rollback", "1", "--yes")
         assert app.sh("web", "cat /edition") == "first" and registry.requests == []
-    wait_until("the images go with the application", lambda: all("/blog" not in three.sh(name, "docker images") and not tags(app, name) for name in three.names))
+    wait_until("the images go with the application",
+               lambda: all("/blog" not in three.sh(name, "docker images") and not tags(app, name) for name in three.names))
 
 
 def test_the_current_images_come_back_from_off_site(three: HostMachines, registry: PublicRegistry) -> None:
@@ -255,7 +256,8 @@ def test_a_recovery_whose_service_cannot_start_exits_with_1(three: HostMachines,
 def test_each_architecture_keeps_its_image_and_the_status_says_where_one_is_missing(three: HostMachines, registry: PublicRegistry) -> None:
     """From here on, the daemons of m2 and m3 take their machines for those of the other architecture."""
     for name in ("m2", "m3"):
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", three.hosts[name].path("/usr/lib/other-uname.so")], input=OTHER_UNAME, text=True, check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", three.hosts[name].path("/usr/lib/other-uname.so")],
+                       input=OTHER_UNAME, text=True, check=True)
         for daemon in ("containers", "fleet"):
             three.write(name, f"/etc/systemd/system/faering-{daemon}.service.d/other.conf", "[Service]\nEnvironment=LD_PRELOAD=/usr/lib/other-uname.so\n")
         three.sh(name, "systemctl daemon-reload; systemctl restart faering-containers faering-fleet")

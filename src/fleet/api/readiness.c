@@ -2,6 +2,7 @@
 #include "fleet/api/readiness.h"
 
 #include <errno.h>
+
 #include "base/encode.h"
 #include "base/text.h"
 #include "fleet/agent/bounded-call.h"
