@@ -2,6 +2,7 @@
 
 Replaced data waits in data.old.N until its successor has caught up. It is then deleted, or renamed to data.kept.N, which only a person removes.
 """
+import contextlib
 import json
 import subprocess
 from pathlib import Path
@@ -70,6 +71,8 @@ def sort_out(old: list[Path], current: rules.Log) -> None:
             kept = next_folder("kept")
             wal.forget_later_histories(folder)
             volume.remove(folder / "postmaster.pid")
+            with contextlib.suppress(OSError):  # The disk may be full. The container's log has the reason, too, until the next deploy.
+                volume.write(folder / "why-kept", f"This data is kept, because {why}.\n")
             volume.rename(folder, kept)
             log(f"Earlier data of this member is kept in {kept}, because {why}.")
         else:

@@ -68,10 +68,20 @@ def note_promotion(is_sure: bool) -> None:
         volume.write(file, (file.read_text(encoding="utf-8", errors="replace") if file.exists() else "") + note)
 
 
+def segments_from(folder: Path, timeline: int, start: int) -> list[str]:
+    """Names the segment that has this offset, and the timeline's last one."""
+    files = sorted(folder.glob(f"pg_wal/{timeline:08X}{'[0-9A-F]' * 16}"))
+    size = max((file.stat().st_size for file in files), default=0)
+    if not size:
+        raise OSError(f"the log of {folder} is missing")
+    return [f"{timeline:08X}{start >> 32:08X}{(start & 0xFFFFFFFF) // size:08X}", files[-1].name]
+
+
 def dump(folder: Path, log: Log, start: int, then: str) -> str:
     """Pipes the records of the log's last timeline through a shell command. pg_waldump always ends with an error, at the end of the log."""
     start = max(start, log.forks[-1].offset if log.forks else 0)
-    options = [f"--path={folder}/pg_wal", f"--timeline={log.timeline}", f"--start={start >> 32:X}/{start & 0xFFFFFFFF:X}"]
+    # Without names, pg_waldump takes the size of segments from whichever it finds first, and fails if that one is still unused.
+    options = [f"--path={folder}/pg_wal", f"--start={start >> 32:X}/{start & 0xFFFFFFFF:X}", *segments_from(folder, log.timeline, start)]
     return subprocess.run(["sh", "-c", f'pg_waldump "$@" | {then}', "sh", *options], capture_output=True, errors="replace", check=False).stdout
 
 
