@@ -1,4 +1,5 @@
 """No command adds a second writer that surely does harm. src/app/test-sharing.c has the rules, and the spellings of a path."""
+import contextlib
 import json
 import os
 import shlex
@@ -29,6 +30,11 @@ def refusal(app: Application, words: str) -> str:
     done = app.machines.run("m1", "env", "-C", app.folder, "faering", *shlex.split(words))
     assert done.returncode == 1 and "Nothing was changed" in done.stderr and "several_writers" in done.stderr, done
     return done.stderr
+
+
+def begin(machines: Machines, *words: str) -> subprocess.Popen:
+    return subprocess.Popen(machines.command("exec", "m1", "--", "faering", *words), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True)
 
 
 def reported(machines: Machines) -> list[str]:
@@ -86,21 +92,31 @@ def test_a_database_is_known_by_its_files(one: Machines, source: str, folder: st
 
 
 def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) -> None:
-    def begin(*words: str) -> subprocess.Popen:
-        return subprocess.Popen(one.command("exec", "m1", "--", "faering", "app", *words), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                stderr=subprocess.STDOUT, text=True)
-
     db = service(f'test -z "$BY_HAND" || {{ echo repairing; cat {DATA}/done; exit; }}', volumes=[f"/data/hand:{DATA}"])
     with Application(one, "hand", {"db": db}) as app:
         app.deploy()
         app.sh("db", f"mkfifo {DATA}/done")
         app.app("stop")
-        with begin("run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
+        with begin(one, "app", "run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
             assert any("repairing" in line for line in by_hand.stdout)
-            with begin("start", "hand") as start:
+            with begin(one, "app", "start", "hand") as start:
                 has_waited = any("waiting until that ends" in line for line in start.stdout)
                 one.sh("m1", ": >/data/hand/done")
                 assert (has_waited, by_hand.wait(), start.wait()) == (True, 0, 0)
+
+
+def test_only_one_of_two_simultaneous_deploys_gets_the_files(one: Machines) -> None:
+    lock = "curl -fsS --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks/@writers"
+    services = {"db": service(volumes=[f"/data/race:{DATA}"])}
+    with Application(one, "left", services) as left, Application(one, "right", services) as right, contextlib.ExitStack() as stack:
+        deploys = []
+        for app in (left, right):
+            app.command()
+            one.sh("m1", f"{lock} -X PUT -d test")
+            deploys.append(stack.enter_context(begin(one, "deploy", "--yes", f"{app.folder}/compose.yaml")))
+            assert any("test is changing another application" in line for line in deploys[-1].stdout)
+        one.sh("m1", f"{lock} -X DELETE")
+        assert sorted(("would write to /data/race" in deploy.communicate()[0], deploy.returncode) for deploy in deploys) == [(False, 0), (True, 1)]
 
 
 def test_staging_keeps_off_the_data_of_production_and_another_project_shares_it(one: Machines) -> None:

@@ -10,6 +10,7 @@
 #include "fleetclient/units.h"
 
 typedef struct AppLock {
+        const char *name;
         char *holder;  /* the lock's value; NULL: it is not held */
         pid_t renewer; /* the child process that renews it */
         int pipe;      /* the renewer releases the lock when this is closed */
@@ -34,7 +35,7 @@ typedef struct App {
         json_int_t index; /* of the head in the store; 0: there is none yet */
         json_t *foreign;  /* name → true, for other units whose names begin alike; NULL before the first look */
         uint64_t changes;
-        AppLock lock;
+        AppLock lock, writers_lock;
 
         /* For the plan: */
         AppPaths paths;
@@ -114,6 +115,10 @@ int app_read_bundle(App *app, const char *bundle, json_t **ret);
 /* Waits until no other command changes the application. The lock is renewed until app_unlock(). */
 int app_lock(App *app);
 void app_unlock(App *app);
+
+/* The lock of the whole cluster that a change holds from its last check for second writers until its head shows it. */
+int app_lock_writers(App *app);
+void app_unlock_writers(App *app);
 
 /* Before each change: fails if the lock has run out, as it does while a laptop sleeps. */
 int app_check_lock(App *app);

@@ -20,8 +20,9 @@
 #include "base/random.h"
 
 #define LOCKS "/faering/v1/application-locks/"
+#define WRITERS_LOCK "@writers" /* no application can have this name */
 
-enum { RENEW_MSEC = 5000, LOOK_MSEC = 250, ANSWER_SEC = 5 };
+enum { RENEW_MSEC = 5000, LOOK_MSEC = 250, ANSWER_SEC = 5, QUIET_LOOKS = 8 };
 
 char *app_user(const App *app) {
         char host[HOST_NAME_MAX + 1] = "";
@@ -35,19 +36,19 @@ char *app_user(const App *app) {
 }
 
 /* The request works only while the lock has this command's value. */
-static char *own_target(const App *app) {
+static char *own_target(const AppLock *lock) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
-        (void)buffer_printf(&target, LOCKS "%s?value=", app->name);
-        (void)url_encode(&target, URL_SEGMENT, slice_from(app->lock.holder));
+        (void)buffer_printf(&target, LOCKS "%s?value=", lock->name);
+        (void)url_encode(&target, URL_SEGMENT, slice_from(lock->holder));
         return buffer_steal_string(&target, NULL);
 }
 
-static void renew(const App *app, int pipe) {
+static void renew(const App *app, const AppLock *lock, int pipe) {
         static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
         HttpCallSpec spec = {.url = &app->fleet->endpoint,
-                             .target = own_target(app),
-                             .body = slice_from(app->lock.holder),
+                             .target = own_target(lock),
+                             .body = slice_from(lock->holder),
                              .head_timeout = ANSWER_SEC * USEC_PER_SEC};
         HttpClient *http;
         uv_loop_t loop;
@@ -70,31 +71,32 @@ static void renew(const App *app, int pipe) {
         _exit(0);
 }
 
-static int start_renewer(App *app) {
+static int start_renewer(const App *app, AppLock *lock) {
         int ends[2];
 
         if (pipe2(ends, O_CLOEXEC) < 0)
                 return -errno;
-        app->lock.renewer = fork();
-        if (app->lock.renewer == 0) {
+        lock->renewer = fork();
+        if (lock->renewer == 0) {
                 (void)close(ends[1]);
-                renew(app, ends[0]);
+                renew(app, lock, ends[0]);
         }
         (void)close(ends[0]);
-        app->lock.pipe = ends[1];
-        return app->lock.renewer < 0 ? -errno : 0;
+        lock->pipe = ends[1];
+        return lock->renewer < 0 ? -errno : 0;
 }
 
-static int tell_holder(App *app) {
+static int tell_holder(App *app, const char *name) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = app_request(app, "GET", NULL, &answer, LOCKS "%s", app->name);
+        int code = app_request(app, "GET", NULL, &answer, LOCKS "%s", name);
         const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
 
         if (code == 0 && *holder)
                 ui_complain(app->ui,
                             "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 "
                             "s at most",
-                            (int)strcspn(holder, " "), holder, app->name);
+                            (int)strcspn(holder, " "), holder,
+                            str_equals(name, app->name) ? name : "another application");
         return code;
 }
 
@@ -111,8 +113,9 @@ int app_check_key(App *app) {
         return 0;
 }
 
-int app_lock(App *app) {
-        _cleanup_free_ char *user = app_user(app), *target = str_printf(LOCKS "%s?index=0", app->name), *holder = NULL;
+/* It says whom it waits for after `quiet_looks`. */
+static int take(App *app, const char *name, unsigned quiet_looks, AppLock *lock) {
+        _cleanup_free_ char *user = app_user(app), *target = str_printf(LOCKS "%s?index=0", name), *holder = NULL;
         uint64_t token;
         int r;
 
@@ -120,7 +123,7 @@ int app_lock(App *app) {
         holder = user && target ? str_printf("%s %016" PRIx64, user, token) : NULL;
         if (!holder)
                 return app_out_of_memory(app);
-        for (bool is_first = true;; is_first = false) {
+        for (unsigned looks = 0;; looks++) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = app_send(
                         app, &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
@@ -133,27 +136,49 @@ int app_lock(App *app) {
                 if (answer.status == 404)
                         return ui_fail(app->ui,
                                        "this machine's faering-fleet knows no applications; it needs a later release");
-                code = answer.status != 409 ? app_fail_refused(app, &answer) : is_first ? tell_holder(app) : 0;
-                if (code != 0)
-                        return code;
+                if (answer.status != 409)
+                        return app_fail_refused(app, &answer);
+                if (looks == quiet_looks && tell_holder(app, name) != 0)
+                        return UI_FAILED;
                 (void)poll(NULL, 0, LOOK_MSEC);
         }
-        app->lock = (AppLock){.holder = take_ptr(holder), .pipe = -1};
-        r = start_renewer(app);
+        *lock = (AppLock){.name = name, .holder = take_ptr(holder), .pipe = -1};
+        r = start_renewer(app, lock);
         if (r < 0)
                 return ui_fail(app->ui, "cannot start the process that renews the lock: %s", strerror(-r));
-        return app_check_key(app);
+        return 0;
 }
 
-void app_unlock(App *app) {
-        if (!app->lock.holder)
+static void release(AppLock *lock) {
+        if (!lock->holder)
                 return;
-        if (app->lock.pipe >= 0)
-                (void)close(app->lock.pipe);
-        if (app->lock.renewer > 0)
-                (void)waitpid(app->lock.renewer, NULL, 0);
-        free(app->lock.holder);
-        app->lock = (AppLock){0};
+        if (lock->pipe >= 0)
+                (void)close(lock->pipe);
+        if (lock->renewer > 0)
+                (void)waitpid(lock->renewer, NULL, 0);
+        free(lock->holder);
+        *lock = (AppLock){0};
+}
+
+int app_lock(App *app) {
+        const int code = take(app, app->name, 0, &app->lock);
+
+        return code != 0 ? code : app_check_key(app);
+}
+
+/* The renewer of the later lock has inherited the pipe of the earlier one, so it must end first. */
+void app_unlock(App *app) {
+        release(&app->writers_lock);
+        release(&app->lock);
+}
+
+int app_lock_writers(App *app) {
+        assert(app->lock.holder && !app->writers_lock.holder);
+        return take(app, WRITERS_LOCK, QUIET_LOOKS, &app->writers_lock);
+}
+
+void app_unlock_writers(App *app) {
+        release(&app->writers_lock);
 }
 
 int app_check_lock(App *app) {
@@ -165,7 +190,7 @@ int app_check_lock(App *app) {
         assert(app->lock.holder);
         if (app->lock.checked > 0 && now - app->lock.checked < RENEW_MSEC * USEC_PER_MSEC)
                 return 0;
-        target = own_target(app);
+        target = own_target(&app->lock);
         code = target ? app_send(app,
                                  &(FleetRequest){.method = "PUT",
                                                  .target = target,

@@ -386,6 +386,12 @@ int app_check_writers(App *app, const Version *version, char **ret_remarks) {
         return 0;
 }
 
+int app_claim_writers(App *app, const Version *version) {
+        if (writes_anything(version) && app_lock_writers(app) != 0)
+                return UI_FAILED;
+        return app_check_writers(app, version, NULL);
+}
+
 /* ---- what runs ---- */
 
 /* 1: the cluster is to run that instance, or its timer. */

@@ -8,6 +8,9 @@
  */
 int app_check_writers(App *app, const Version *version, char **ret_remarks);
 
+/* The same just before a switch. No other application passes this check until app_unlock_writers(). */
+int app_claim_writers(App *app, const Version *version);
+
 /* Fails if a one-off container of the service would start a database on files that another server has open.
  * Sets *is_server if it would start one on files that others can use, and leaves it alone otherwise. */
 int app_check_one_off_server(App *app, const Version *version, const Service *service, bool *is_server);

@@ -140,6 +140,14 @@ static int print(const Driver *driver, const RolloutAction *action) {
         return 0;
 }
 
+/* From now on, other applications see what this one is going to write to. */
+static int write_head(App *app) {
+        const int code = app_write_head(app);
+
+        app_unlock_writers(app);
+        return code;
+}
+
 static int carry_out(Driver *driver, const RolloutAction *action) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *unit = action->unit.text;
@@ -151,7 +159,7 @@ static int carry_out(Driver *driver, const RolloutAction *action) {
         case ROLLOUT_WRITE_VERSION:
                 return app_write_version(app, app->state.pending);
         case ROLLOUT_WRITE_HEAD:
-                return app_write_head(app);
+                return write_head(app);
         case ROLLOUT_PUT_UNIT:
                 return app_put_unit(app, unit, action->text, action->desired);
         case ROLLOUT_DESTROY_UNIT:
@@ -212,6 +220,7 @@ static int drive(Driver *driver) {
                 for (size_t i = 0; i < step.n_actions; i++)
                         if (carry_out(driver, &step.actions[i]) != 0)
                                 return CLI_FAILED;
+                app_unlock_writers(app); /* a switch that changes nothing writes no head */
                 driver->change->result = step;
                 if (step.outcome != ROLLOUT_UNDER_WAY)
                         return 0;

@@ -207,7 +207,7 @@ int app_switch(App *app, AppChange *change) {
         if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0)
                 return CLI_FAILED;
         /* Another application may have been deployed while the plan waited for an answer. */
-        if (!change->is_resumed && app_check_writers(app, version, NULL) != 0)
+        if (!change->is_resumed && app_claim_writers(app, version) != 0)
                 return CLI_FAILED;
         if (app_drive(app, change) != 0)
                 return CLI_FAILED;
