@@ -212,7 +212,7 @@ static bool is_same_wish(const Service *service, const json_t *wanted) {
                str_equals(service->image.platform, json_text(wanted, "platform"));
 }
 
-/* *ret stays NULL unless that version has pinned the name. */
+/* *ret stays NULL unless that version has pinned the name, and its image still exists. */
 static int fix_as_in(Resolver *resolver, const json_t *wanted, const char *app, unsigned number, json_t **ret) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_version_ Version *version = NULL;
@@ -222,10 +222,11 @@ static int fix_as_in(Resolver *resolver, const json_t *wanted, const char *app, 
         version_foreach (version, service) {
                 const ServiceImage *image = &service->image;
 
-                if (!is_same_wish(service, wanted) || str_equals(image->use, image->tag))
+                if (!is_same_wish(service, wanted) || !service_image_is_pinned(image))
                         continue;
-                if (app_provide_image(resolver->engine, image) != 0 ||
-                    inspect(resolver->engine, image->use, &answer) != 0)
+                if (app_provide_image(resolver->engine, image) != 0)
+                        continue;
+                if (inspect(resolver->engine, image->use, &answer) != 0)
                         return UI_FAILED;
                 ui_complain(
                         resolver->app->ui,

@@ -50,6 +50,11 @@ typedef struct ServiceImage {
         json_t *health;     /* the times of its check, as the engine describes them; may be NULL */
 } ServiceImage;
 
+/* Whether it is fixed to a digest of a registry. Any other exists only in the cluster. */
+static inline bool service_image_is_pinned(const ServiceImage *image) {
+        return !str_equals(image->use, image->tag);
+}
+
 typedef enum WriteScope {
         WRITE_OWN,
         WRITE_INSTANCE, /* an unnamed volume, of which each instance has its own */

@@ -50,7 +50,7 @@ static bool has_image(const Version *version, const ServiceImage *image) {
 /* A key's public image has only the application's own tag. Any other may be one that an administrator has since taken away. */
 static bool may_return_to(const ReachCheck *check, const ServiceImage *image) {
         if (image->is_built || has_image(check->granted.version, image) || has_image(check->app->current, image) ||
-            (str_starts_with(check->wanted.version->by, DEPLOY_KEY_BY) && str_equals(image->use, image->tag)))
+            (str_starts_with(check->wanted.version->by, DEPLOY_KEY_BY) && !service_image_is_pinned(image)))
                 return true;
         for (size_t i = 0; i < check->images->length; i++)
                 if (slice_equals(app_image_repository(check->images->items[i]), app_image_repository(image->name)))
