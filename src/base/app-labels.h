@@ -11,6 +11,9 @@
  * that was meant for one never leads to another, on whichever machine. */
 #define APPLICATION_RANGE_LABEL "faering.range"
 
+/* The label of a container of "faering app run" that runs a database server on its service's files. */
+#define APPLICATION_SERVER_LABEL "faering.database-server"
+
 /* In the text of a unit, this is followed by the name of the application that the unit belongs to. */
 #define APPLICATION_UNIT_MARK "\n[X-Faering]\nApplication="
 

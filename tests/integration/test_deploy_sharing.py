@@ -105,6 +105,27 @@ def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) 
                 assert (has_waited, by_hand.wait(), start.wait()) == (True, 0, 0)
 
 
+def test_a_database_does_not_start_beside_the_server_of_a_killed_command(one: Machines) -> None:
+    services = {"db": service("echo serving", volumes=[f"/data/killed:{DATA}"]), "web": service()}
+    with Application(one, "killed", services) as app:
+        app.deploy()
+        app.app("stop")
+        script = "echo $$; exec faering app run killed db"
+        with subprocess.Popen(one.command("exec", "m1", "--", "sh", "-c", script), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as by_hand:
+            pid = int(by_hand.stdout.readline())
+            assert any("serving" in line for line in by_hand.stdout)
+            one.sh("m1", f"kill -KILL {pid}")
+        app.app("start", "web")
+        assert app.app("run", "db", "--", "echo", "client") == "client\n"
+        services["renamed"] = services.pop("db")
+        app.command()
+        for words in ("app start", "app restart killed db", "app run killed db", "deploy --yes"):
+            done = one.run("m1", "env", "-C", app.folder, "faering", *words.split())
+            assert done.returncode == 1 and "still runs the database" in done.stderr, done
+        one.sh("m1", done.stderr.split('"')[-2])
+        app.app("start")
+
+
 def test_only_one_of_two_simultaneous_deploys_gets_the_files(one: Machines) -> None:
     lock = "curl -fsS --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks/@writers"
     services = {"db": service(volumes=[f"/data/race:{DATA}"])}

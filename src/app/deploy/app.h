@@ -200,6 +200,11 @@ const char *app_planned_home(const App *app, const Version *version, const char 
 /* Forgets the versions beyond the last ten, and removes what only those needed from the store and from all machines. */
 int app_prune(App *app);
 
+/* ---- one-offs.c ---- */
+
+/* Fails if a container of "app run" runs a database server on the service's files. */
+int app_check_left_servers(App *app, const Service *service);
+
 /* Removes the units that a command "app run" has left behind because it was killed, once their containers have ended. */
 int app_sweep_one_offs(App *app);
 

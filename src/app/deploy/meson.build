@@ -11,6 +11,7 @@ app_deploy_sources = files(
   'lock.c',
   'namesakes.c',
   'neighbours.c',
+  'one-offs.c',
   'paths.c',
   'project-files.c',
   'project.c',

@@ -4,10 +4,7 @@
 #include "app/diff.h"
 #include "base/json.h"
 
-enum {
-        VERSIONS_KEPT = 10,
-        LEFT_SEC = 120, /* a one-off unit that is younger may belong to a command that has just begun */
-};
+enum { VERSIONS_KEPT = 10 };
 
 /* Sets the tags of the version's images and the names of its bundles and uploads as keys of `needed`. */
 static int note_needs(App *app, const Version *version, json_t *needed) {
@@ -201,52 +198,6 @@ static void collect_images(const App *app, DockerClient *engine, const json_t *n
                                 remove_quietly(engine, "images", tag, "");
                 }
         }
-}
-
-/* ---- the units of "app run" ---- */
-
-/* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
-int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
-        unsigned number;
-        const AppName service = instance_service_of(app->name, unit, &number);
-        const Service *record =
-                version_service(app->state.current, service.text) ?: version_service(app->state.pending, service.text);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-
-        if (engine)
-                (void)docker_ask_about(engine, "DELETE", "containers",
-                                       app_container_name(app->name, service.text, number).text, "?force=1", NULL,
-                                       &answer);
-        for (size_t i = 0; engine && record && i < record->data.values.length; i++) {
-                _cleanup_buffer_ Buffer name = BUFFER_INIT;
-
-                app_put_instance(record->data.values.items[i], number, &name);
-                if (strstr(record->data.values.items[i], APP_INSTANCE) && buffer_string(&name))
-                        (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
-        }
-        return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
-}
-
-int app_sweep_one_offs(App *app) {
-        instances_foreach (&app->state.instances, instance) {
-                _cleanup_docker_ DockerClient *engine = NULL;
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code;
-
-                if (!instance->is_one_off || (uint64_t)clock_wall() / USEC_PER_SEC < instance->state.since + LEFT_SEC)
-                        continue;
-                engine = app_engine_try(app, *instance->machine ? instance->machine : NULL);
-                if (!engine ||
-                    docker_ask_about(engine, "GET", "containers",
-                                     app_container_name(app->name, instance->service.text, instance->number).text,
-                                     "/json", NULL, &answer) != 0 ||
-                    json_flag(json_object_get(answer.json, "State"), "Running"))
-                        continue;
-                code = app_remove_one_off(app, engine, instance->unit);
-                if (code != 0)
-                        return code;
-        }
-        return 0;
 }
 
 int app_prune(App *app) {

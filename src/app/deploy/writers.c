@@ -465,6 +465,8 @@ int app_check_one_off_server(App *app, const Version *version, const Service *se
                 return ui_fail(app->ui, "%s", error.text);
         if (service->kind != SERVICE_LASTING || service->has_several_writers || service->n_writes == 0)
                 return 0;
+        if (app_check_left_servers(app, service) != 0)
+                return UI_FAILED;
         if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (!has_common_database(service))

@@ -239,11 +239,27 @@ int app_read_wait(void *target, const char *text, Error *error) {
         return error_set(error, -EINVAL, "expected a time from a second to a week, such as 90s, 30m or 2h");
 }
 
+static int check_left_servers(App *app, const RolloutRequest *request) {
+        if (request->verb >= CHANGE_STOP)
+                return 0;
+        version_foreach (request->version, service) {
+                if (request->services && !string_list_contains(request->services, service->name))
+                        continue;
+                if (request->unselected && string_list_contains(request->unselected, service->name))
+                        continue;
+                if (app_replicas(app, service) > 0 && app_check_left_servers(app, service) != 0)
+                        return CLI_FAILED;
+        }
+        return 0;
+}
+
 int app_drive(App *app, AppChange *change) {
         _cleanup_(driver_deinit)
                 Driver driver = {.app = app, .change = change, .sent = json_array(), .rest = BUFFER_INIT};
         int code;
 
+        if (check_left_servers(app, &change->request) != 0)
+                return CLI_FAILED;
         change->request.can_ask = !change->yes && isatty(STDIN_FILENO);
         driver.rollout = rollout_new(&app->state, &change->request);
         if (!driver.rollout)

@@ -11,6 +11,7 @@
 #include "app/deploy/writers.h"
 #include "app/model/databases.h"
 #include "app/model/units.h"
+#include "base/app-labels.h"
 #include "base/json.h"
 #include "base/random.h"
 #include "cli/app/change.h"
@@ -169,6 +170,9 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
                 r |= json_object_set_new(body, "Cmd",
                                          list_of(command->arguments->items + 2, command->arguments->length - 2));
         r |= json_object_set_new(json_object_get(body, "Labels"), "com.docker.compose.oneoff", json_string("True"));
+        if (run->is_server)
+                r |= json_object_set_new(json_object_get(body, "Labels"), APPLICATION_SERVER_LABEL,
+                                         json_string("true"));
         r |= json_object_update_new(
                 host, json_pack("{s:{}, s:b, s:b}", "PortBindings", "PublishAllPorts", false, "AutoRemove", true));
         r |= json_object_update_new(body, json_pack("{s:O, s:{s:O}, s:b, s:b, s:b, s:b, s:s*, s:s*, s:{s:[s]}}",
@@ -179,7 +183,7 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
         return r < 0 ? error_set(error, -EINVAL, "the command or one of its options is not UTF-8") : 0;
 }
 
-/* The images of databases start their server if they get no command, or only options. 
+/* The images of databases start their server if they get no command, or only options.
  * `body` is the service's container with the defaults of its image, or NULL before that exists. */
 static bool starts_server(const OneOff *run, const json_t *body) {
         const StringList *arguments = run->command.arguments;
