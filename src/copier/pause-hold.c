@@ -28,7 +28,7 @@ static bool is_our_container(const PauseTarget *target) {
 static void send_request(const PauseSet *set, PauseTarget *target, bool resuming) {
         char path[160];
 
-        (void)snprintf(path, sizeof(path), "/containers/%s/%s", target->id, resuming ? "unpause" : "pause");
+        (void)snprintf(path, sizeof(path), "/containers/%s/%s", target->id, resuming ? "unpause" : "pause?brief=1");
         target->request = pause_engine_send(set->engine, "POST", path);
         target->resuming = resuming;
 }

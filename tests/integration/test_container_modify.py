@@ -2,7 +2,7 @@
 import json
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 import pytest
@@ -40,6 +40,25 @@ def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
     assert post(engine, "/containers/busy/unpause") == (409, f"Container {id} is not paused")
     while work.stat().st_size == before:
         pass
+    engine.request("DELETE", f"/containers/{id}?force=1")
+
+
+@pytest.mark.parametrize("ending", ["unpause", "kill"])
+def test_an_exec_waits_for_the_end_of_the_pause_of_a_copy(engine: Engine, ending: str):
+    id = engine.start_container("sleep", "1000")
+    assert post(engine, f"/containers/{id}/pause?brief=1") == (204, "")
+    made = engine.json("POST", f"/containers/{id}/exec", {"Cmd": ["sh", "-c", "exit 7"]}, status=201)["Id"]
+    with ThreadPoolExecutor() as pool:
+        starts = as_completed([pool.submit(post, engine, f"/exec/{made}/start", {"Detach": True}) for _ in range(2)])
+        assert next(starts).result()[0] == 409  # so the other one has arrived
+        assert post(engine, f"/containers/{id}/{ending}") == (204, "")
+        answer = next(starts).result()
+    assert not engine.inspect(id)["State"]["Paused"]
+    if ending == "unpause":
+        assert answer == (200, "")
+        wait_until("it has run", lambda: engine.json("GET", f"/exec/{made}/json")["ExitCode"] == 7)
+        assert post(engine, f"/containers/{id}/pause") == (204, "")
+        assert post(engine, f"/containers/{id}/exec", {"Cmd": ["true"]})[0] == 409
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 

@@ -201,10 +201,10 @@ void api_exec_start(ContainersApi *api, HttpRequest *request, const char *argume
         if (!body)
                 return;
         /* whether frames come is for the client that starts it to say, whatever it was made for: also at a terminal */
-        if (!exec->started)
+        if (!exec->started && !exec->waits)
                 exec->attach.tty = json_is_true(json_object_get(body, "Tty"));
         json_decref(body);
-        if (exec->started) {
+        if (exec->started || exec->waits) {
                 api_fail(request, 409, "this exec instance has already run");
         } else if (!exec->container || !container_is_running(exec->container)) {
                 api_fail(request, 409, "the container of this exec instance is not running");

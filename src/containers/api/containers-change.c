@@ -120,7 +120,9 @@ static void pause_or_resume(ContainersApi *api, HttpRequest *request, const char
         Container *container = api_container(api, request, name);
         EngineCall *call = container ? api_call(request, 204) : NULL;
 
-        if (call)
+        if (call && paused && api_query_bool(request, "brief", false))
+                engine_pause_briefly(container, call);
+        else if (call)
                 engine_pause(container, paused, call);
 }
 

@@ -88,6 +88,7 @@ typedef struct Container {
         bool restart_wanted; /* stop, then start */
         bool paused;         /* while it runs */
         bool pausing;        /* the runtime is at it */
+        bool pause_is_brief; /* the last pause was one of a copy, whose end an exec waits for */
         bool woken;          /* meanwhile it got a signal that must have its effect */
         uint64_t pauses;     /* how many have begun */
         bool modifying;      /* the runtime pauses, resumes or updates it */

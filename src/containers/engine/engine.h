@@ -135,6 +135,9 @@ int engine_kill(Container *container, int signal, Error *error);
 /* Holds its processes, or lets them go on. -ENOTCONN: it does not run; -EBUSY: it is so already. A signal wakes it. */
 void engine_pause(Container *container, bool paused, EngineCall *call);
 
+/* A pause that the caller ends within a bound. An exec waits for that, and is not refused. */
+void engine_pause_briefly(Container *container, EngineCall *call);
+
 /* `body`: members of HostConfig that are to change, as Docker's update has them. */
 void engine_update(Container *container, const json_t *body, EngineCall *call);
 

@@ -98,7 +98,7 @@ int exec_create(Container *container, const json_t *body, const char *folder, Ex
 
         if (!container_is_running(container))
                 return error_set(error, -ENOTCONN, "container %s is not running", container->id);
-        if (container->paused)
+        if (container->paused && !container->pause_is_brief)
                 return error_set(error, -ENOTCONN, "Container %s is paused, unpause the container before exec",
                                  container->name);
         forget_stale(container);
@@ -149,7 +149,7 @@ static void exec_forget(Engine *engine, Exec *exec) {
 }
 
 bool exec_is_stale(const Exec *exec, Usec now) {
-        if (exec->started && !exec->over)
+        if (exec->waits || (exec->started && !exec->over))
                 return false;
         return now - exec->idle_since > (exec->over ? TIME_TO_ASK : TIME_TO_START);
 }
@@ -351,22 +351,14 @@ static int launch(Exec *exec, Error *error) {
         return r < 0 ? r : shim_link_launch(engine->loop, &shim, &exec_events, exec, &exec->link, error);
 }
 
-void exec_start(Exec *exec, EngineCall *call) {
+static void start_now(Exec *exec) {
         Error error = ERROR_NONE;
         char *output;
         int r;
 
-        list_init(&call->link);
-        if (exec->started || !exec->container || !container_is_running(exec->container)) {
-                r = exec->started
-                            ? error_set(&error, -EEXIST, "Error: Exec command %s has already run", exec->id)
-                            : error_set(&error, -ENOTCONN, "the container of exec %.12s is not running", exec->id);
-                call->done(call, r, &error);
-                return;
-        }
+        exec->waits = false;
         exec->started = true;
         emit_with_command(exec, "exec_start");
-        list_append(&exec->calls, &call->link);
         r = launch(exec, &error);
         if (r < 0) {
                 attachable_say(&exec->attach, error.text);
@@ -375,6 +367,47 @@ void exec_start(Exec *exec, EngineCall *call) {
                 container_tell_calls(&exec->calls, r, &error);
                 exec_tell_end(exec, output);
         }
+}
+
+static bool is_briefly_paused(const Container *container) {
+        return container->pause_is_brief && (container->paused || container->pausing);
+}
+
+void exec_start(Exec *exec, EngineCall *call) {
+        Error error = ERROR_NONE;
+        int r = 0;
+
+        list_init(&call->link);
+        if (exec->started || exec->waits)
+                r = error_set(&error, -EEXIST, "Error: Exec command %s has already run", exec->id);
+        else if (!exec->container || !container_is_running(exec->container))
+                r = error_set(&error, -ENOTCONN, "the container of exec %.12s is not running", exec->id);
+        if (r < 0) {
+                call->done(call, r, &error);
+                return;
+        }
+        list_append(&exec->calls, &call->link);
+        exec->waits = is_briefly_paused(exec->container);
+        if (!exec->waits)
+                start_now(exec);
+}
+
+static Exec *find_waiting(const Container *container) {
+        map_foreach (&container->engine->execs, entry) {
+                Exec *exec = entry->value;
+
+                if (exec->container == container && exec->waits)
+                        return exec;
+        }
+        return NULL;
+}
+
+/* A start that fails may remove execs, so each is looked for anew. */
+void execs_start_waiting(Container *container) {
+        if (is_briefly_paused(container) || !container_is_running(container))
+                return;
+        for (Exec *exec = find_waiting(container); exec; exec = find_waiting(container))
+                start_now(exec);
 }
 
 int exec_resize(Exec *exec, uint16_t rows, uint16_t columns) {

@@ -14,6 +14,7 @@ struct Exec {
         StringList command, environment;
         char *user, *working_directory;
         bool tty, wants_stdin, wants_stdout, wants_stderr, privileged;
+        bool waits; /* for the end of a brief pause, after which it is started */
         bool started, running, over;
         pid_t pid;
         bool kill_wanted; /* also before there is a process */
@@ -40,6 +41,9 @@ int exec_create(Container *container, const json_t *body, const char *folder, Ex
 bool exec_is_stale(const Exec *exec, Usec now);
 
 Exec *exec_find(Engine *engine, const char *id);
+
+/* Starts those that have waited for the end of a brief pause, if that is over. */
+void execs_start_waiting(Container *container);
 
 /* `done` when it runs, or cannot. */
 void exec_start(Exec *exec, EngineCall *call);

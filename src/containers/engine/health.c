@@ -145,7 +145,7 @@ static void check(HealthMonitor *monitor) {
         monitor->begin = clock_wall();
         monitor->timed_out = false;
         monitor->pauses = monitor->container->pauses;
-        if (!body || monitor->container->pausing ||
+        if (!body || monitor->container->pausing || monitor->container->paused ||
             exec_create(monitor->container, body, monitor->container->engine->checks_folder, &monitor->exec, &error) <
                     0) {
                 monitor->exec = NULL;

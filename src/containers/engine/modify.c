@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "containers/engine/engine.h"
+#include "containers/engine/exec.h"
 #include "containers/engine/runtime-command.h"
 #include "os/file.h"
 #include "os/freezer.h"
@@ -22,6 +23,7 @@ static void set_paused(Container *container, bool paused) {
         container->paused = paused;
         (void)container_save(container, NULL);
         engine_emit(container, paused ? "pause" : "unpause", NULL, NULL);
+        execs_start_waiting(container);
 }
 
 static char *freezer_of(const Container *container) {
@@ -59,6 +61,7 @@ static void end_pause(Container *container, int r, const Error *error) {
                 set_paused(container, true);
         if (container->woken || container->stop_sent || container->removing)
                 container_wake(container);
+        execs_start_waiting(container);
         end(container, r, error);
 }
 
@@ -128,7 +131,7 @@ static void on_resumed(Container *container, void *userdata, int r, const Error 
         end(container, container->paused ? r : 0, error);
 }
 
-void engine_pause(Container *container, bool paused, EngineCall *call) {
+static void change_pause(Container *container, bool paused, bool is_brief, EngineCall *call) {
         const char *const argv[] = {paused ? "pause" : "resume", NULL};
         Error error = ERROR_NONE;
         int r = 0;
@@ -152,6 +155,16 @@ void engine_pause(Container *container, bool paused, EngineCall *call) {
         }
         container->pausing = paused;
         container->pauses += paused;
+        if (paused)
+                container->pause_is_brief = is_brief;
+}
+
+void engine_pause(Container *container, bool paused, EngineCall *call) {
+        change_pause(container, paused, false, call);
+}
+
+void engine_pause_briefly(Container *container, EngineCall *call) {
+        change_pause(container, true, true, call);
 }
 
 static void on_woken(Container *container, void *userdata, int r, const Error *error) {
