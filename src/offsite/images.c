@@ -19,6 +19,7 @@ typedef struct Images {
         StringList all;
         StringList current;           /* those that the applications run; the others are for a rollback */
         StringList pinned;            /* those of `current` that came from a registry */
+        StringList fetched;           /* those of `pinned` that came to this machine only for the archive */
         char digest[APP_DIGEST_TEXT]; /* of `all` */
 } Images;
 
@@ -26,6 +27,7 @@ static void images_deinit(Images *images) {
         string_list_deinit(&images->all);
         string_list_deinit(&images->current);
         string_list_deinit(&images->pinned);
+        string_list_deinit(&images->fetched);
 }
 
 static int add_images(FleetClient *fleet, const char *name, unsigned number, bool is_current, Images *images,
@@ -35,7 +37,7 @@ static int add_images(FleetClient *fleet, const char *name, unsigned number, boo
 
         version_foreach (version, service) {
                 const char *tag = service->image.tag;
-                const bool is_pinned = !str_equals(service->image.use, tag);
+                const bool is_pinned = service_image_is_pinned(&service->image);
 
                 if (is_pinned && !is_current)
                         continue;
@@ -84,50 +86,87 @@ static int list_images(FleetClient *fleet, Images *images, Error *error) {
         return offsite_digest_images(&images->all, images->digest);
 }
 
-/* Fetches the image from another machine unless this one has it. */
+/* Fetches the image from another machine unless this one has it. 1: it was fetched. */
 static int provide(const Restic *restic, const char *image, Error *error) {
+        int r;
+
         if (restic_run_faering(restic, (const char *const[]){"containers", "inspect", image, NULL}, NULL, NULL) == 0)
                 return 0;
-        return restic_run_faering(restic, (const char *const[]){"containers", "pull", image, NULL}, NULL, error);
+        r = restic_run_faering(restic, (const char *const[]){"containers", "pull", image, NULL}, NULL, error);
+        return r < 0 ? r : 1;
+}
+
+/* In the order in which images get room on the disk. */
+typedef enum Rank { RANK_BUILT_CURRENT, RANK_BUILT_EARLIER, RANK_PINNED, RANKS } Rank;
+
+static Rank rank_of(const Images *images, const char *image) {
+        if (string_list_contains(&images->pinned, image))
+                return RANK_PINNED;
+        return string_list_contains(&images->current, image) ? RANK_BUILT_CURRENT : RANK_BUILT_EARLIER;
 }
 
 /*
- * Brings the images to this machine. One that a registry has, or that only a rollback needs, is left out if nobody gives
- * it; the next run asks again. `gap` gets the reason for one of the first kind.
+ * Brings the images of one rank to this machine. One that a registry has, or that only a rollback needs, is left out if
+ * nobody gives it; the next run asks again. `gap` gets the reason for one of the first kind.
  */
-static int gather(const Offsite *offsite, Images *images, Error *gap, Error *error) {
-        _cleanup_string_list_ StringList found = {0};
-
-        for (size_t i = 0; i < images->current.length; i++) { /* these get the room first */
-                const char *image = images->current.items[i];
-                const int r =
-                        string_list_contains(&images->pinned, image) ? 0 : provide(&offsite->restic, image, error);
-
-                if (r < 0)
-                        return r;
-        }
+static int gather_rank(const Offsite *offsite, Images *images, Rank rank, StringList *found, Error *gap, Error *error) {
         for (size_t i = 0; i < images->all.length; i++) {
                 const char *image = images->all.items[i];
-                const int r = provide(&offsite->restic, image, error);
+                int r;
 
-                if (r < 0 && string_list_contains(&images->pinned, image))
+                if (rank_of(images, image) != rank)
+                        continue;
+                r = provide(&offsite->restic, image, error);
+                if (r < 0 && rank == RANK_BUILT_CURRENT)
+                        return r;
+                if (r < 0 && rank == RANK_PINNED)
                         (void)error_set(gap, r, "%s is left out: %s", image, error->text);
                 else if (r < 0)
                         ui_complain(offsite->ui, "warning: the image %s of an earlier version is not saved: %s", image,
                                     error->text);
-                else if (string_list_add(&found, image) < 0)
+                else if (string_list_add(found, image) < 0)
                         return -ENOMEM;
+                if (r > 0 && rank == RANK_PINNED && string_list_add(&images->fetched, image) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int gather(const Offsite *offsite, Images *images, Error *gap, Error *error) {
+        _cleanup_string_list_ StringList found = {0};
+
+        for (Rank rank = 0; rank < RANKS; rank++) {
+                const int r = gather_rank(offsite, images, rank, &found, gap, error);
+
+                if (r < 0)
+                        return r;
         }
         string_list_swap(&found, &images->all);
         return offsite_digest_images(&images->all, images->digest);
 }
 
-static bool lacks_room(void) {
-        return disk_room_beyond(OFFSITE_DIRECTORY, DISK_MARGIN_RESERVE) == 0 ||
-               (access(ENGINE_STATE, F_OK) == 0 && disk_room_beyond(ENGINE_STATE, DISK_MARGIN_RESERVE) == 0);
+/* The machines from which they came still have them. The engine keeps one that a container has begun to use. */
+static void drop_fetched(const Offsite *offsite, const Images *images) {
+        for (size_t i = 0; i < images->fetched.length; i++)
+                (void)restic_run_faering(&offsite->restic,
+                                         (const char *const[]){"containers", "rmi", images->fetched.items[i], NULL},
+                                         NULL, NULL);
 }
 
-/* -ENOSPC: the archive would leave a disk nearly full. */
+static bool lacks_room(DiskMargin margin) {
+        return disk_room_beyond(OFFSITE_DIRECTORY, margin) == 0 ||
+               (access(ENGINE_STATE, F_OK) == 0 && disk_room_beyond(ENGINE_STATE, margin) == 0);
+}
+
+static bool lacks_room_for_all(void) {
+        return lacks_room(DISK_MARGIN_RESERVE);
+}
+
+static bool lacks_room_for_built(void) {
+        return lacks_room(DISK_MARGIN_HALF);
+}
+
+/* -ENOSPC: the archive would leave a disk too full. */
 static int save_archive(const Offsite *offsite, const Images *images, const char *directory, Error *error) {
         json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
                                           "kind", "images", "at", (json_int_t)offsite_now(), "images", images->digest);
@@ -139,9 +178,9 @@ static int save_archive(const Offsite *offsite, const Images *images, const char
             string_list_take(&words, str_printf("--output=%s/" OFFSITE_IMAGES_FILE, directory)) < 0 ||
             string_list_add_all(&words, &images->all) < 0)
                 return -ENOMEM;
-        guarded.must_stop = lacks_room;
+        guarded.must_stop = images->pinned.length > 0 ? lacks_room_for_all : lacks_room_for_built;
         r = restic_run_faering(&guarded, (const char *const *)words.items, NULL, error);
-        if (r == -ECANCELED || lacks_room()) /* it may have ended between two looks */
+        if (r == -ECANCELED || guarded.must_stop()) /* it may have ended between two looks */
                 return error_set(error, -ENOSPC,
                                  "the disk of " OFFSITE_DIRECTORY
                                  " has no room for twice their archive, beside its reserve");
@@ -182,6 +221,7 @@ static int save_what_fits(const Offsite *offsite, const json_t *snapshots, Image
         if (r != -ENOSPC || images->pinned.length == 0)
                 return r;
         (void)error_set(gap, r, "those of registries are left out: %s", error->text);
+        drop_fetched(offsite, images);
         r = leave_pinned_out(images);
         if (r < 0 || is_saved(snapshots, images))
                 return r;
@@ -210,12 +250,11 @@ int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *d
         return *ret_digest ? r : -ENOMEM;
 }
 
-static const char *advise_on_missing(const Images *images, const char *image) {
-        if (string_list_contains(&images->pinned, image))
-                return "It has to come from its registry";
-        return string_list_contains(&images->current, image) ? "Deploy its application again"
-                                                             : "Only a rollback needs it";
-}
+static const char *const advice_on_missing[RANKS] = {
+        [RANK_BUILT_CURRENT] = "Deploy its application again",
+        [RANK_BUILT_EARLIER] = "Only a rollback needs it",
+        [RANK_PINNED] = "It has to come from its registry",
+};
 
 static size_t count_missing(const Offsite *offsite, const Images *images, bool tells) {
         size_t count = 0;
@@ -223,12 +262,12 @@ static size_t count_missing(const Offsite *offsite, const Images *images, bool t
         for (size_t i = 0; i < images->all.length; i++) {
                 const char *image = images->all.items[i];
 
-                if (provide(&offsite->restic, image, NULL) == 0)
+                if (provide(&offsite->restic, image, NULL) >= 0)
                         continue;
                 count++;
                 if (tells)
                         ui_complain(offsite->ui, "warning: the repository lacks the image %s. %s", image,
-                                    advise_on_missing(images, image));
+                                    advice_on_missing[rank_of(images, image)]);
         }
         return count;
 }

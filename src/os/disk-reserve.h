@@ -7,6 +7,7 @@
 /* How much a writer leaves free, in halves of the reserve. The less its files matter, the earlier it stops. */
 typedef enum DiskMargin {
         DISK_MARGIN_NONE = 0,
+        DISK_MARGIN_HALF = 1,    /* for files that must be written, and go again soon */
         DISK_MARGIN_RESERVE = 2, /* the disk does not become nearly full */
         DISK_MARGIN_COPIES = 3,  /* what the copies of volumes leave */
         DISK_MARGIN_AMPLE = 4,   /* those copies still have room */

@@ -186,19 +186,27 @@ def test_the_current_images_come_back_from_off_site(three: HostMachines, registr
             assert preview.sh("web", "cat /edition") == "first"
 
 
-@pytest.mark.variant
 def test_an_archive_that_does_not_fit_leaves_out_only_the_images_of_registries(three: HostMachines, registry: PublicRegistry) -> None:
-    image = registry.publish("bulky", files={"noise": os.urandom(40 * MIB)}, architectures=(ARCHITECTURE,))
-    with Application(prepare(three), "bulky", {"web": service(image=image), "loaded": service()}) as app, contextlib.ExitStack() as stack:
+    image = registry.publish("bulky", files={"noise": os.urandom(20 * MIB)}, architectures=(ARCHITECTURE,))
+    services = {"web": service(image=image, **on("m1")), "loaded": service(**on("m3"))}
+    work, idle = "/var/lib/faering/offsite", "/run/systemd/system/faering-offsite.service.d"
+    with small_disks(three, "m3"), Application(three, "bulky", services) as app, contextlib.ExitStack() as stack:
+        leave_free(three, "m3", 105)  # enough to fetch the image for the archive, but not for a spare copy
         app.deploy()
-        for name in three.names:
-            three.sh(name, "mkdir -p /var/lib/faering/offsite; mount -t tmpfs -o size=48M small /var/lib/faering/offsite")
-            stack.callback(three.sh, name, "umount -l /var/lib/faering/offsite")
+        before = tags(app, "m3")
+        three.sh("m3", f"mkdir -p {work} {IMAGES}/offsite; mount --bind {IMAGES}/offsite {work}")
+        stack.callback(three.sh, "m3", f"umount -l {work}")
+        for name in ("m1", "m2"):
+            three.write(name, f"{idle}/idle.conf", "[Service]\nType=simple\nExecStart=\nExecStart=sleep infinity\n")
+            three.sh(name, "systemctl daemon-reload")
+            stack.callback(three.sh, name, f"rm -r {idle}; systemctl daemon-reload")
         stack.callback(three.sh, "m1", "faering offsite off --yes")
         set_off_site(three, "bulky")
         done = three.run("m1", "faering", "offsite", "run")
         assert done.returncode == 1 and "those of registries are left out" in done.stdout + done.stderr, done
         assert {"images", "backup"} <= {row["kind"] for row in json.loads(three.sh("m1", "faering offsite list --json"))}
+        assert tags(app, "m3") == before and len(before) == 1
+        wait_until("its room is free again", lambda: int(three.sh("m3", f"df -m --output=avail {IMAGES}").split()[1]) >= 90)
 
 
 def test_a_copy_that_does_not_fit_is_reported_and_made_once_there_is_room(three: HostMachines, registry: PublicRegistry) -> None:
