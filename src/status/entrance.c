@@ -13,7 +13,9 @@ static void advise_other_port(const json_t *entrance, const char *host, Buffer *
         const char *owner = json_text(json_find(json_object_get(entrance, "routes"), "host", host), "owner");
 
         if (*owner && !strchr(owner, '.'))
-                (void)buffer_printf(to, "take the port back with \"faering deploy --name %s --unpublish %s\" and ",
+                (void)buffer_printf(to,
+                                    "take the port back with \"faering deploy --name %s --unpublish %s\" in the "
+                                    "project's folder, and ",
                                     shell_word(owner).text, host);
         (void)buffer_append_string(to, "publish another port");
 }

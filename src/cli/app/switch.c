@@ -65,8 +65,14 @@ static void print_running(const App *app, const StringList *unserved) {
         _cleanup_string_list_ StringList machines = {0};
         _cleanup_buffer_ Buffer places = BUFFER_INIT;
         _cleanup_pairs_ Pairs names = {0};
-        size_t count = 0;
+        size_t count = 0, instances = 0;
 
+        version_foreach (version, service)
+                instances += app_replicas(app, service);
+        if (instances == 0) {
+                printf("%s has no instances\n", app->name);
+                return;
+        }
         printf("%s is running", app->name);
         (void)app_publish_list(version, &names);
         for (size_t i = 0; i < names.keys.length; i++)

@@ -122,7 +122,7 @@ int app_await_ports(App *app, const Version *before, StringList *unserved) {
                         code = UI_FAILED;
                 ui_complain(app->ui,
                             "%sno machine serves the TCP port %s, since %s. See \"faering entrance show\", or take the "
-                            "port back with \"faering deploy --name %s --unpublish %s\"",
+                            "port back with \"faering deploy --name %s --unpublish %s\" in the project's folder",
                             code == 0 ? "warning: " : "", name + 1, problems[state], app->name, name);
         }
         return code;
