@@ -189,7 +189,7 @@ def copies(host: DebianHost) -> set[str]:
 
 
 def fall_back(host: DebianHost) -> None:
-    host.apt("install --allow-downgrades /old/faering*.deb")
+    host.apt("install --only-upgrade --allow-downgrades /old/faering*.deb")  # The first option leaves faering-cli out.
 
 
 @pytest.mark.parametrize("release", [RELEASED, RELEASE_0_3])
