@@ -12,6 +12,7 @@
 #include "cluster/rules/self.h"
 #include "context/saved.h"
 #include "offsite/settings.h"
+#include "os/user-file.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY };
 
@@ -208,7 +209,7 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
         printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
                "Keep %s and the passphrase outside the cluster: nothing can be restored without them.\n",
                setting->is_paused ? "" : "now and ", offsite_interval(every).text, offsite_interval(keep).text,
-               env_file);
+               user_file_is_stream(env_file) ? "the repository's settings" : env_file);
         if (setting->is_paused)
                 printf("It is paused until you run \"faering offsite run\".\n");
         return 0;
