@@ -99,10 +99,15 @@ def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) 
         app.app("stop")
         with begin(one, "app", "run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
             assert any("repairing" in line for line in by_hand.stdout)
-            with begin(one, "app", "start", "hand") as start:
-                has_waited = any("waiting until that ends" in line for line in start.stdout)
-                one.sh("m1", ": >/data/hand/done")
-                assert (has_waited, by_hand.wait(), start.wait()) == (True, 0, 0)
+            done = one.run("m1", "faering", "app", "start", "hand")
+            one.sh("m1", ": >/data/hand/done")
+        assert (by_hand.returncode, done.returncode) == (0, 1) and "still runs the database" in done.stderr, done
+        app.app("start")
+        app.app("stop")
+        with begin(one, "app", "run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
+            assert any("repairing" in line for line in by_hand.stdout)
+            app.app("stop", "db")
+        app.app("start")
 
 
 def test_a_database_does_not_start_beside_the_server_of_a_killed_command(one: Machines) -> None:

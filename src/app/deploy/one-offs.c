@@ -63,6 +63,13 @@ int app_sweep_one_offs(App *app) {
         return 0;
 }
 
+/* "app run" gives up its lock just before it starts the container. */
+static bool is_server(const JsonAnswer *found) {
+        const bool is_new = str_equals(json_text(json_object_get(found->json, "State"), "Status"), "created");
+
+        return (is_new || is_running(found)) && *docker_label(found->json, APPLICATION_SERVER_LABEL);
+}
+
 static int check_no_server(App *app, const Instance *one_off, const Service *service) {
         _cleanup_docker_ DockerClient *engine = app_engine_try(app, one_off->machine);
         const MachineLabel machine = fleet_machine_label(one_off->machine);
@@ -75,13 +82,13 @@ static int check_no_server(App *app, const Instance *one_off, const Service *ser
                         "the container engine of %s cannot be asked whether %s of an earlier \"faering app run\" still "
                         "has the files of %s open. Nothing was changed: try again when that engine runs",
                         machine.text, container.text, service->name);
-        if (!is_running(&found) || !*docker_label(found.json, APPLICATION_SERVER_LABEL))
+        if (!is_server(&found))
                 return 0;
         return ui_fail(
                 app->ui,
                 "an earlier \"faering app run\" still runs the database of %s, and a second server on its files would "
-                "lose data. Nothing was changed: wait until it has ended, or run \"faering containers stop %s\" on %s",
-                service->name, container.text, machine.text);
+                "lose data. Nothing was changed: wait until it has ended, or run \"faering containers %s %s\" on %s",
+                service->name, is_running(&found) ? "stop" : "rm", container.text, machine.text);
 }
 
 int app_check_left_servers(App *app, const Service *service) {

@@ -232,12 +232,11 @@ static int run_one_off(OneOff *run) {
         if (code != 0)
                 return code;
         code = await_container(run, &machine) ?: app_engine_open(app, machine, &engine) ?: create_again(run, engine);
-        if (code == 0 && run->is_server) /* the lock keeps other commands from starting a second one */
+        if (code == 0 && run->is_server)
                 ui_remark(app->ui,
-                          "This container runs the database of %s, so changes of %s wait until it has ended.\n",
-                          run->service, app->name);
-        else
-                app_unlock(app);
+                          "This container runs the database of %s, so that service cannot start until it has ended.\n",
+                          run->service);
+        app_unlock(app);
         code = code
                        ?: containers_follow(&(ContainersGroup){.program = app->ui->program, .docker = engine},
                                             run->container.text, true, true, NULL);
