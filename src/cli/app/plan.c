@@ -481,7 +481,8 @@ int app_show_plan(App *app, AppPlan *plan) {
                 return CLI_FAILED;
         app_describe_globals(app, plan);
         if (current && app->state.pending)
-                printf("This continues a change that was interrupted.\n");
+                printf("This continues a change that was interrupted%s.\n",
+                       app->lock.holder ? "" : ", or waits for it if it is still under way");
         if (current && rows.changed > 0 && has_data(plan->version))
                 printf("If a service fails, version %u comes back. Going back undoes no migration: data stays as it "
                        "is.\n",
