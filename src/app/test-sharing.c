@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "app/model/application.h"
+#include "app/model/databases.h"
 #include "app/model/sharing.h"
 #include "app/test-project.h"
 
@@ -269,6 +270,38 @@ static void test_a_server_stops_before_another_starts_on_its_files(void **state)
         assert_int_equal(application_order(&app, old, version_service(old, "db")), ORDER_WRITES_DATA);
 }
 
+static void test_a_command_starts_a_server_or_only_names_one(void **state) {
+        static const struct {
+                bool starts;
+                const char *words[4];
+        } cases[] = {
+                {true, {"/usr/lib/postgresql/17/bin/postgres", "--single"}},
+                {true, {"docker-entrypoint.sh", "postgres"}},
+                {true, {"sh", "-c", "exec docker-entrypoint.sh postgres -c work_mem=8MB"}},
+                {true, {"sh", "-c", "postgres & psql --version"}},
+                {true, {"sh", "-c", "TZ='UTC' LANG=\"\" postgres"}},
+                {true, {"su", "postgres", "-c", "cd; pg_ctl -w start"}},
+                {true, {"gosu", "mysql", "mariadbd", "--skip-grant-tables"}},
+                {true, {"redis-server *:6379"}},
+                {false, {"postgres", "-C", "max_connections"}},
+                {false, {"sh", "-c", "postgres -V; id postgres"}},
+                {false, {"sh", "-c", "pg_ctl status; echo start"}},
+                {false, {"sh", "-c", "PGUSER=\"postgres\" psql -h postgres"}},
+                {false, {"psql", "-c", "GRANT ALL ON orders TO\npostgres;"}},
+                {false, {"gosu", "postgres", "pg_dump", "postgres"}},
+                {false, {"bash"}},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                const char *const *given = cases[i].words;
+                json_auto_t *words = json_pack("[s, s*, s*, s*]", given[0], given[1], given[2], given[3]);
+
+                if (database_starts_server(words) != cases[i].starts)
+                        fail_msg("%s", json_dumps(words, 0));
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_within_one_application),
@@ -276,6 +309,7 @@ int main(void) {
                 cmocka_unit_test(test_one_commit_is_one_project),
                 cmocka_unit_test(test_built_images_are_compared_by_their_digests),
                 cmocka_unit_test(test_files_show_a_database),
+                cmocka_unit_test(test_a_command_starts_a_server_or_only_names_one),
                 cmocka_unit_test(test_a_change_is_refused_exactly_if_it_adds_a_second_server),
                 cmocka_unit_test(test_a_server_stops_before_another_starts_on_its_files),
         };

@@ -48,7 +48,7 @@ def test_a_database_gets_no_second_server_unless_the_file_means_it(one: Machines
         first = app.starts()
         for words in ("app scale db=2", "app scale --dry-run db=2", "deploy --yes --scale db=2", "deploy --yes --name staging"):
             assert "would write to volume orders" in refusal(app, words)
-        for words in ("app run db", "app run db -- postgres -c fsync=off", "app run db -- -c fsync=off"):
+        for words in ("app run db", "app run db -- postgres -c fsync=off", "app run db -- -c fsync=off", "app run db -- docker-entrypoint.sh postgres"):
             assert "faering app stop shop db" in refusal(app, words)
         assert app.app("run", "db", "--", "echo", "client") == "client\n"
 
@@ -104,9 +104,13 @@ def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) 
         assert (by_hand.returncode, done.returncode) == (0, 1) and "still runs the database" in done.stderr, done
         app.app("start")
         app.app("stop")
-        with begin(one, "app", "run", "-e", "BY_HAND=1", "hand", "db") as by_hand:
+        one.write("m1", "/data/hand/repair", f"sh {DATA}/postgres")
+        one.write("m1", "/data/hand/postgres", "echo repairing; sleep 1000; true")
+        with begin(one, "app", "run", "hand", "db", "--", "sh", f"{DATA}/repair") as by_hand:
             assert any("repairing" in line for line in by_hand.stdout)
+            done = one.run("m1", "faering", "app", "start", "hand")
             app.app("stop", "db")
+        assert done.returncode == 1 and "still runs the database" in done.stderr, done
         app.app("start")
 
 

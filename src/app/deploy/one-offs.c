@@ -1,5 +1,6 @@
 /* The units and containers of "faering app run" outlast that command if it is killed. This finds and removes them. */
 #include "app/deploy/engine.h"
+#include "app/model/databases.h"
 #include "app/model/writes.h"
 #include "base/app-labels.h"
 #include "base/json.h"
@@ -70,6 +71,22 @@ static bool is_server(const JsonAnswer *found) {
         return (is_new || is_running(found)) && *docker_label(found->json, APPLICATION_SERVER_LABEL);
 }
 
+/* A script, or a person in a shell, may have started one. The last column has the command of a process. */
+static bool has_server_process(DockerClient *engine, const char *container) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const json_t *row;
+        size_t i;
+
+        (void)docker_ask_about(engine, "GET", "containers", container, "/top", NULL, &answer);
+        json_array_foreach (json_object_get(answer.json, "Processes"), i, row) {
+                json_auto_t *words = json_pack("[O]", json_array_get(row, json_array_size(row) - 1));
+
+                if (database_starts_server(words))
+                        return true;
+        }
+        return false;
+}
+
 static int check_no_server(App *app, const Instance *one_off, const Service *service) {
         _cleanup_docker_ DockerClient *engine = app_engine_try(app, one_off->machine);
         const MachineLabel machine = fleet_machine_label(one_off->machine);
@@ -82,7 +99,7 @@ static int check_no_server(App *app, const Instance *one_off, const Service *ser
                         "the container engine of %s cannot be asked whether %s of an earlier \"faering app run\" still "
                         "has the files of %s open. Nothing was changed: try again when that engine runs",
                         machine.text, container.text, service->name);
-        if (!is_server(&found))
+        if (!is_server(&found) && !(service_has_common_database(service) && has_server_process(engine, container.text)))
                 return 0;
         return ui_fail(
                 app->ui,

@@ -448,14 +448,6 @@ static int check_unknown_server(App *app, const Survey *survey, const Deployment
         return 0;
 }
 
-/* A one-off container gets unnamed volumes of its own. */
-static bool has_common_database(const Service *service) {
-        for (size_t i = 0; i < service->n_writes; i++)
-                if (*service->writes[i].database && service->writes[i].scope != WRITE_INSTANCE)
-                        return true;
-        return false;
-}
-
 int app_check_one_off_server(App *app, const Version *version, const Service *service, bool *is_server) {
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
         const Deployment own = {version, &app->state.head.options};
@@ -469,7 +461,7 @@ int app_check_one_off_server(App *app, const Version *version, const Service *se
                 return UI_FAILED;
         if (survey_open(&survey, &own, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        if (!has_common_database(service))
+        if (!service_has_common_database(service))
                 return check_unknown_server(app, &survey, &own, service, is_server);
         *is_server = true;
         for (size_t i = 0; i < survey.count; i++)

@@ -54,14 +54,13 @@ bool database_is_helper(const char *name) {
         return false;
 }
 
-bool database_is_server(const char *program) {
-        static const char servers[] = "cassandra clickhouse-server couchdb elasticsearch mariadbd mariadbd-safe mongod "
-                                      "mysqld mysqld_safe opensearch postgres redis-server sqlservr valkey-server";
-
-        return slice_find_word(slice_from(servers), ' ', database_short_name(program)) >= 0;
-}
-
 /* ---- commands ---- */
+
+#define SERVER_PROGRAMS                                                                                                \
+        "cassandra clickhouse-server couchdb elasticsearch keydb-server mariadbd mariadbd-safe mongod mysqld "         \
+        "mysqld_safe opensearch postgres postmaster redis-server sqlservr valkey-server"
+#define QUESTIONS "--describe-config --help --print-defaults --version -? -C -V" /* a server answers, and ends */
+#define SHELLS "ash bash dash sh"
 
 typedef struct Server {
         const char *database, *programs, *options;
@@ -78,10 +77,20 @@ typedef struct Reading {
         enum { AT_PROGRAM, AT_USER, AT_OTHER_ARGUMENT, AT_OPTION, AT_FOLDER } place;
         const Server *server;
         Slice folder;
+        enum { STARTS_NOTHING, STARTS_ON_REQUEST, STARTS_SERVER } command; /* the one of a script that is being read */
+        unsigned servers;                                                  /* that earlier commands start */
+        bool is_script;                                                    /* so that ";" and the like end a command */
 } Reading;
 
 static bool is_among(const char *words, Slice word) {
         return word.length > 0 && slice_find_word(slice_from(words), ' ', word) >= 0;
+}
+
+/* As in PGUSER="postgres", whose value is passed over like the name of a user. */
+static bool is_before_quoted_value(Slice word) {
+        const char *end = word.data + word.length;
+
+        return end[-1] == '=' && (end[0] == '"' || end[0] == '\'') && end[1] != end[0];
 }
 
 /* Only a program counts, since "postgres" is also the name of a user and of a host. */
@@ -89,13 +98,23 @@ static void read_program(Reading *reading, Slice word) {
         const char *slash = memrchr(word.data, '/', word.length);
         const Slice name = slash ? (Slice){slash + 1, (size_t)(word.data + word.length - slash - 1)} : word;
 
+        reading->is_script |= is_among(SHELLS " su", name);
+        if (is_before_quoted_value(word))
+                reading->place = AT_USER;
         if (word.data[0] == '-' || memchr(word.data, '=', word.length) ||
-            is_among("ash bash dash docker-entrypoint.sh dumb-init entrypoint.sh env exec sh tini", name))
+            is_among(SHELLS " docker-entrypoint.sh dumb-init entrypoint.sh env exec tini", name))
                 return;
+        if (is_among(SERVER_PROGRAMS, name))
+                reading->command = STARTS_SERVER;
+        if (is_among("pg_ctl pg_ctlcluster", name))
+                reading->command = STARTS_ON_REQUEST;
         reading->place = is_among("gosu su su-exec", name) ? AT_USER : AT_OTHER_ARGUMENT;
         for (size_t i = 0; i < ARRAY_SIZE(servers_with_options); i++)
-                if (is_among(servers_with_options[i].programs, name))
-                        *reading = (Reading){.place = AT_OPTION, .server = &servers_with_options[i]};
+                if (is_among(servers_with_options[i].programs, name)) {
+                        reading->place = AT_OPTION;
+                        reading->server = &servers_with_options[i];
+                        reading->folder = (Slice){0};
+                }
 }
 
 static void read_folder(Reading *reading, Slice word) {
@@ -116,7 +135,17 @@ static void read_option(Reading *reading, Slice word) {
                 read_folder(reading, (Slice){word.data + length, word.length - length});
 }
 
+static void end_command(Reading *reading) {
+        reading->servers += reading->command == STARTS_SERVER;
+        reading->command = STARTS_NOTHING;
+        reading->place = AT_PROGRAM;
+}
+
 static void read_word(Reading *reading, Slice word) {
+        if (is_among(QUESTIONS, word))
+                reading->command = STARTS_NOTHING;
+        if (reading->command == STARTS_ON_REQUEST && is_among("restart start", word))
+                reading->command = STARTS_SERVER;
         if (reading->place == AT_PROGRAM)
                 read_program(reading, word);
         else if (reading->place == AT_USER && word.data[0] != '-')
@@ -136,18 +165,33 @@ static void read_arguments(Reading *reading, const json_t *arguments) {
                                 read_word(reading, word);
                         else if (str_starts_with(at, "\\\n"))
                                 at++;
-                        else if (strchr(";&|\n", *at))
-                                reading->place = AT_PROGRAM;
+                        else if (reading->is_script && strchr(";&|\n", *at))
+                                end_command(reading);
                         at += word.length ?: 1;
                 }
 }
 
 ServerCommand database_read_command(const json_t *body) {
-        Reading reading = {.place = AT_PROGRAM};
+        Reading reading = {.place = AT_PROGRAM, .is_script = true}; /* the image's entry point may be a shell */
 
         read_arguments(&reading, json_object_get(body, "Entrypoint"));
         read_arguments(&reading, json_object_get(body, "Cmd"));
         return (ServerCommand){reading.server ? reading.server->database : "", reading.folder};
+}
+
+bool database_is_question(const json_t *words) {
+        for (size_t i = 0; i < json_array_size(words); i++)
+                if (is_among(QUESTIONS, slice_from(json_item(words, i))))
+                        return true;
+        return false;
+}
+
+bool database_starts_server(const json_t *words) {
+        Reading reading = {.place = AT_PROGRAM};
+
+        read_arguments(&reading, words);
+        end_command(&reading);
+        return reading.servers > 0;
 }
 
 bool database_repeats_program(const json_t *body, const json_t *words) {
@@ -159,7 +203,7 @@ bool database_repeats_program(const json_t *body, const json_t *words) {
         if (json_array_size(own) == 0 ||
             !str_equals(path_base_name(json_item(own, 0)), path_base_name(json_item(words, 0))))
                 return false;
-        is_shell = is_among("ash bash dash sh", slice_from(path_base_name(json_item(own, 0))));
+        is_shell = is_among(SHELLS, slice_from(path_base_name(json_item(own, 0))));
         for (size_t i = 1; i < json_array_size(own) && (is_shell || json_item(own, i)[0] != '-'); i++)
                 if (!str_equals(json_item(own, i), json_item(words, i)))
                         return false;

@@ -26,8 +26,11 @@ const Database *database_find(const char *image);
 /* Whether an image or a service is named like a tool that works on the files of a running database. */
 bool database_is_helper(const char *name);
 
-/* Whether the program is the server of one of them, and not a client. */
-bool database_is_server(const char *program);
+/* Whether the command starts the server of one of them, also behind a usual entry point or in a shell's script. */
+bool database_starts_server(const json_t *words);
+
+/* Whether one of the words is an option such as --version, with which a server does not start. */
+bool database_is_question(const json_t *words);
 
 typedef struct ServerCommand {
         const char *database; /* its name, or "" if the command starts no server */

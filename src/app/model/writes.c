@@ -313,3 +313,10 @@ int service_guess_writes(Service *service) {
         }
         return mark_databases(service, NULL);
 }
+
+bool service_has_common_database(const Service *service) {
+        for (size_t i = 0; i < service->n_writes; i++)
+                if (*service->writes[i].database && service->writes[i].scope != WRITE_INSTANCE)
+                        return true;
+        return false;
+}

@@ -22,3 +22,6 @@ bool writes_overlap(const char *a, const char *b);
 
 /* Whether both services keep a database in the same files. */
 bool services_share_database(const Service *a, const Service *b);
+
+/* Whether all its containers see the files of one known database. Each has unnamed volumes of its own. */
+bool service_has_common_database(const Service *service);

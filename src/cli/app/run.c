@@ -188,16 +188,14 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
 static bool starts_server(const OneOff *run, const json_t *body) {
         const StringList *arguments = run->command.arguments;
         json_auto_t *words = list_of(arguments->items + 2, arguments->length - 2);
-        json_auto_t *given = json_pack("{s:O}", "Cmd", words);
         const char *program;
 
         if (run->entrypoint && *run->entrypoint)
                 (void)json_array_insert_new(words, 0, json_string_nocheck(run->entrypoint));
-        if (json_has_text(words, "--version") || json_has_text(words, "--help"))
+        if (database_is_question(words))
                 return false;
         program = json_item(words, 0);
-        return !*program || program[0] == '-' || database_is_server(program) ||
-               database_read_command(given).folder.length > 0 || database_repeats_program(body, words);
+        return !*program || program[0] == '-' || database_starts_server(words) || database_repeats_program(body, words);
 }
 
 static int create_again(OneOff *run, DockerClient *engine) {
