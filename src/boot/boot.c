@@ -10,6 +10,7 @@
 #include "boot/session.h"
 #include "boot/settings.h"
 #include "boot/sources/find.h"
+#include "os/user-file.h"
 
 /* As coreos-cloudinit's. */
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
@@ -159,6 +160,17 @@ static int validate_strictly(BootSession *session, const BootSettings *settings,
 /* Files of CoreOS, and what an administrator has put in the place for it, count at each boot. */
 static BootRule rule_for(const BootSession *session, const BootSettings *settings) {
         return settings->every_boot || str_equals(session->source, BOOT_USER_DATA) ? RULE_EVERY_BOOT : RULE_BY_CONTENT;
+}
+
+/* A check holds up no boot, so it waits for named pipes, too. */
+static int await_pipes(DatasourceList *sources, Error *error) {
+        for (size_t i = 0; i < sources->length; i++) {
+                const int r = user_file_settle(&sources->items[i].location, CONFIG_TEXT_MAX, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 static int run_from(BootSession *session, const BootSettings *settings, const Datasource *source, Fetch *fetch) {
@@ -315,6 +327,10 @@ int boot_main(const char *program, int argc, char **argv) {
         if (settings.sources.length == 0) {
                 log_error("no datasource: give -from-file FILE, or another of the -from flags that -help shows");
                 return EXIT_USAGE;
+        }
+        if (settings.validate && await_pipes(&settings.sources, &error) < 0) {
+                log_error("%s", error_text(&error));
+                return EXIT_FAILED;
         }
         code = run(&settings, NULL);
         if (code == EXIT_OK)

@@ -143,9 +143,19 @@ int user_file_read_repeatably(const char *path, size_t max, Buffer *to, Error *e
 }
 
 int user_file_read_unattended(const char *path, size_t max, Buffer *to, Error *error) {
+        const size_t before = buffer_length(to);
+        struct stat status;
+        int r;
+
         if (find_descriptor(path) >= 0)
                 return user_file_read_repeatably(path, max, to, error);
-        return file_read(path, max, to, error);
+        r = file_read(path, max, to, error);
+        if (r < 0 || buffer_length(to) > before || stat(path, &status) < 0 || !S_ISFIFO(status.st_mode))
+                return r;
+        return error_set(error, -EAGAIN,
+                         "%s is a named pipe without a writer, and a boot does not wait for one. Give a regular file, "
+                         "or pass the pipe as /dev/stdin",
+                         path);
 }
 
 int user_file_settle(char **path, size_t max, Error *error) {

@@ -229,4 +229,14 @@ def test_fifo_and_folder_in_the_place_of_the_user_data(root: Path) -> None:
     os.mkfifo(root.parent / "fifo")
     for path in (root.parent / "fifo", root):
         done = subprocess.run([BOOT, "-from-file", path, "-root", root], env=environment(), capture_output=True, text=True, timeout=WAIT_SECONDS)
-        assert done.returncode == (1 if path == root else 0), done.stderr
+        assert done.returncode == 1 and str(path) in done.stderr, done.stderr
+
+
+def test_a_check_waits_for_the_writer_of_a_named_pipe(root: Path) -> None:
+    pipe = root.parent / "fifo"
+    os.mkfifo(pipe)
+    with subprocess.Popen([BOOT, "-validate", "-from-file", pipe, "-root", root], env=environment(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True) as check:
+        subprocess.run(["tee", pipe], input=b"#cloud-config\nhostname: [\n", stdout=subprocess.DEVNULL, timeout=WAIT_SECONDS, check=True)
+        said = check.communicate()[0]
+    assert check.returncode == 1 and "line " in said, said
