@@ -166,10 +166,21 @@ static bool lacks_room_for_built(void) {
         return lacks_room(DISK_MARGIN_HALF);
 }
 
+/* NULL without memory. */
+static json_t *describe_archive(const Offsite *offsite, const Images *images) {
+        json_auto_t *pinned = json_object();
+
+        for (size_t i = 0; i < images->all.length; i++)
+                if (rank_of(images, images->all.items[i]) == RANK_PINNED &&
+                    json_object_set(pinned, images->all.items[i], json_true()) < 0)
+                        return NULL;
+        return json_pack("{s:s, s:s, s:I, s:s, s:O}", "cluster", json_text(offsite->settings, "cluster"), "kind",
+                         "images", "at", (json_int_t)offsite_now(), "images", images->digest, "pinned", pinned);
+}
+
 /* -ENOSPC: the archive would leave a disk too full. */
 static int save_archive(const Offsite *offsite, const Images *images, const char *directory, Error *error) {
-        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
-                                          "kind", "images", "at", (json_int_t)offsite_now(), "images", images->digest);
+        json_auto_t *snapshot = describe_archive(offsite, images);
         _cleanup_string_list_ StringList words = {0};
         Restic guarded = offsite->restic;
         int r;
@@ -281,12 +292,44 @@ static const json_t *choose_archive(const json_t *snapshots, const char *digest,
         return snapshot ?: snapshots_find(snapshots, "images", NULL, INT64_MAX);
 }
 
-int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at, const char *directory, Error *error) {
+static int load_archive(const Offsite *offsite, const json_t *snapshot, const char *directory, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/" OFFSITE_IMAGES_FILE, directory);
+        int r;
+
+        if (!path)
+                return -ENOMEM;
+        r = restic_restore(&offsite->restic, json_text(snapshot, "id"), directory, error);
+        if (r < 0)
+                return r;
+        r = restic_run_faering(&offsite->restic, (const char *const[]){"containers", "load", "--input", path, NULL},
+                               NULL, error);
+        (void)unlink(path);
+        return r;
+}
+
+/* A run that lacked room has left the images of registries out, but an earlier one may have saved them. */
+static int load_archives(const Offsite *offsite, const json_t *snapshots, const json_t *first, const Images *images,
+                         const char *directory, Error *error) {
+        int r = first ? load_archive(offsite, first, directory, error) : 0;
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < images->pinned.length; i++) {
+                const json_t *other = snapshots_find_pinned(snapshots, images->pinned.items[i]);
+
+                if (!other || other == first || provide(&offsite->restic, images->pinned.items[i], NULL) >= 0)
+                        continue;
+                r = load_archive(offsite, other, directory, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at, const char *directory, Error *error) {
         _cleanup_(images_deinit) Images images = {0};
-        const json_t *snapshot;
         size_t missing;
-        int r = path ? list_images(offsite->fleet, &images, error) : -ENOMEM;
+        int r = list_images(offsite->fleet, &images, error);
 
         if (r < 0)
                 return r;
@@ -296,15 +339,9 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, int64_t at
                        images.pinned.length > 0 ? "current and built images" : "built images");
         if (missing == 0)
                 return 0;
-        snapshot = choose_archive(snapshots, images.digest, at);
-        if (snapshot) {
-                r = restic_restore(&offsite->restic, json_text(snapshot, "id"), directory, error)
-                            ?: restic_run_faering(&offsite->restic,
-                                                  (const char *const[]){"containers", "load", "--input", path, NULL},
-                                                  NULL, error);
-                if (r < 0)
-                        return error_prefix(error, r, "cannot restore the images");
-        }
+        r = load_archives(offsite, snapshots, choose_archive(snapshots, images.digest, at), &images, directory, error);
+        if (r < 0)
+                return error_prefix(error, r, "cannot restore the images");
         missing -= min_of(missing, count_missing(offsite, &images, true));
         if (missing > 0)
                 ui_say(offsite->ui, "Restored %zu %s%s.\n", missing, kind_of(&images), missing == 1 ? "" : "s");

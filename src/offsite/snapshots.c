@@ -53,6 +53,9 @@ int snapshot_describe(const json_t *snapshot, StringList *arguments) {
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
                 if (add_tag(arguments, "volume", name) < 0)
                         return -ENOMEM;
+        json_object_foreach (json_object_get(snapshot, "pinned"), name, value)
+                if (add_tag(arguments, "pinned", name) < 0)
+                        return -ENOMEM;
         return 0;
 }
 
@@ -62,6 +65,12 @@ static bool is_plain(Slice text) {
                 if ((unsigned char)text.data[i] < ' ' || text.data[i] == '\x7f')
                         return false;
         return text.length > 0 && utf8_is_valid(text);
+}
+
+static int add_pinned(json_t *snapshot, const char *tag) {
+        json_auto_t *more = json_pack("{s:{s:b}}", "pinned", tag, true);
+
+        return json_object_update_recursive(snapshot, more);
 }
 
 /* A tag that is not ours, or is damaged, is passed over. */
@@ -77,6 +86,8 @@ static int read_tag(const char *tag, json_t *snapshot) {
                 return -ENOMEM;
         if (slice_equals(key, slice_from("volume")))
                 r = json_object_set_new(json_object_get(snapshot, "volumes"), buffer_string(&value), json_true());
+        else if (slice_equals(key, slice_from("pinned")))
+                r = add_pinned(snapshot, buffer_string(&value));
         else if (slice_equals(key, slice_from("at")) && str_parse_u64(buffer_text(&value), UINT32_MAX, &at) == 0)
                 r = json_object_set_new(snapshot, "at", json_integer((json_int_t)at));
         else if (slice_find_word(slice_from("kind copy images of"), ' ', key) >= 0)
@@ -164,6 +175,16 @@ json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *na
 
         json_array_foreach (snapshots, i, snapshot)
                 if (time_of(snapshot) <= at && matches(snapshot, kind, name))
+                        return snapshot;
+        return NULL;
+}
+
+json_t *snapshots_find_pinned(const json_t *snapshots, const char *tag) {
+        json_t *snapshot;
+        size_t i;
+
+        json_array_foreach (snapshots, i, snapshot)
+                if (matches(snapshot, "images", NULL) && json_object_get(json_object_get(snapshot, "pinned"), tag))
                         return snapshot;
         return NULL;
 }

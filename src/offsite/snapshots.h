@@ -4,7 +4,7 @@
  *
  * A snapshot is an object with "id", "cluster", "kind" ("backup", "images" or "copy") and "at", in seconds since 1970. A
  * copy also has "copy", its ID, and "volumes", an object whose keys are their names. The other kinds may have "images",
- * the digest of a set of images.
+ * the digest of a set of images. An archive may have "pinned", whose keys are the tags of its images from registries.
  *
  * An append-only repository keeps even a snapshot that lacks files. One of the kind "mark" then names it in "of", and
  * snapshots_parse() gives it the kind "incomplete", and no "copy".
@@ -30,6 +30,9 @@ void snapshots_of_cluster(json_t *snapshots, const char *cluster);
  * copy, or the digest of images.
  */
 json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *name, int64_t at);
+
+/* The newest archive that has the image of a registry with that tag, or NULL. Borrowed. */
+json_t *snapshots_find_pinned(const json_t *snapshots, const char *tag);
 
 /*
  * Appends the IDs of the snapshots that are no longer kept. Of the backup and of each volume, these stay: the newest three,

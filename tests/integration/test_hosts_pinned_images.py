@@ -191,9 +191,8 @@ def test_an_archive_that_does_not_fit_leaves_out_only_the_images_of_registries(t
     services = {"web": service(image=image, **on("m1")), "loaded": service(**on("m3"))}
     work, idle = "/var/lib/faering/offsite", "/run/systemd/system/faering-offsite.service.d"
     with small_disks(three, "m3"), Application(three, "bulky", services) as app, contextlib.ExitStack() as stack:
-        leave_free(three, "m3", 105)  # enough to fetch the image for the archive, but not for a spare copy
-        app.deploy()
-        before = tags(app, "m3")
+        earlier = stack.enter_context(Application(three, "earlier", {"web": service(image=registry.publish("earlier"), **on("m3"))}))
+        earlier.deploy()
         three.sh("m3", f"mkdir -p {work} {IMAGES}/offsite; mount --bind {IMAGES}/offsite {work}")
         stack.callback(three.sh, "m3", f"umount -l {work}")
         for name in ("m1", "m2"):
@@ -202,11 +201,22 @@ def test_an_archive_that_does_not_fit_leaves_out_only_the_images_of_registries(t
             stack.callback(three.sh, name, f"rm -r {idle}; systemctl daemon-reload")
         stack.callback(three.sh, "m1", "faering offsite off --yes")
         set_off_site(three, "bulky")
+        three.sh("m1", "faering offsite run")
+        leave_free(three, "m3", 105)  # enough to fetch the image for the archive, but not for a spare copy
+        app.deploy()
+        before = tags(app, "m3")
         done = three.run("m1", "faering", "offsite", "run")
         assert done.returncode == 1 and "those of registries are left out" in done.stdout + done.stderr, done
         assert {"images", "backup"} <= {row["kind"] for row in json.loads(three.sh("m1", "faering offsite list --json"))}
         assert tags(app, "m3") == before and len(before) == 1
         wait_until("its room is free again", lambda: int(three.sh("m3", f"df -m --output=avail {IMAGES}").split()[1]) >= 90)
+
+        earlier.app("stop")
+        registry.publish("earlier", "second")
+        lose_images(earlier)
+        assert "Restored 1 image." in three.sh("m1", "faering offsite restore --env-file /root/offsite.env")
+        earlier.app("start")
+        assert earlier.sh("web", "cat /edition") == "first"
 
 
 def test_a_copy_that_does_not_fit_is_reported_and_made_once_there_is_room(three: HostMachines, registry: PublicRegistry) -> None:
