@@ -85,8 +85,12 @@ int compose_load(const ComposeRequest *request, const ComposeDisk *disk, Compose
  * folder gives none. -ENOENT: there is no Compose file. */
 int compose_find_name(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
 
-/* Reads only the request's `env_files`, into `variables` and `warnings` of the zeroed `ret`. */
-int compose_read_variables(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
+/* Which value ${NAME} has in a file that sets a variable which is stored, too. */
+typedef enum IfStored { STORED_IS_REPLACED, STORED_IS_KEPT } IfStored;
+
+/* Reads only the request's `env_files`, into `variables` and `warnings` of the zeroed `ret`. They may refer to `stored`. */
+int compose_read_variables(const ComposeRequest *request, IfStored if_stored, const ComposeDisk *disk,
+                           ComposeProject *ret, Error *error);
 
 /* Exchanges the service's variables with those in `covered`. A second call undoes that. -ENOMEM. */
 int compose_swap_covered(ComposeProject *project, const char *service);

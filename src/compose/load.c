@@ -470,7 +470,23 @@ int compose_find_name(const ComposeRequest *request, const ComposeDisk *disk, Co
         return 0;
 }
 
-int compose_read_variables(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error) {
+static void read_beside_stored(Loader *l, IfStored if_stored) {
+        const json_t *paths = list_paths(l, &l->request->env_files, "", ""), *item;
+        json_t *stored = l->request->stored;
+        const char *name;
+        size_t i;
+
+        json_object_foreach (stored, name, item)
+                model_put(l, l->variables, name, (json_t *)item);
+        json_array_foreach (paths, i, item)
+                variables_read(l, item, false, false, if_stored == STORED_IS_KEPT ? stored : NULL, NULL, l->variables);
+        json_object_foreach (stored, name, item)
+                if (json_object_get(l->variables, name) == item) /* no file has set it */
+                        (void)json_object_del(l->variables, name);
+}
+
+int compose_read_variables(const ComposeRequest *request, IfStored if_stored, const ComposeDisk *disk,
+                           ComposeProject *ret, Error *error) {
         _cleanup_compose_project_ ComposeProject project = {.places = calloc(1, sizeof(ComposePlaces))};
         Loader loader = {.project = &project, .request = request, .disk = disk, .error = error}, *l = &loader;
 
@@ -481,7 +497,7 @@ int compose_read_variables(const ComposeRequest *request, const ComposeDisk *dis
                 return -ENOMEM;
         l->directory = request->directory;
         project.variables = l->variables = model_new(l, NULL, json_object());
-        add_variables(l, list_paths(l, &request->env_files, "", ""), NULL);
+        read_beside_stored(l, if_stored);
         if (l->r < 0)
                 return l->r;
         *ret = project;

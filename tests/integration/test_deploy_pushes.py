@@ -98,6 +98,21 @@ class Pusher:
         return self.app.machines.sh("m1", f"cd {self.app.folder}; {command}{' --yes' if ' deploy ' in command else ''}")
 
 
+def test_a_stored_file_has_the_values_that_its_deploy_had(one):
+    with Application(one, "urls", {"web": service(env_file=".env")}) as app:
+        one.sh("m1", "faering app env set urls PASSWORD=stored LOGIN=shop")
+        app.write(".env", "PASSWORD=local\nURL=${LOGIN}:${PASSWORD}@db\n")
+        app.deploy()
+        assert app.sh("web", "echo $URL") == "shop:stored@db"
+        ci = Pusher(app)
+        ci.cure(ci.refusal())
+        ci.push()
+        assert app.sh("web", "echo $URL") == "shop:stored@db"
+        assert "LOGIN" not in one.sh("m1", f"faering app env set urls --env-file {app.folder}/.env")
+        ci.push()
+        assert app.sh("web", "echo $URL") == "shop:local@db"
+
+
 def test_a_push_keeps_the_variables_of_dot_env(one):
     with Application(one, "values", {"web": service(environment=["WORD=${PASSWORD:-changeme}"], env_file=".env")}) as app:
         app.write(".env", "PASSWORD=mine\nMAIL=old\n")

@@ -160,15 +160,15 @@ char *project_peek_name(const ComposeRequest *request) {
         return take_ptr(found.name);
 }
 
-int project_read_variables(const Ui *ui, const char *path, json_t **ret) {
+int project_read_variables(const Ui *ui, const char *path, json_t *stored, IfStored if_stored, json_t **ret) {
         _cleanup_free_ char *directory = get_current_dir_name();
         _cleanup_compose_project_ ComposeProject found = {0};
         _cleanup_string_list_ StringList paths = {0};
         Error error = {.text = "out of memory"};
 
         if (!directory || string_list_add(&paths, path) < 0 ||
-            compose_read_variables(&(ComposeRequest){.directory = directory, .env_files = paths}, &disk, &found,
-                                   &error) < 0)
+            compose_read_variables(&(ComposeRequest){.directory = directory, .env_files = paths, .stored = stored},
+                                   if_stored, &disk, &found, &error) < 0)
                 return ui_fail(ui, "%s", error.text);
         for (size_t i = 0; i < found.warnings.length; i++)
                 ui_complain(ui, "warning: %s", found.warnings.items[i]);

@@ -20,7 +20,7 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project);
 char *project_peek_name(const ComposeRequest *request);
 
 /* Reads a file like .env into an object, which the caller releases. */
-int project_read_variables(const Ui *ui, const char *path, json_t **ret);
+int project_read_variables(const Ui *ui, const char *path, json_t *stored, IfStored if_stored, json_t **ret);
 
 /* compose_find_name() for the working directory. It says nothing, and returns a negative errno with `error`. */
 int project_find_name(Project *project, Error *error);

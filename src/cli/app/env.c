@@ -14,8 +14,6 @@
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
-typedef enum IfStored { STORED_IS_REPLACED, STORED_IS_KEPT } IfStored;
-
 /* A word that is refused may be a value, so the message does not repeat it. */
 static int check_name(const Ui *ui, const char *name) {
         if (!*name || !strchr(LETTERS, name[0]) || name[strspn(name, LETTERS "0123456789")])
@@ -58,12 +56,24 @@ static int read_word(const Ui *ui, const char *word, json_t *given) {
         return 0;
 }
 
-static int read_file(const Ui *ui, const char *path, json_t *given) {
+static int load(App *app, AppVariables *variables) {
+        Error error = ERROR_NONE;
+
+        if (app_variables_load(app->fleet, app->name, variables, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        if (!variables->values)
+                variables->values = json_object();
+        return variables->values ? 0 : app_out_of_memory(app);
+}
+
+static int read_file(App *app, const char *path, IfStored if_stored, json_t *given) {
+        _cleanup_app_variables_ AppVariables stored = {0};
+        const Ui *ui = app->ui;
         json_auto_t *found = NULL;
         const json_t *value;
         const char *name;
 
-        if (project_read_variables(ui, path, &found) != 0)
+        if (load(app, &stored) != 0 || project_read_variables(ui, path, stored.values, if_stored, &found) != 0)
                 return CLI_FAILED;
         json_object_foreach (found, name, value) {
                 if (str_starts_with(name, "COMPOSE_"))
@@ -74,16 +84,6 @@ static int read_file(const Ui *ui, const char *path, json_t *given) {
                         return ui_fail(ui, "the value of %s is not UTF-8", name);
         }
         return 0;
-}
-
-static int load(App *app, AppVariables *variables) {
-        Error error = ERROR_NONE;
-
-        if (app_variables_load(app->fleet, app->name, variables, &error) < 0)
-                return ui_fail(app->ui, "%s", error.text);
-        if (!variables->values)
-                variables->values = json_object();
-        return variables->values ? 0 : app_out_of_memory(app);
 }
 
 /* `changes` has a text for each variable to set, and null for each to remove. */
@@ -135,7 +135,7 @@ static int change(App *app, json_t *changes, IfStored if_stored) {
 static int set(App *app, char *const *words, const char *file, IfStored if_stored) {
         json_auto_t *given = json_object();
 
-        if (file && read_file(app->ui, file, given) != 0)
+        if (file && read_file(app, file, if_stored, given) != 0)
                 return CLI_FAILED;
         for (; *words; words++)
                 if (read_word(app->ui, *words, given) != 0)
