@@ -127,15 +127,33 @@ int writers_check_none(const char *volume, const char *path, Error *error) {
 
 /* ---- for the status ---- */
 
+/* Whether "faering app run" has a database's server in it, and the service's first instance runs, too. */
+static bool is_second_server(const json_t *all, const json_t *container) {
+        const char *name = json_item(json_object_get(container, "Names"), 0), *dot = strrchr(name, '.');
+        const json_t *other;
+        size_t i;
+
+        if (!dot || !*json_text(json_object_get(container, "Labels"), APPLICATION_SERVER_LABEL))
+                return false;
+        json_array_foreach (all, i, other) {
+                const char *its = json_item(json_object_get(other, "Names"), 0);
+
+                if (strncmp(its, name, (size_t)(dot - name)) == 0 && str_equals(its + (dot - name), ".1"))
+                        return true;
+        }
+        return false;
+}
+
 /* A container that has a directory above the volumes is listed once. */
-static int list_for_container(Job *job, const json_t *container, bool is_dockers, json_t *writers) {
+static int list_for_container(Job *job, const json_t *all, const json_t *container, bool is_dockers, json_t *writers) {
         const char *name = json_item(json_object_get(container, "Names"), 0), *volume;
         bool is_above = false;
         AppName unit;
         json_t *value;
 
         name += *name == '/';
-        if (app_unit_of_container(json_text(json_object_get(container, "Labels"), APPLICATION_LABEL), name, &unit))
+        if (app_unit_of_container(json_text(json_object_get(container, "Labels"), APPLICATION_LABEL), name, &unit) &&
+            !is_second_server(all, container))
                 return 0;
         json_object_foreach (json_object_get(job->json, "volumes"), volume, value) {
                 _cleanup_free_ char *files = local_volumes_files(&job->volumes, volume);
@@ -168,8 +186,9 @@ int writers_list(Job *job, Error *error) {
                 json_array_foreach (answer.body, k, container) {
                         const char *id = json_text(container, "Id");
 
-                        if (!json_object_get(seen, id) && (json_object_set(seen, id, json_true()) < 0 ||
-                                                           list_for_container(job, container, i > 0, writers) < 0))
+                        if (!json_object_get(seen, id) &&
+                            (json_object_set(seen, id, json_true()) < 0 ||
+                             list_for_container(job, answer.body, container, i > 0, writers) < 0))
                                 return job_out_of_memory(error);
                 }
         }
