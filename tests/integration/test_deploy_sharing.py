@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from applications import Application, prepare, service
 from deploy_keys import Key, archive, keyed_machines
+from fleets import wait_for
 from hosts import needs_hosts
 from machines import Machines
 from released_build import LAST_RELEASE, build_release
@@ -115,7 +116,7 @@ def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) 
 
 
 def test_a_database_does_not_start_beside_the_server_of_a_killed_command(one: Machines) -> None:
-    services = {"db": service("echo serving", volumes=[f"/data/killed:{DATA}"]), "web": service()}
+    services = {"db": service("echo serving", volumes=[f"/data/killed:{DATA}"]), "web": service(), "shop": service(depends_on=["db"])}
     with Application(one, "killed", services) as app:
         app.deploy()
         app.app("stop")
@@ -127,12 +128,19 @@ def test_a_database_does_not_start_beside_the_server_of_a_killed_command(one: Ma
         app.app("start", "web")
         assert app.app("run", "db", "--", "echo", "client") == "client\n"
         services["renamed"] = services.pop("db")
+        del services["shop"]
         app.command()
         for words in ("app start", "app restart killed db", "app run killed db", "deploy --yes"):
             done = one.run("m1", "env", "-C", app.folder, "faering", *words.split())
             assert done.returncode == 1 and "still runs the database" in done.stderr, done
-        one.sh("m1", done.stderr.split('"')[-2])
-        app.app("start")
+        assert not reported(one)
+        one.sh("m1", "faering fleet start killed-db@1.service")
+        wait_for("the status reports the second server", lambda: reported(one) == ["/data/killed"])
+        cure = done.stderr.split('"')[-2]
+        unit = f"killed-db@{cure.split('.')[-1]}.service"
+        one.sh("m1", f"{cure}; faering fleet stop {unit}")
+        app.app("start")  # "shop" does not wait for that unit
+        assert unit not in one.sh("m1", "faering fleet list-unit-files")
 
 
 def test_only_one_of_two_simultaneous_deploys_gets_the_files(one: Machines) -> None:

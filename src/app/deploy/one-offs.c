@@ -46,13 +46,18 @@ int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
         return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
 }
 
+static bool may_have_just_begun(const Instance *instance) {
+        return instance->desired == UNIT_LAUNCHED &&
+               (uint64_t)clock_wall() / USEC_PER_SEC < instance->state.since + LEFT_SEC;
+}
+
 int app_sweep_one_offs(App *app) {
         instances_foreach (&app->state.instances, instance) {
                 _cleanup_docker_ DockerClient *engine = NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code;
 
-                if (!instance->is_one_off || (uint64_t)clock_wall() / USEC_PER_SEC < instance->state.since + LEFT_SEC)
+                if (!instance->is_one_off || instance_is_away(instance) || may_have_just_begun(instance))
                         continue;
                 engine = app_engine_try(app, *instance->machine ? instance->machine : NULL);
                 if (!inspect(app, engine, instance, &answer) || is_running(&answer))

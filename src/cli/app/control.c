@@ -129,7 +129,7 @@ static int app_control(App *app, AppChange *change, const StringList *named) {
                         printf("  %s is stopped\n", service->name);
         if (verb == CHANGE_STOP)
                 app_warn_if_away(app);
-        return CLI_OK;
+        return app_sweep_one_offs(app);
 }
 
 /* Starts the services and those that they depend on. A lost machine stops the command only if a named service needs it. */

@@ -8,6 +8,8 @@
  * that it waits for, and that unit's agent answers by writing its state again if it is too old.
  */
 
+#include "app/model/names.h"
+#include "base/app-labels.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-stays.h"
 #include "fleet/registry/runs.h"
@@ -105,6 +107,15 @@ static bool holds_main_role(const Agent *agent, const RegistryUnit *unit) {
         return role && state_holds_role(&state->record, role->name);
 }
 
+/* The unit of "faering app run" is named like an instance of its service, but does not serve. */
+static bool is_one_off(const RegistryUnit *unit) {
+        uint64_t number;
+
+        if (str_parse_u64(unit_name_split(slice_from(unit->name)).instance, UINT32_MAX, &number) < 0)
+                return false;
+        return number > APP_REPLICAS_MAX && unit->text && strstr(unit->text, APPLICATION_UNIT_MARK);
+}
+
 /* The name of a unit that is not as far as the need asks; NULL: all are, or the holder of their main role is. */
 static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_optional) {
         const char *unmet = NULL;
@@ -115,7 +126,7 @@ static const char *find_unmet(Agent *agent, const UnitNeed *need, bool is_option
         map_foreach (registry_units(agent->registry), entry) {
                 const RegistryUnit *unit = entry->value;
 
-                if (!unit->hash || !is_instance_of(unit->name, need->unit))
+                if (!unit->hash || !is_instance_of(unit->name, need->unit) || is_one_off(unit))
                         continue;
                 any = true;
                 if (holds_main_role(agent, unit)) {
