@@ -178,6 +178,8 @@ def test_an_instance_of_the_last_release_keeps_its_name_and_its_ways(tmp_path):
         machines.sh(app.home("web"), "docker rm -f old.web.1")
         app.deploy()
         assert {name: app.sh(name, "hostname") for name in names} == names and app.home("resting") == resting
+        if resting != "m1":  # m2 may be the machine that is lost below
+            machines.sh("m1", "faering volume move old_old m1 --yes")
 
         machines.sh("m1", "faering volume copy old_mail")
         lost = app.home("queue")
