@@ -176,6 +176,7 @@ def test_an_instance_of_the_last_release_keeps_its_name_and_its_ways(tmp_path):
         output = app.deploy()
         assert "4 services, unchanged" in output and "web keeps the addresses that an earlier release has given it" in output, output
         machines.sh(app.home("web"), "docker rm -f old.web.1")
+        wait_for("fleet knows that it has ended", lambda: app.states()["web.1"], lambda state: state == "failed")
         app.deploy()
         assert {name: app.sh(name, "hostname") for name in names} == names and app.home("resting") == resting
         if resting != "m1":  # m2 may be the machine that is lost below
