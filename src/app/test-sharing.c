@@ -282,6 +282,7 @@ static void test_a_command_starts_a_server_or_only_names_one(void **state) {
                 {true, {"sh", "-c", "TZ='UTC' LANG=\"\" postgres"}},
                 {true, {"su", "postgres", "-c", "cd; pg_ctl -w start"}},
                 {true, {"gosu", "mysql", "mariadbd", "--skip-grant-tables"}},
+                {true, {"mysqld", "-C", "utf8mb4"}},
                 {true, {"redis-server *:6379"}},
                 {false, {"postgres", "-C", "max_connections"}},
                 {false, {"sh", "-c", "postgres -V; id postgres"}},
@@ -297,7 +298,8 @@ static void test_a_command_starts_a_server_or_only_names_one(void **state) {
                 const char *const *given = cases[i].words;
                 json_auto_t *words = json_pack("[s, s*, s*, s*]", given[0], given[1], given[2], given[3]);
 
-                if (database_starts_server(words) != cases[i].starts)
+                if (database_starts_server(words) != cases[i].starts ||
+                    (cases[i].starts && database_is_question(words)))
                         fail_msg("%s", json_dumps(words, 0));
         }
 }

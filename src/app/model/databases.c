@@ -59,7 +59,7 @@ bool database_is_helper(const char *name) {
 #define SERVER_PROGRAMS                                                                                                \
         "cassandra clickhouse-server couchdb elasticsearch keydb-server mariadbd mariadbd-safe mongod mysqld "         \
         "mysqld_safe opensearch postgres postmaster redis-server sqlservr valkey-server"
-#define QUESTIONS "--describe-config --help --print-defaults --version -? -C -V" /* a server answers, and ends */
+#define QUESTIONS "--describe-config --help --print-defaults --version -? -V" /* a server answers, and ends */
 #define SHELLS "ash bash dash sh"
 
 typedef struct Server {
@@ -84,6 +84,11 @@ typedef struct Reading {
 
 static bool is_among(const char *words, Slice word) {
         return word.length > 0 && slice_find_word(slice_from(words), ' ', word) >= 0;
+}
+
+/* With -C, PostgreSQL prints a setting, but MySQL starts with another character set. */
+static bool is_question(Slice word, bool is_for_postgres) {
+        return is_among(QUESTIONS, word) || (is_for_postgres && is_among("-C", word));
 }
 
 /* As in PGUSER="postgres", whose value is passed over like the name of a user. */
@@ -142,7 +147,7 @@ static void end_command(Reading *reading) {
 }
 
 static void read_word(Reading *reading, Slice word) {
-        if (is_among(QUESTIONS, word))
+        if (is_question(word, reading->place == AT_OPTION && str_equals(reading->server->database, "PostgreSQL")))
                 reading->command = STARTS_NOTHING;
         if (reading->command == STARTS_ON_REQUEST && is_among("restart start", word))
                 reading->command = STARTS_SERVER;
@@ -181,7 +186,8 @@ ServerCommand database_read_command(const json_t *body) {
 
 bool database_is_question(const json_t *words) {
         for (size_t i = 0; i < json_array_size(words); i++)
-                if (is_among(QUESTIONS, slice_from(json_item(words, i))))
+                if (is_question(slice_from(json_item(words, i)),
+                                str_equals(path_base_name(json_item(words, 0)), "postgres")))
                         return true;
         return false;
 }
