@@ -81,6 +81,7 @@ def small_disks(machines: HostMachines, *names: str) -> Iterator[None]:
         for name in names:
             machines.sh(name, f"systemctl stop faering-containers; umount -l {IMAGES}; systemctl start faering-containers")
         prepare(machines)
+        wait_until("fleet has seen that the disks have room", lambda: not any(one.get("diskFull") for one in status(machines)["machines"]))
 
 
 def set_off_site(machines: HostMachines, name: str) -> None:
