@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from fleets import wait_for
+from hosts import Host, run
 from machines import Machines
 from stores import BUILD, ROOT
 
@@ -62,3 +63,10 @@ def upgrade_programs(machines: Machines, names: list[str] | None = None, source:
 @pytest.fixture(scope="module", name="released")
 def released_fixture() -> Path:
     return build_release(RELEASE)
+
+
+def boot_build(host: Host, build: Path) -> None:
+    if host.leader:
+        host.power_off()
+    run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
+    host.power_on()

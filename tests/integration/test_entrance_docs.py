@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 import pytest
 from entrances import UNIT
+from host_clusters import PASSPHRASE, ask_voter, join
 from hosts import NET, Host, Hosts, needs_hosts, wait_until
 from pages import HostsReader
 from pebble import Pebble, needs_pebble
-from test_hosts_sealed import PASSPHRASE, ask, join
 
 pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant]
 
@@ -38,7 +38,7 @@ def test_the_page(reader: HostsReader) -> None:
 
 def test_a_worker_answers_only_while_it_may_have_secrets(reader: HostsReader) -> None:
     voter, worker = reader.hosts
-    assert not worker.is_active(UNIT) and ask(worker, voter, "sealed/entrance") == "403"
+    assert not worker.is_active(UNIT) and ask_voter(worker, voter, "sealed/entrance") == "403"
     voter.ok("faering", "machine", "allow-secrets", "m2")
     wait_until("it answers", lambda: answers(voter, worker.address))
     assert "shop.test" in worker.ok("faering", "entrance", "list")

@@ -3,18 +3,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
-from test_hosts_cluster import refused, roles
-from test_hosts_safety import invitation, is_healthy
+from host_clusters import change_address, cluster_refusal, invitation, is_healthy, roles
+from hosts import NET, Hosts, needs_hosts, run, wait_until
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
-
-
-def move(host: Host, address: str) -> None:
-    """While it is off."""
-    host.address = address
-    run(*host.hosts.inside("ip", "netns", "exec", host.name, "sh", "-ec", f"""
-        ip -4 addr flush dev host0; ip addr add {address}/24 dev host0; ip route add default via {address.rsplit(".", 1)[0]}.1"""))
 
 
 @pytest.mark.variant
@@ -27,14 +19,14 @@ def test_member_without_a_vote_follows_the_only_voter(tmp_path: Path) -> None:
         voter.ok("faering", "cluster", "init")
         standby.ok("faering", "cluster", *invitation(voter))
         voter.power_off()
-        move(voter, f"{NET}.21")
+        change_address(voter, f"{NET}.21")
         voter.power_on()
         voter.ok("faering", "cluster", "readdress")
         wait_until("it follows", lambda: standby.run("etcdctl", "set", "/moved", "yes").returncode == 0 and is_healthy(standby))
 
         for host, address in ((voter, f"{NET}.22"), (standby, voter.address)):
             host.power_off()
-            move(host, address)
+            change_address(host, address)
         pair.power_on()
         standby.ok("faering", "cluster", "readdress")
         status = standby.run("faering", "cluster", "status").stdout
@@ -60,12 +52,12 @@ def test_cluster_of_one_goes_on_and_its_worker_follows(hosts: Hosts) -> None:
     one.ok("etcdctl", "set", "/kept", "yes")
     old = one.address
     one.power_off()
-    move(one, f"{NET}.21")
+    change_address(one, f"{NET}.21")
     one.power_on()
     told = f"has the address {one.address} now, but its cluster knows it as {old}"
     assert told in one.run("faering", "cluster", "status").stdout and told in one.journal("faering-store")
     assert one.show("faering-store", "ActiveState", "NRestarts") == {"ActiveState": "inactive", "NRestarts": "0"}
-    assert "readdress" in refused(one, "leave")
+    assert "readdress" in cluster_refusal(one, "leave")
     assert "The cluster works" in one.ok("faering", "cluster", "readdress")
     wait_until("the worker follows", lambda: worker.run("etcdctl", "get", "/kept").returncode == 0 and is_healthy(one))
 
@@ -79,10 +71,10 @@ def test_copy_of_a_disk_cannot_pose_as_its_original(hosts: Hosts) -> None:
     three.power_off()
     run("sh", "-ec", f"cd {three.root}; tar c etc/faering etc/machine-id etc/systemd/system var/lib/faering/store | tar xp -C {copy.root}")
     copy.power_on()
-    assert "set up in another machine" in refused(copy, "readdress", "--yes")
+    assert "set up in another machine" in cluster_refusal(copy, "readdress", "--yes")
     three.power_on()
     wait_until("the original is back", lambda: is_healthy(one))
-    assert f"still runs at {three.address}" in refused(copy, "readdress", "--new-hardware")
+    assert f"still runs at {three.address}" in cluster_refusal(copy, "readdress", "--new-hardware")
     copy.ok("faering", "cluster", "leave", "--force")
     copy.power_off()
     assert is_healthy(one) and "h3" in one.ok("faering", "cluster", "status")
@@ -93,7 +85,7 @@ def test_whole_cluster_moves_to_another_network(hosts: Hosts) -> None:
     one, two, three, worker, _ = hosts
     for host in (one, two, three, worker):
         host.pull_plug()
-        move(host, f"10.88.0.{host.number + 10}")
+        change_address(host, f"10.88.0.{host.number + 10}")
     for host in (one, two, three, worker):
         host.power_on()
     for host in (worker, three, one, two):

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 import pytest
 from application_keys import DIRECTORY, STORE, Keys
 from applications import Application, prepare, service
+from host_clusters import join
 from host_machines import form_cluster
 from hosts import Host, Hosts, needs_hosts, wait_until
-from test_hosts_sealed import join
 
 pytestmark = [needs_hosts, pytest.mark.variant]
 

@@ -1,8 +1,8 @@
 """Machines that boot at once, with one text for all, found a cluster with certificates."""
-import re
 import subprocess
 from pathlib import Path
 
+from host_clusters import roles
 from hosts import Host, Hosts, needs_hosts, wait_until
 from stores import BUILD
 
@@ -19,10 +19,6 @@ def new_token() -> str:
 def set_up(host: Host, user_data: str) -> None:
     host.write(USER_DATA, user_data)
     host.enable("faering-boot.target")
-
-
-def roles(host: Host) -> list[str]:
-    return sorted(re.findall(r" (leader|voter|copy|worker) +answers", host.run("faering", "cluster", "status").stdout))
 
 
 def has_ended(host: Host) -> bool:

@@ -2,13 +2,11 @@
 from pathlib import Path
 
 import pytest
+from host_clusters import invitation, roles
 from hosts import Hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_cluster import roles
 from test_hosts_docs_laptop import HOME, keyholder, as_keyholder, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
-from test_hosts_fall_back import boot
-from test_hosts_safety import invitation
 
 pytestmark = [*needs_ssh, pytest.mark.full]
 ALL_PORTS = [2374, 2379, 49154]
@@ -18,7 +16,7 @@ def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(rele
     with Hosts(tmp_path, 3) as hosts:
         old, new, laptop = hosts
         for host, build in ((old, released), (new, BUILD), (laptop, BUILD)):
-            boot(host, build)
+            boot_build(host, build)
         prepare_ssh([old, new], laptop)
         old.ok("faering", "cluster", "init")
         old.sh("cd /root; faering cluster client-cert early")
@@ -38,10 +36,10 @@ def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(rele
         wait_until("the new one refuses it", lambda: not open_ports(laptop, f"{HOME}/early", new))
         assert open_ports(laptop, f"{HOME}/early", old) == ALL_PORTS
 
-        boot(old, BUILD)
+        boot_build(old, BUILD)
         wait_until("the upgraded one knows both kinds", lambda: open_ports(laptop, f"{HOME}/metrics", old) == ALL_PORTS
                    and not open_ports(laptop, f"{HOME}/early", old))
-        boot(old, released)
+        boot_build(old, released)
         wait_healthy(laptop)
         assert not open_ports(laptop, f"{HOME}/metrics", old)
         old.ok("etcdctl", "set", "/after", "falling back")

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from host_clusters import cluster_refusal, is_fresh, roles
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
@@ -43,10 +44,6 @@ def new_token(host: Host, *options: str) -> str:
     return token_of(host.ok("faering", "cluster", "token", *options))
 
 
-def roles(host: Host) -> list[str]:
-    return sorted(re.findall(r" (leader|voter|copy|worker) +answers", host.run("faering", "cluster", "status").stdout))
-
-
 def catch_up(host: Host) -> None:
     """Until its store has applied all that the cluster has decided."""
     wait_until(f"{host.name} has caught up", lambda: host.run("etcdctl", "--no-sync", "ls", "--quorum").returncode == 0)
@@ -56,19 +53,6 @@ def status_of(host: Host) -> str:
     """Once there is a leader, as the last one may just have left."""
     catch_up(host)
     return host.ok("faering", "cluster", "status")
-
-
-def refused(host: Host, *words: str) -> str:
-    """What a command that must fail says."""
-    done = host.run("faering", "cluster", *words)
-    assert done.returncode == 1 and done.stdout == "", (words, done)
-    return done.stderr
-
-
-def is_fresh(host: Host) -> bool:
-    """Nothing of a cluster is on the machine."""
-    found = host.run("bash", "-c", "find /etc/faering /var/lib/faering/store -type f; systemctl is-active faering-{store,fleet,join}")
-    return found.stdout.split() == ["inactive"] * 3
 
 
 def make_fresh(host: Host) -> None:
@@ -168,24 +152,24 @@ def test_machine_that_leaves_can_join_again(hosts):
 def test_join_says_why_not_and_leaves_nothing_behind(hosts):
     one, two, three = hosts
     token = new_token(one)
-    assert "belongs to a cluster already" in refused(three, "join", one.address, token)
+    assert "belongs to a cluster already" in cluster_refusal(three, "join", one.address, token)
     three.ok("faering", "cluster", "leave")
-    assert "typing mistake" in refused(three, "join", one.address, token[:-1] + ("0" if token[-1] != "0" else "1"))
-    assert "copy all of it" in refused(three, "join", one.address, token[:-1])
-    assert "another machine of the cluster is called h2" in refused(three, "join", "--name", "H2", one.address, token)
-    assert "10.77.0.12 belongs to the cluster already, as h2" in refused(three, "join", "--address", two.address, one.address, token)
-    assert "does not answer at port 2378" in refused(three, "join", "10.77.0.99", token)
+    assert "typing mistake" in cluster_refusal(three, "join", one.address, token[:-1] + ("0" if token[-1] != "0" else "1"))
+    assert "copy all of it" in cluster_refusal(three, "join", one.address, token[:-1])
+    assert "another machine of the cluster is called h2" in cluster_refusal(three, "join", "--name", "H2", one.address, token)
+    assert "10.77.0.12 belongs to the cluster already, as h2" in cluster_refusal(three, "join", "--address", two.address, one.address, token)
+    assert "does not answer at port 2378" in cluster_refusal(three, "join", "10.77.0.99", token)
     three.write("/etc/machine-id", two.id)
-    assert "the machine at 10.77.0.12 has the same /etc/machine-id" in refused(three, "join", one.address, token)
+    assert "the machine at 10.77.0.12 has the same /etc/machine-id" in cluster_refusal(three, "join", one.address, token)
     three.write("/etc/machine-id", three.id)
     one.ok("etcdctl", "set", "/_faering/workers/off", f"{three.id} {'0' * 64} 10.77.0.50")  # the original of a copy is switched off
-    assert 'run "faering machine remove off" on a voter' in refused(three, "join", one.address, token)
+    assert 'run "faering machine remove off" on a voter' in cluster_refusal(three, "join", one.address, token)
     one.ok("faering", "cluster", "remove", "off")
     one.ok("etcdctl", "set", "/_faering/renewal/trust", "x")
-    assert "certificates are being replaced" in refused(three, "join", one.address, token)
+    assert "certificates are being replaced" in cluster_refusal(three, "join", one.address, token)
     one.ok("etcdctl", "rm", "--recursive", "/_faering/renewal")
     new_token(one, "--rotate")
-    assert "has expired or was revoked" in refused(three, "join", one.address, token)
+    assert "has expired or was revoked" in cluster_refusal(three, "join", one.address, token)
     assert is_fresh(three)
     assert status_of(one).count("\n") == 4
 
@@ -197,10 +181,10 @@ def test_token_of_another_cluster_is_not_sent(hosts):
     three.ok("faering", "cluster", "init")
     other = three.ok("faering", "cluster", "token", "--ttl", "90m")
     assert "within the next 90 minutes" in other
-    assert "is the last machine" in refused(three, "leave")
+    assert "is the last machine" in cluster_refusal(three, "leave")
     three.ok("faering", "cluster", "leave", "--end-cluster")
     foreign = re.search(r"(FJ1-\S+)", other).group(1)
-    assert "does not belong to the token's cluster" in refused(three, "join", one.address, foreign)
+    assert "does not belong to the token's cluster" in cluster_refusal(three, "join", one.address, foreign)
     assert is_fresh(three)
 
 
@@ -212,7 +196,7 @@ def test_join_whose_daemons_do_not_start_is_taken_back_and_can_be_repeated(hosts
     listens = "import socket, sys; s = socket.create_server(('127.0.0.1', 4001)); print(flush=True); sys.stdin.read()"
     with subprocess.Popen(three.command("python3", "-c", listens), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
         other.stdout.readline()
-        said = refused(three, "join", one.address, token)
+        said = cluster_refusal(three, "join", one.address, token)
         assert "faering-store.service does not start" in said and "127.0.0.1:4001: another program listens" in said
         assert is_fresh(three)
         assert "h3" not in status_of(one)
@@ -271,7 +255,7 @@ def test_worker_runs_units_and_writes_only_its_own_state(hosts):
     assert denied.returncode != 0 and "h3 is a worker" in denied.stderr
     cordon = three.run("faering", "machine", "cordon", "h1").stderr
     assert "h3 is a worker: run this on one" in cordon and "authentication" not in cordon
-    assert "run this on a voter" in refused(three, "token")
+    assert "run this on a voter" in cluster_refusal(three, "token")
     # Removed, it reaches nothing, and what it watches ends; and it can come back.
     keys = "http://127.0.0.1:2379/v2/keys/_faering/probe"
     with subprocess.Popen(three.command("curl", "-sN", "--max-time", "30", f"{keys}?wait=true&stream=true"), stdout=subprocess.PIPE, text=True) as watch:
@@ -307,7 +291,7 @@ def test_worker_cannot_pose_as_a_voter_to_newcomers(hosts):
     three.write("/root/impostor.py", IMPOSTOR)
     three.ok("systemd-run", "--unit=impostor", "python3", "-u", "/root/impostor.py")
     wait_until("it listens", lambda: "ready" in three.journal("impostor"))
-    said = refused(three, "join", f"{three.address}:2400", new_token(one))  # the certificate is for this address
+    said = cluster_refusal(three, "join", f"{three.address}:2400", new_token(one))  # the certificate is for this address
     assert "voter.faering" in said and "told" not in three.journal("impostor")
     three.ok("systemctl", "stop", "impostor")
 
@@ -340,7 +324,7 @@ def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     assert all("true" in one.sh(health.format(flag)) for flag in flags.values())
     authority = one.read("/etc/faering/cluster/ca.pem")
     one.write("/etc/faering/cluster/ca.pem", authority * 2)  # two, as a renewal that has failed leaves them
-    assert "has not finished" in refused(one, "token") and "has not finished" in refused(one, "client-cert", "laptop")
+    assert "has not finished" in cluster_refusal(one, "token") and "has not finished" in cluster_refusal(one, "client-cert", "laptop")
     assert "All machines that run have new certificates" in one.ok("faering", "cluster", "renew")
     for host in hosts:
         assert host.read("/etc/faering/cluster/ca.pem") != authority
@@ -351,7 +335,7 @@ def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     assert all(one.run("sh", "-c", health.format(flag)).returncode != 0 for flag in flags.values())
     assert "renew" not in one.ok("fleetctl", "list-unit-files")
     three.ok("faering", "cluster", "leave")
-    assert "does not belong to the token's cluster" in refused(three, "join", one.address, earlier)
+    assert "does not belong to the token's cluster" in cluster_refusal(three, "join", one.address, earlier)
     three.ok("faering", "cluster", "join", two.address, new_token(two))
 
 
@@ -361,7 +345,7 @@ def test_cluster_goes_on_from_one_machine_when_the_others_are_lost(hosts):
     three.ok("faering", "cluster", "join", one.address, new_token(one))
     wait_until("all three vote", lambda: roles(one) == ["leader", "voter", "voter"])
     one.ok("etcdctl", "set", "/kept", "yes")
-    assert "has a majority and works" in refused(one, "recover", "--others-are-lost")
+    assert "has a majority and works" in cluster_refusal(one, "recover", "--others-are-lost")
     two.pull_plug()
     three.pull_plug()
     explained = one.run("faering", "cluster", "recover")

@@ -9,13 +9,10 @@ from pathlib import Path
 import pytest
 from applications import BUSYBOX
 from fleets import wait_for
+from host_clusters import change_address, invitation, is_healthy, roles
 from hosts import NET, RUN_SECONDS, Host, Hosts, needs_hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_addresses import move
-from test_hosts_cluster import roles
-from test_hosts_fall_back import boot
-from test_hosts_safety import invitation, is_healthy
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 
@@ -217,7 +214,7 @@ def test_a_new_range_restarts_the_units_in_it(hosts: Hosts) -> None:
 @pytest.mark.full
 def test_a_machine_falls_back_and_returns(hosts: Hosts, released: Path) -> None:
     one, _, three = hosts
-    boot(three, released)
+    boot_build(three, released)
     wait_until("the other instance takes all", lambda: answering(one, "caller", "web") == {"web2"})
     wait_for("the entrance goes on", lambda: visit(one), {"web2"}.__eq__)
     wait_until("the cluster works there", lambda: is_healthy(three))
@@ -228,7 +225,7 @@ def test_a_machine_falls_back_and_returns(hosts: Hosts, released: Path) -> None:
     fleet(one, "destroy plain")
     one.write("/root/new/compose.yaml", "services: {web: {image: bb}}\n")
     assert "Upgrade all machines first" in one.run("faering", "deploy", "--yes", "/root/new/compose.yaml").stderr
-    boot(three, BUILD)
+    boot_build(three, BUILD)
     wait_for("its entrance is back", lambda: visit(three), {"web2", "web3"}.__eq__)
     wait_until("both answer", lambda: answering(one, "caller", "web") == {"web2", "web3"})
 
@@ -241,7 +238,7 @@ def test_the_name_leaves_a_dead_machine_and_follows_it_to_a_new_address(hosts: H
     wait_until("fleet has noticed it", lambda: "h3" not in fleet(one, "list-machines --fields hostname"))
     wait_until("the other instance takes all", lambda: answering(one, "caller", address) == {"web2"})
     assert not problems(one, "tunnel")
-    move(three, f"{NET}.23")
+    change_address(three, f"{NET}.23")
     three.power_on()
     three.ok("faering", "cluster", "readdress")
     wait_until("both answer", lambda: answering(one, "caller", address) == {"web2", "web3"})

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 from copies import SHELF
+from host_clusters import join
 from hosts import Host, Hosts, needs_hosts, wait_until
-from test_hosts_sealed import join, start
+from test_hosts_sealed import start
 
 pytestmark = needs_hosts
 

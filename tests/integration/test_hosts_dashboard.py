@@ -5,10 +5,11 @@ from collections.abc import Iterator
 
 import pytest
 from browsers import Browser, Dashboard, dashboard
+from host_clusters import join
 from hosts import Host, Hosts, wait_until
 from stores import ROOT
 from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
-from test_hosts_sealed import join, start
+from test_hosts_sealed import start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
 STOP = json.dumps({"command": "fleet stop", "arguments": ["web.service"]})

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 from applications import BUSYBOX, service
+from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, prepare_ssh
-from test_hosts_fall_back import boot
-from test_hosts_sealed import join, start
+from test_hosts_sealed import start
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -49,19 +49,19 @@ def test_a_laptop_builds_and_deploys_to_a_worker_that_may_have_secrets(tmp_path:
 def test_an_application_waits_with_its_data_during_a_fall_back(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 1) as made:
         host = made[0]
-        boot(host, released)
+        boot_build(host, released)
         host.ok("faering", "cluster", "init")
-        boot(host, BUILD)
+        boot_build(host, BUILD)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
         host.sh(BUSYBOX)
         host.write("/root/shop/compose.yaml", json.dumps({"services": {"web": WEB}, "volumes": {"rows": {}}}))
         host.write("/root/shop/note", "")
         host.ok("faering", "deploy", "/root/shop/compose.yaml", "--yes")
-        boot(host, released)
+        boot_build(host, released)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
         start(host, "plain")
         wait_until("the other unit runs", lambda: host.is_active("plain.service"))
         assert host.sh("docker ps -q; docker run --rm -v shop_rows:/rows bb cat /rows/log") == "start\n"
-        boot(host, BUILD)
+        boot_build(host, BUILD)
         wait_until("it runs again", lambda: host.run("faering", "app", "exec", "shop", "web", "cat", "/rows/log").stdout == "start\nstart\n")
         assert "unchanged" in host.ok("faering", "deploy", "/root/shop/compose.yaml")

@@ -9,8 +9,7 @@ from applications import Application, prepare, service
 from guarded import hanging
 from host_machines import host_machines
 from hosts import needs_hosts, wait_until
-from released_build import build_release
-from test_hosts_fall_back import boot
+from released_build import boot_build, build_release
 
 pytestmark = needs_hosts
 # An instance holds a role while its volume has that file. Port 7000 says who it is, and then keeps the connection.
@@ -281,7 +280,7 @@ def test_after_a_fall_back_the_name_leads_nowhere_and_the_status_says_so(three):
     with Shop(three, "old") as shop:
         holder, old = shop.on("m2"), shop.on("m3")
         shop.give_role(holder)
-        boot(three.hosts["m3"], build_release("2f994627"))
+        boot_build(three.hosts["m3"], build_release("2f994627"))
         wait_until(shop.problems, lambda: "Containers on m3 cannot reach the role db of old" in "".join(shop.problems()))
         wait_until(shop.states, lambda: set(shop.states().values()) == {"running"} and shop.reached(f"old-{holder.replace('.', '-')}", old) == {holder})
         assert shop.reached() == {holder} and not shop.reached(asker=old) & set(shop.members.values())

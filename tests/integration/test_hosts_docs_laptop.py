@@ -7,10 +7,10 @@ import time
 from collections.abc import Iterator
 
 import pytest
+from host_clusters import roles
 from hosts import Host, Hosts, wait_until
 from pages import HostsReader
 from setups import append, needs_ssh, start_sshd
-from test_hosts_cluster import roles
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
 HOME = "/home/keyholder"

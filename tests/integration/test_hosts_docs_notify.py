@@ -9,15 +9,14 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from fleets import wait_for
+from host_clusters import invitation
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from pages import HostsReader
 from receivers import SECRET, Receiver, program, receiving
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_docs_laptop import keyholder, prepare_ssh
-from test_hosts_fall_back import boot
 from test_hosts_notify import FLEET, SLEEPER, start
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -206,11 +205,11 @@ def test_the_receivers_wait_during_a_fall_back(released: Path, host: Host, recei
     host.sh(f"faering notify add {receiver.url()} --after 2s")
     start(host, "homeless", HOMELESS)
     receiver.wait("problems", "unit", "homeless.service")
-    boot(host, released)
+    boot_build(host, released)
     wait_for("fleet works", lambda: host.sh("fleetctl destroy homeless"))
     start(host, "plain", SLEEPER)
     wait_for("a unit starts", lambda: host.is_active("plain"))
     assert not host.failed_units() and host.show("faering-notify", "ActiveState") == {"ActiveState": "inactive"}
-    boot(host, BUILD)
+    boot_build(host, BUILD)
     receiver.wait("over", "unit", "homeless.service")
     assert len(receiver.about("problems", "unit", "homeless.service")) == 1

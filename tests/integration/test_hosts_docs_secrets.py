@@ -2,9 +2,9 @@
 from pathlib import Path
 
 import pytest
+from host_clusters import join
 from hosts import Hosts, needs_hosts
 from pages import HostsReader
-from test_hosts_sealed import join
 
 pytestmark = [needs_hosts, pytest.mark.variant]
 

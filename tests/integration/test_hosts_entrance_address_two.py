@@ -5,11 +5,10 @@ import pytest
 from failovers import join
 from host_machines import form_cluster
 from hosts import NET, NET6, Hosts, needs_hosts, run, wait_until
-from released_build import build_release
+from released_build import boot_build, build_release
 from shared_address import ADDRESS, add_address, cut_power, holder, holders
 from stores import BUILD
 from test_hosts_entrance_address import COMMAND, ROUTED, await_status, cloud, hanging, publish, refusal, settle, visit
-from test_hosts_fall_back import boot
 
 pytestmark = needs_hosts
 
@@ -87,7 +86,7 @@ def test_the_address_waits_during_a_fall_back(tmp_path: Path) -> None:
     older = build_release("2f994627")
     with Hosts(tmp_path, 2) as hosts:
         voter, other = hosts
-        boot(voter, older)
+        boot_build(voter, older)
         voter.ok("faering", "cluster", "init")
         publish(voter)
         visit(hosts, voter.address)
@@ -96,19 +95,19 @@ def test_the_address_waits_during_a_fall_back(tmp_path: Path) -> None:
         join(other, voter)
         wait_until("the entrance runs", lambda: "serving" in other.run("faering", "entrance", "show").stdout)
         assert "Upgrade all machines first" in refusal(other, "add", ADDRESS)
-        boot(voter, BUILD)
+        boot_build(voter, BUILD)
         wait_until("both serve", lambda: voter.run("faering", "entrance", "show").stdout.count("serving") == 2)
         add_address(voter)
         assert voter.ok("faering", "fleet", "cat", "faering-entrance") == text
 
-        boot(voter, older)
+        boot_build(voter, older)
         visit(hosts, voter.address)
         await_status(other, "h2 holds the address", "on an older release: h1")
         visit(hosts)
-        boot(other, older)
+        boot_build(other, older)
         visit(hosts, other.address)
         voter.sh("faering entrance limit other.test ::1; faering files replace-key")
         assert not holders(hosts) and not voter.failed_units()
-        boot(voter, BUILD)
+        boot_build(voter, BUILD)
         visit(hosts)
         voter.ok(*COMMAND, "remove", ADDRESS)

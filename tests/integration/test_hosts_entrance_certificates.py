@@ -9,13 +9,12 @@ from pathlib import Path
 
 import pytest
 from fleets import wait_for
+from host_clusters import CLUSTER, PASSPHRASE, join
 from hosts import Host, Hosts, import_image, needs_hosts
 from pebble import needs_pebble
-from released_build import build_release
+from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_fall_back import boot
 from test_hosts_notify import start
-from test_hosts_sealed import CLUSTER, PASSPHRASE, join
 
 pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.full,
               pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("named", "lego")), reason="needs BIND and lego")]
@@ -277,19 +276,19 @@ def test_a_backup_has_the_domain(hosts: Hosts, host: Host) -> None:
 def test_a_fall_back_and_a_new_key_keep_the_domain(hosts: Hosts, host: Host) -> None:
     before = served(host, "home.test", GOOD), served(host, "shop.test", GOOD)
     host.sh(f"cp {CA}/{GOOD}.pem {CA}/first.pem")
-    boot(hosts[1], build_release("2f994627"))
+    boot_build(hosts[1], build_release("2f994627"))
     trial = "faering entrance dns new.test rfc2136 2>&1 && faering entrance dns new.test none || true"
     wait_for("a new domain is refused", lambda: host.sh(trial), lambda said: "Upgrade all machines" in said, SECONDS)
     host.sh(DNS)
     hosts[1].power_off()
-    boot(host, build_release("2f994627"))
+    boot_build(host, build_release("2f994627"))
     assert served(host, "shop.test", GOOD) == before[1]
     host.sh("faering files replace-key")
     assert "problem" not in state(host)
     serve(host)
     choose(host, GOOD)
     host.sh("faering entrance renew shop.test")  # that release does not note that the certificate is trusted
-    boot(host, BUILD)
+    boot_build(host, BUILD)
     host.sh(f"cp {CA}/first.pem {CA}/{GOOD}.pem")
     assert served(host, "home.test", GOOD) == before[0]
     host.sh("faering files replace-key")

@@ -7,9 +7,8 @@ from clocks import give_clock, set_clock
 from fleets import wait_for
 from hosts import Host, Hosts, needs_hosts
 from pebble import Pebble
-from released_build import build_release
+from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_fall_back import boot
 from test_hosts_notify import start
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
@@ -44,7 +43,7 @@ def await_health(host: Host, name: str, root: str = "") -> None:
 @pytest.fixture(scope="module", name="host")
 def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
     with Hosts(tmp_path_factory.mktemp("entrance"), 1) as hosts:
-        boot(hosts[0], build_release("2f994627"))
+        boot_build(hosts[0], build_release("2f994627"))
         give_clock(hosts[0], "faering-fleet.service")
         hosts[0].ok("faering", "cluster", "init")
         yield hosts[0]
@@ -56,7 +55,7 @@ def test_a_local_ca_that_the_last_release_has_dated_ahead(host: Host) -> None:
     wait_for("visitors get an early certificate", lambda: visit(host, "shop") == 60, seconds=SECONDS)
     key = host.sh("openssl x509 -in /root/ca -noout -pubkey -subject")
     set_clock(host, "+0")
-    boot(host, BUILD)
+    boot_build(host, BUILD)
     await_health(host, "shop")
     assert host.sh("openssl x509 -in /root/ca -noout -pubkey -subject") == key
 

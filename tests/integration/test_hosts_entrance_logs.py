@@ -6,9 +6,8 @@ from pathlib import Path
 import pytest
 from fleets import wait_for
 from hosts import Host, Hosts, needs_hosts
-from released_build import build_release
+from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_fall_back import boot
 from test_hosts_notify import start
 
 pytestmark = [needs_hosts, pytest.mark.full]
@@ -36,7 +35,7 @@ def test_errors_are_logged_after_an_upgrade_and_while_fleet_is_away(tmp_path: Pa
     older = build_release("2f994627")
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
-        boot(host, older)
+        boot_build(host, older)
         host.ok("faering", "cluster", "init")
         host.write("/root/failing.py", Path(__file__).with_name("failing_site.py").read_text(encoding="utf-8"))
         start(host, "shop", "[Service]\nExecStart=/usr/bin/python3 /root/failing.py 8000\n[X-Fleet]\nPublish=shop.test 8000\n")

@@ -5,14 +5,11 @@ from pathlib import Path
 
 import pytest
 from events import SLEEPER, Events
+from host_clusters import WITH_PASSPHRASE, join, roles
 from hosts import Host, Hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_cluster import roles
 from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
-from test_hosts_fall_back import boot
-from test_hosts_safety import WITH_PASSPHRASE
-from test_hosts_sealed import join
 from test_hosts_status import report, start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
@@ -109,17 +106,17 @@ def test_events_in_a_mixed_cluster_and_through_a_fall_back(released: Path, tmp_p
     with Hosts(tmp_path, 3) as made:
         old, new, worker = made
         for host, build in ((old, released), (new, BUILD), (worker, BUILD)):
-            boot(host, build)
+            boot_build(host, build)
         old.ok("faering", "cluster", "init")
         join(new, old)
         join(worker, old, "--worker")
         start(new, "bad.service", FAILING.format(worker.id))
         before = events_on(new).story("bad.service", "started failed")
-        boot(new, released)
+        boot_build(new, released)
         new.write("/root/web.service", SLEEPER)
         wait_until("the release works", lambda: new.run("fleetctl", "start", "/root/web.service").returncode == 0)
         assert new.ok("fleetctl", "list-machines", "--no-legend").count("\n") == 3
-        boot(new, BUILD)
-        boot(old, BUILD)
+        boot_build(new, BUILD)
+        boot_build(old, BUILD)
         assert events_on(old).first("h3", "registered")["reason"] == "the record of events begins here"
         assert events_on(old).about("bad.service")[:2] == before

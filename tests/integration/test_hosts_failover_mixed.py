@@ -4,10 +4,9 @@ from pathlib import Path
 import pytest
 from failovers import Cluster, fleet_key, join
 from hosts import Hosts, needs_hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_failover import ONCE, PLAIN, failover_of
-from test_hosts_fall_back import boot
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -19,7 +18,7 @@ def test_an_engine_that_fell_back_starts_nothing_that_still_stops(released: Path
         one, two, new = hosts
         new.sh("echo FLEET_DISABLE_ENGINE=true >>/etc/faering/fleet.env; systemctl restart faering-fleet")
         for host in (one, two):
-            boot(host, released)
+            boot_build(host, released)
             cluster.wait_whole()
             assert failover_of(host, new) == ""
         version = new.ok("faering", "--version").split()[1]
@@ -37,9 +36,9 @@ def test_an_engine_that_fell_back_starts_nothing_that_still_stops(released: Path
 def test_an_upgraded_cluster_keeps_its_ttl(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 2) as hosts:
         one, two = hosts
-        boot(one, released)
+        boot_build(one, released)
         one.ok("faering", "cluster", "init")
-        boot(one, BUILD)
+        boot_build(one, BUILD)
         two.power_on()
         wait_until("it works again", lambda: one.run("faering", "cluster", "status").returncode == 0)
         join(two, one)

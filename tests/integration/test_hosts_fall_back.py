@@ -2,40 +2,31 @@
 from pathlib import Path
 
 import pytest
-from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from host_clusters import CA, WITH_PASSPHRASE, change_address, invitation, is_healthy, roles
+from hosts import NET, Hosts, needs_hosts, wait_until
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_addresses import move
-from test_hosts_cluster import roles
-from test_hosts_safety import CA, WITH_PASSPHRASE, invitation, is_healthy
 
 pytestmark = [needs_hosts, pytest.mark.full]
-
-
-def boot(host: Host, build: Path) -> None:
-    if host.leader:
-        host.power_off()
-    run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
-    host.power_on()
 
 
 def test_versions_mix_and_a_machine_falls_back(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 3) as hosts:
         one, two, three = hosts
         for host, build in ((one, released), (two, BUILD), (three, released)):
-            boot(host, build)
+            boot_build(host, build)
         one.ok("faering", "cluster", "init")
         two.ok("faering", "cluster", *invitation(one))
         three.ok("faering", "cluster", *invitation(two))
         wait_until("three vote", lambda: roles(one) == ["leader", "voter", "voter"])
         two.ok("faering", "cluster", "renew")
-        boot(three, BUILD)
+        boot_build(three, BUILD)
         wait_until("its key is recorded", lambda: '"returns":true' in two.run("etcdctl", "get", "/_faering/machines/h3").stdout)
         three.power_off()
-        move(three, f"{NET}.23")
+        change_address(three, f"{NET}.23")
         three.power_on()
         assert "The cluster works" in three.ok("faering", "cluster", "readdress")
-        boot(three, released)
+        boot_build(three, released)
         wait_until("all is well", lambda: is_healthy(three) and is_healthy(two))
         three.ok("faering", "cluster", "renew")
         assert one.read(CA) == two.read(CA) == three.read(CA)
@@ -46,7 +37,7 @@ def test_faulty_backup_of_the_release_restores(released: Path, tmp_path: Path) -
     with Hosts(tmp_path, 3) as hosts:
         one, two, new = hosts
         for host, build in ((one, released), (two, released), (new, BUILD)):
-            boot(host, build)
+            boot_build(host, build)
         one.ok("faering", "cluster", "init")
         two.ok("faering", "cluster", *invitation(one))
         one.ok("etcdctl", "set", "/kept", "yes")

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 import pytest
 from copies import SHELF
 from fleets import wait_for
+from host_clusters import invitation
 from hosts import Host, Hosts, needs_hosts
 from test_hosts_entrance_faults import problems, publish
 from test_hosts_notify import SLEEPER, start
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 

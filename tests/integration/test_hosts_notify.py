@@ -5,10 +5,9 @@ from collections.abc import Iterator
 
 import pytest
 from fleets import wait_for
+from host_clusters import invitation, roles
 from hosts import SWITCH_ADDRESS, Host, Hosts, import_image, needs_hosts
 from receivers import RULES, SECONDS, SECRET, Receiver, alerts, program, receiving
-from test_hosts_cluster import roles
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 

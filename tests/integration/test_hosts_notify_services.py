@@ -15,15 +15,13 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from certificates import Authority, Pair
 from fleets import wait_for
+from host_clusters import invitation, roles
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from receivers import SECONDS, SECRET, Receiver, receiving
-from released_build import build_release
+from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_cluster import roles
 from test_hosts_docs_notify import HOMELESS, refused, remove_all
-from test_hosts_fall_back import boot
 from test_hosts_notify import start
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -229,7 +227,7 @@ def test_new_kinds_wait_during_a_fall_back(hosts: Hosts, host: Host, receiver: R
     host.sh(f"""faering notify add --after 1s {receiver.url()}; faering notify add --after 1s --format mattermost {receiver.url("chat")}
         faering notify add --every 1s {receiver.url("beat")}; faering notify add smtps://127.0.0.1:9 {" ".join(ADDRESSES)} --after 1d""")
     await_beats(receiver)
-    boot(host, build_release("2f994627"))
+    boot_build(host, build_release("2f994627"))
     wait_for("the release names them", lambda: problems(host).count("format 2, and this release reads format 1") == 3, seconds=SECONDS)
     start(host, "homeless", HOMELESS)
     receiver.wait("problems", "unit", "homeless.service")
@@ -237,7 +235,7 @@ def test_new_kinds_wait_during_a_fall_back(hosts: Hosts, host: Host, receiver: R
     assert not receiver.messages("chat") and not host.failed_units()
 
     other = hosts[1]
-    boot(other, BUILD)
+    boot_build(other, BUILD)
     other.ok("faering", "cluster", *invitation(host))
     wait_for("the later release sends", lambda: "homeless" in json.dumps(receiver.messages("chat")), seconds=SECONDS)
     await_beats(receiver)
@@ -246,5 +244,5 @@ def test_new_kinds_wait_during_a_fall_back(hosts: Hosts, host: Host, receiver: R
     host.pull_plug()
     receiver.wait("problems", "majority", other.name)
     assert_silent(receiver)
-    boot(host, BUILD)
+    boot_build(host, BUILD)
     await_beats(receiver)

@@ -8,10 +8,9 @@ import pytest
 from clocks import give_clock, set_clock
 from copies import SHELF
 from fleets import wait_for
+from host_clusters import invitation, roles
 from hosts import Host, Hosts, needs_hosts
-from test_hosts_cluster import roles
 from test_hosts_notify import SLEEPER, start
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 

@@ -6,10 +6,9 @@ from applications import Application, prepare, service
 from guarded import SECONDS, Book, name_of
 from host_machines import host_machines
 from hosts import Hosts, needs_hosts, run, wait_until
-from released_build import build_release
+from released_build import boot_build, build_release
 from shared_address import cut_power
 from stores import BUILD
-from test_hosts_fall_back import boot
 
 pytestmark = needs_hosts
 GUARDED = ("--copy-every", "1min", "--recover-after", "5min")
@@ -43,12 +42,12 @@ def test_a_machine_that_has_fallen_back_starts_no_guarded_unit(tmp_path: Path) -
         home.reset_kernel()
 
         for host in (home, *book.others):
-            boot(host, older)
+            boot_build(host, older)
         home.write("/root/plain.service", f"[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nMachineName={name_of(home)}\n")
         wait_until("other units work", lambda: home.run("faering", "fleet", "start", "/root/plain.service").returncode == 0, SECONDS)
         assert "book-main@1.service" in book.status() and not any(host.sh("docker ps -q") for host in hosts)
 
         for host in hosts:
-            boot(host, BUILD)
+            boot_build(host, BUILD)
         book.settle()
         assert book.home is home and book.stored() == {"kept"}

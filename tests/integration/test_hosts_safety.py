@@ -4,22 +4,11 @@ import subprocess
 from collections.abc import Iterator
 
 import pytest
-from hosts import Host, Hosts, import_image, needs_hosts, wait_until
-from test_hosts_cluster import is_fresh, refused, roles
+from host_clusters import CA, WITH_PASSPHRASE, cluster_refusal, invitation, is_fresh, is_healthy, roles
+from hosts import Hosts, import_image, needs_hosts, wait_until
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 SLEEPER = "[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\n"
-CA = "/etc/faering/cluster/ca.pem"
-WITH_PASSPHRASE = "cd /root; echo secret >pw; faering {} --passphrase-file pw {}"
-
-
-def invitation(host: Host, *options: str) -> list[str]:
-    """The words after `faering cluster`."""
-    return re.findall(r"faering cluster (join .*)", host.ok("faering", "cluster", "token", *options))[0].split()
-
-
-def is_healthy(host: Host) -> bool:
-    return host.run("faering", "cluster", "status").returncode == 0
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +28,7 @@ def test_machine_that_cannot_be_reached_is_told_so(hosts: Hosts) -> None:
     one, *_, free = hosts
     free.nft("table inet faering-test {\nchain in {\ntype filter hook input priority 0;\n"
              "iifname host0 tcp flags & (syn | ack) == syn drop\n}\n}\n")
-    assert f"cannot reach this machine at {free.address}" in refused(free, *invitation(one))
+    assert f"cannot reach this machine at {free.address}" in cluster_refusal(free, *invitation(one))
     free.hears_all()
     assert is_fresh(free) and is_healthy(one)
 
@@ -52,14 +41,14 @@ def test_leave_does_not_take_the_majority_nor_stop_units(hosts: Hosts) -> None:
     process = two.show("stays.service", "MainPID")
     three.pull_plug()
     wait_until("there is a leader", lambda: two.run("etcdctl", "set", "/before", "1").returncode == 0)
-    assert "these members do not answer: h3" in refused(two, "leave")
-    assert "no majority" in refused(two, "leave", "--force")
-    assert "no majority" in refused(one, "remove", "h2")
+    assert "these members do not answer: h3" in cluster_refusal(two, "leave")
+    assert "no majority" in cluster_refusal(two, "leave", "--force")
+    assert "no majority" in cluster_refusal(one, "remove", "h2")
     one.ok("etcdctl", "set", "/after", "1")
     assert two.show("stays.service", "MainPID") == process
 
     free.write("/etc/machine-id", f"{three.id}\n")  # a copy of the voter that is off
-    advice = re.findall(r'"(rm -f [^"]*); reboot"', refused(free, *invitation(one)))[0]
+    advice = re.findall(r'"(rm -f [^"]*); reboot"', cluster_refusal(free, *invitation(one)))[0]
     free.sh(advice)
     free.reboot()
     assert free.read("/etc/machine-id").strip() != three.id

@@ -4,14 +4,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from host_clusters import CLUSTER, PASSPHRASE, ask_voter, join
 from hosts import Host, Hosts, needs_hosts, wait_until
-from test_hosts_safety import invitation
 from test_sealed import FILES, KEYS, RECORD, SECRET, STORE, grep_for
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
-
-PASSPHRASE = ("--passphrase-file", "/root/passphrase")
-CLUSTER = "/etc/faering/cluster"
 
 
 def add(host: Host, name: str, text: str = SECRET) -> str:
@@ -29,12 +26,6 @@ def wait_for_files(host: Host, name: str) -> None:
     assert host.ok("cat", f"{FILES}/{name}.service/password") == SECRET
 
 
-def ask(host: Host, voter: Host, path: str, folder: str = CLUSTER, certificate: str = "machine", key: str = "machine-key") -> str:
-    """The status of a GET at the voter's port, with one of the host's certificates."""
-    return host.sh(f"curl -sS -o /dev/null -w '%{{http_code}}' --cacert {folder}/ca.pem --cert {folder}/{certificate}.pem "
-                   f"--key {folder}/{key}.pem https://{voter.address}:49154/faering/v1/{path}")
-
-
 def allowed(host: Host) -> set[str]:
     return {key.rsplit("/", 1)[1] for key in host.run(*STORE.split(), "ls", "/_coreos.com/fleet/secrets").stdout.split()}
 
@@ -42,11 +33,6 @@ def allowed(host: Host) -> set[str]:
 def key_of(host: Host) -> str:
     [key] = json.loads(host.sh(f"{STORE} get {RECORD}"))["keys"]
     return key
-
-
-def join(host: Host, voter: Host, *options: str) -> None:
-    host.ok("faering", "cluster", *invitation(voter, *options))
-    wait_until("it is listed", lambda: host.id[:8] in voter.run("fleetctl", "list-machines").stdout)
 
 
 def serve_registry(host: Host) -> None:
@@ -74,7 +60,7 @@ def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: 
     wait_for_files(voter, "other")
     assert "noexec" not in voter.ok("findmnt", "-n", "-o", "OPTIONS", "-T", FILES).splitlines()[-1]
     assert "allow-secrets" in voter.run("faering", "fleet", "explain", "own").stdout
-    assert [ask(worker, voter, f"sealed/{what}") for what in (own, everywhere, "logins")] == ["403"] * 3
+    assert [ask_voter(worker, voter, f"sealed/{what}") for what in (own, everywhere, "logins")] == ["403"] * 3
     assert "is a worker" in worker.run("faering", "machine", "allow-secrets", worker.name).stderr
     assert worker.run(*STORE.split(), "set", f"/_coreos.com/fleet/secrets/{worker.id}", "voter").returncode != 0
     assert "not a worker" in voter.run("faering", "machine", "disallow-secrets", voter.name).stderr
@@ -82,7 +68,7 @@ def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: 
     voter.ok("faering", "machine", "allow-secrets", worker.name)
     wait_for_files(worker, "own")
     wait_for_files(worker, "everywhere")
-    assert [ask(worker, voter, path) for path in (f"sealed/{own}", f"sealed/{other}", f"files/{own}", "files")] == ["200", "403", "403", "403"]
+    assert [ask_voter(worker, voter, path) for path in (f"sealed/{own}", f"sealed/{other}", f"files/{own}", "files")] == ["200", "403", "403", "403"]
     assert "is a worker" in worker.run("faering", "files", "list").stderr
     assert worker.run("test", "-e", KEYS).returncode == 1
 
@@ -96,14 +82,14 @@ def test_an_allowed_worker_has_the_login_until_it_is_disallowed(hosts: Hosts) ->
     worker.ok("docker", "pull", "127.0.0.1:5000/private")
     voter.ok("faering", "machine", "disallow-secrets", worker.name)
     wait_until("the worker has no secret", lambda: worker.ok("ls", FILES) == "")
-    assert ask(worker, voter, "sealed/logins") == "403"
+    assert ask_voter(worker, voter, "sealed/logins") == "403"
 
 
 def test_only_client_certificates_with_full_access_read_bundles(hosts: Hosts) -> None:
     voter = hosts[0]
     voter.sh("cd /root; faering cert create full; faering cert create --read-only reader")
     for path in (f"files/{add(voter, 'own')}", "files", "logins"):
-        assert [ask(voter, voter, path, f"/root/{name}", "cert", "key") for name in ("full", "reader")] == ["200", "403"]
+        assert [ask_voter(voter, voter, path, f"/root/{name}", "cert", "key") for name in ("full", "reader")] == ["200", "403"]
 
 
 def test_the_permission_of_a_worker_goes_when_it_leaves(hosts: Hosts) -> None:

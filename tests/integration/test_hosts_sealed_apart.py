@@ -3,12 +3,12 @@ import re
 from pathlib import Path
 
 import pytest
+from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_docs_laptop import as_keyholder, keyholder, prepare_ssh
-from test_hosts_fall_back import boot
-from test_hosts_sealed import add, allowed, join, key_of, serve_registry, start, wait_for_files
+from test_hosts_sealed import add, allowed, key_of, serve_registry, start, wait_for_files
 from test_sealed import KEYS, RECORD, SECRET, STORE
 
 pytestmark = [needs_hosts, pytest.mark.full]
@@ -39,20 +39,20 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
 def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 1) as made:
         host = made[0]
-        boot(host, released)
+        boot_build(host, released)
         host.ok("faering", "cluster", "init")
-        boot(host, BUILD)
+        boot_build(host, BUILD)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
         start(host, "sealed", f"Files={add(host, 'sealed')}")
         wait_for_files(host, "sealed")
         before = key_of(host)
-        boot(host, released)
+        boot_build(host, released)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
         start(host, "plain")
         wait_until("the other unit runs", lambda: host.is_active("plain.service"))
         assert not host.is_active("sealed.service")
         host.ok("faering", "cluster", "renew")
-        boot(host, BUILD)
+        boot_build(host, BUILD)
         wait_for_files(host, "sealed")
         wait_until("the key is replaced", lambda: before not in host.sh(f"{STORE} get {RECORD}"))
 

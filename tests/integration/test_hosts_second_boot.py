@@ -3,9 +3,8 @@ from pathlib import Path
 
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
-from released_build import released_fixture  # pylint: disable=unused-import
+from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_fall_back import boot
 
 pytestmark = needs_hosts
 RESULT = "/var/lib/faering/boot/late/result"
@@ -134,7 +133,7 @@ def test_upgrade_and_fall_back_repeat_nothing(released: Path, tmp_path: Path, be
         host = hosts[0]
         host.enable("faering-boot.target")
         for build in [released] * begins_with_release + [BUILD, released, BUILD]:
-            boot(host, build)
+            boot_build(host, build)
             settle(host)
             assert host.read("/srv/app.conf") == "made" and sorted(host.read("/srv/log").split()) == ["append", "runcmd", "script"]
         assert "Europe/Berln" in host.run("faering", "boot", "status").stdout

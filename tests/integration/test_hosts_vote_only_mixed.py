@@ -3,12 +3,11 @@ import json
 from pathlib import Path
 
 import pytest
+from host_clusters import invitation
 from hosts import Hosts, needs_hosts, wait_until
-from released_build import build_release
+from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_fall_back import boot
 from test_hosts_healing import FLEET, unit
-from test_hosts_safety import invitation
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -17,8 +16,8 @@ def test_a_drain_keeps_units_away_while_a_release_does_not_know_the_setting(tmp_
     released = build_release("2f994627")
     with Hosts(tmp_path, 2) as hosts:
         old, small = hosts
-        boot(old, released)
-        boot(small, BUILD)
+        boot_build(old, released)
+        boot_build(small, BUILD)
         old.ok("faering", "cluster", "init")
         done = small.run("faering", "cluster", *invitation(old, "--worker"), "--vote-only")
         assert done.returncode == 1 and "the token is for a worker" in done.stderr, done
@@ -32,6 +31,6 @@ def test_a_drain_keeps_units_away_while_a_release_does_not_know_the_setting(tmp_
             old.ok(*FLEET, "start", unit(old, name, "ExecStart=/bin/sleep 1000"))
         assert small.name not in old.ok(*FLEET, "list-units")
 
-        boot(small, released)
+        boot_build(small, released)
         wait_until("the release runs with the line", lambda: old.run("faering", "machine", "uncordon", small.name).returncode == 0)
         old.ok(*FLEET, "start", unit(old, "three", "ExecStart=/bin/sleep 1000", f"MachineID={small.id}"))
