@@ -15,6 +15,8 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from hosts import Host
+
 ANSWER_SECONDS = 120
 WAIT_SECONDS = 90
 DESKTOP, PHONE = (1280, 800), (375, 740)
@@ -34,6 +36,18 @@ FIND = """(() => {
   found.focus();
   return document.activeElement === found && found.tagName;
 })()"""
+# The texts whose contrast is below WCAG's level AA.
+FAINT = """(() => {
+  const numbers = colour => colour.match(/[\\d.]+/g).map(Number);
+  const linear = value => value / 255 <= 0.04045 ? value / 255 / 12.92 : ((value / 255 + 0.055) / 1.055) ** 2.4;
+  const light = ([r, g, b]) => 0.2126 * linear(r) + 0.7152 * linear(g) + 0.0722 * linear(b) + 0.05;
+  const ground = one => (own => own[3] === 0 ? ground(one.parentElement) : own)(numbers(getComputedStyle(one).backgroundColor));
+  return [...document.querySelectorAll('#page *')].filter(one => [...one.childNodes].some(node => node.nodeValue?.trim())).filter(one => {
+    const ratio = light(numbers(getComputedStyle(one).color)) / light(ground(one));
+    return Math.max(ratio, 1 / ratio) < 4.5;
+  }).map(one => one.textContent);
+})()"""
+TOO_WIDE = "[...document.querySelectorAll('html, .card, .log, dialog')].filter(one => one.scrollWidth > one.clientWidth).map(one => one.innerText.slice(0, 80))"
 
 
 class Browser:
@@ -198,3 +212,16 @@ def dashboard(command: list[str]) -> Iterator[Dashboard]:
                 process.communicate(timeout=ANSWER_SECONDS)
             finally:
                 process.kill()
+
+
+def browser_on(host: Host) -> Browser:
+    return Browser(("nsenter", "-n", "-t", str(host.leader)))
+
+
+def check_looks(page: Browser) -> None:
+    for size, theme in ((PHONE, "dark"), (DESKTOP, "light")):
+        page.look_like(size, theme)
+        page.drawn()
+        assert (page.evaluate(FAINT), page.evaluate(TOO_WIDE)) == ([], []), (page.text("h1"), theme)
+    nodes = page.call("Accessibility.getFullAXTree")["nodes"]
+    assert [node for node in nodes if node.get("role", {}).get("value") in ("button", "link", "searchbox", "combobox") and not node["name"]["value"]] == []

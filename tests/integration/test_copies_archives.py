@@ -9,8 +9,9 @@ from collections.abc import Iterator
 import pytest
 from applications import BUSYBOX, prepare
 from hosts import Hosts, needs_hosts, wait_until
+from laptops import as_keyholder, keyholder, prepare_ssh
 from machines import Machines
-from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
+from setups import needs_ssh
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 

@@ -13,13 +13,12 @@ import pytest
 from applications import CHECK, Application, kill_at, prepare, service
 from fleets import wait_for
 from machines import Machines
+from sealed_files import SECRET, grep_for
 from stock import program
 from test_compose import comparable, compose, differences
-from test_sealed import grep_for
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
 
-SECRET = "correct-horse-battery-staple"
 AWKWARD = "100% %n %i $HOME ${X} \"it's\" \\n\nExecStart=/bin/false"
 
 

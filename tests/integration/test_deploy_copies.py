@@ -10,12 +10,11 @@ import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import FAERING, Machines
-from test_sealed import grep_for
+from sealed_files import SECRET, grep_for
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 pytestmark = pytest.mark.in_order
 
-SECRET = "correct-horse-battery-staple"
 # Without a health check, each start takes three seconds.
 CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "5s", "start_period": "1m", "start_interval": "100ms"}
 

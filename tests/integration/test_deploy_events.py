@@ -7,7 +7,8 @@ from applications import Application, prepare, service
 from events import Events
 from fleets import wait_for
 from machines import Machines
-from test_deploy_copies import CHECK, SECRET
+from sealed_files import SECRET
+from test_deploy_copies import CHECK
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 

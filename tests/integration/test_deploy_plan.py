@@ -9,10 +9,9 @@ import pytest
 from applications import CHECK, IMAGE_SERVERS, Application, at_terminal, prepare, service
 from fleets import wait_for
 from machines import Machines
+from sealed_files import ETCDCTL
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
-
-STORE = "etcdctl --endpoints unix:///run/faering/store/client.sock"
 
 GIT = "git -c user.name=tester -c user.email=tester@example.org -c init.defaultBranch=main"
 
@@ -232,11 +231,11 @@ def test_a_deploy_waits_until_the_machine_with_the_image_has_announced_it(pair: 
     key = "/_faering/containers/images/" + json.loads(pair.sh("m1", IMAGE_SERVERS))["self"]
     with Application(pair, "early", {"web": service()}) as app:
         command = app.command()
-        address = pair.sh("m1", f"{STORE} get {key}").strip()
-        pair.sh("m1", f"{STORE} rm {key}")
+        address = pair.sh("m1", f"{ETCDCTL} get {key}").strip()
+        pair.sh("m1", f"{ETCDCTL} rm {key}")
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
             if any("to offer its images" in line for line in deploy.stdout):  # the engine's own renewal may have come first
-                pair.sh("m1", f"{STORE} set {key} {address}")
+                pair.sh("m1", f"{ETCDCTL} set {key} {address}")
             said = deploy.communicate()[0]
         assert deploy.returncode == 0, said
         assert "faering.invalid/app" in pair.sh("m2", "docker images --filter 'reference=faering.invalid/app:early.*'")

@@ -8,10 +8,9 @@ from urllib.parse import quote
 
 import pytest
 from applications import Application, prepare, service
-from browsers import Browser, dashboard
+from browsers import Browser, check_looks, dashboard
 from fleets import wait_for
 from machines import Machines
-from test_machines_dashboard import check_looks
 
 pytestmark = [pytest.mark.in_order, pytest.mark.variant]
 

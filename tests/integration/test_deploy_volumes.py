@@ -12,9 +12,10 @@ from applications import BUSYBOX, Application, prepare, service
 from dockerd import Dockerd
 from fleets import wait_for
 from hosts import Hosts, import_image, wait_until
+from laptops import as_keyholder, keyholder, prepare_ssh
 from machines import FAERING, Machines
+from setups import needs_ssh
 from stock import Docker, program
-from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 

@@ -13,7 +13,7 @@ from entrances import SITE, UNIT, Entrance, address_of, site_unit
 from fleets import wait_for
 from machines import Machines
 from pebble import Pebble, needs_pebble
-from test_sealed import STORE
+from sealed_files import ETCDCTL
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), needs_pebble, pytest.mark.in_order]
 
@@ -55,7 +55,7 @@ def check_orders(entrance: Entrance, url: str, versions: tuple[str, ...], *optio
 def test_nothing_is_written_before_a_name_is_published(entrance: Entrance) -> None:
     assert "nothing is published" in entrance.sh("faering entrance show")
     assert "no local CA yet" in entrance.refused("faering entrance local-ca")
-    assert "not found" in entrance.refused(f"{STORE} ls /_faering/files").lower()
+    assert "not found" in entrance.refused(f"{ETCDCTL} ls /_faering/files").lower()
 
 
 def test_taken_ports_are_named_and_the_entrance_starts_when_they_are_free(entrance: Entrance) -> None:
@@ -146,7 +146,7 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
         assert entrance.curl("https://only.test/a+b/c", "--http1.1", "-H", f"Host: {host}")[0] in (400, 404), host
     for path in ("api", "/api", "%61pi", ".well-known/acme-challenge/../../api", ".well-known/acme-challenge/"):
         assert entrance.curl(SHOP + path)[0] in (400, 401), path
-    assert "$6$" not in entrance.sh(f"faering entrance show --json; {STORE} get /_faering/files/entrance/settings")
+    assert "$6$" not in entrance.sh(f"faering entrance show --json; {ETCDCTL} get /_faering/files/entrance/settings")
     assert "no longer asks" in entrance.sh("faering entrance limit shop.test none; faering entrance password shop.test ann --remove")
     entrance.wait(SHOP, through=ALL)
     assert entrance.state()["settings"] == {}
@@ -313,7 +313,7 @@ def test_a_thousand_names(entrance: Entrance) -> None:
     for host in ("n0", "n500", "n999"):
         entrance.wait(f"https://{host}.test/", "--cacert", "/root/local.pem", through=ALL)
     entrance.sh("faering fleet destroy many")
-    wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
+    wait_for("their records go", lambda: entrance.sh(f"{ETCDCTL} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
 
 
 @pytest.mark.variant

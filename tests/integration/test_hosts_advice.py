@@ -7,10 +7,10 @@ from urllib.parse import quote
 
 import pytest
 from applications import BUSYBOX, service
-from browsers import dashboard
+from browsers import browser_on, dashboard
 from hosts import Host, Hosts, wait_until
-from test_hosts_dashboard import browser_on
-from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
+from laptops import as_keyholder, keyholder, prepare_ssh
+from setups import needs_ssh
 
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 

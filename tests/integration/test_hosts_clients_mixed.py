@@ -4,9 +4,10 @@ from pathlib import Path
 import pytest
 from host_clusters import invitation, roles
 from hosts import Hosts, wait_until
+from laptops import HOME, as_keyholder, certificate_states, keyholder, open_ports, prepare_ssh, wait_healthy
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
+from setups import needs_ssh
 from stores import BUILD
-from test_hosts_docs_laptop import HOME, keyholder, as_keyholder, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
 
 pytestmark = [*needs_ssh, pytest.mark.full]
 ALL_PORTS = [2374, 2379, 49154]
@@ -31,7 +32,7 @@ def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(rele
         wait_until("fleet has both", lambda: laptop.run(*as_keyholder("faering", "fleet", "list-machines", "--no-legend")).stdout.count("\n") == 2)
         keyholder(laptop, "cert", "create", "metrics", "--read-only")
         assert (open_ports(laptop, f"{HOME}/metrics", old), open_ports(laptop, f"{HOME}/metrics", new)) == ([], ALL_PORTS)
-        assert "early" not in states(laptop)
+        assert "early" not in certificate_states(laptop)
         assert "still accept it: h1" in keyholder(laptop, "cert", "revoke", "--file", "early/cert.pem", code=1)
         wait_until("the new one refuses it", lambda: not open_ports(laptop, f"{HOME}/early", new))
         assert open_ports(laptop, f"{HOME}/early", old) == ALL_PORTS
@@ -43,4 +44,4 @@ def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(rele
         wait_healthy(laptop)
         assert not open_ports(laptop, f"{HOME}/metrics", old)
         old.ok("etcdctl", "set", "/after", "falling back")
-        assert states(laptop)["early"] == "revoked"
+        assert certificate_states(laptop)["early"] == "revoked"

@@ -4,11 +4,12 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from browsers import Browser, Dashboard, dashboard
+from browsers import Browser, Dashboard, browser_on, dashboard
 from host_clusters import join
 from hosts import Host, Hosts, wait_until
+from laptops import as_keyholder, keyholder, prepare_ssh
+from setups import needs_ssh
 from stores import ROOT
-from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
 from test_hosts_sealed import start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
@@ -27,10 +28,6 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         start(first, "web", f"MachineID={first.id}")
         prepare_ssh([first], laptop)
         yield hosts
-
-
-def browser_on(host: Host) -> Browser:
-    return Browser(("nsenter", "-n", "-t", str(host.leader)))
 
 
 @contextlib.contextmanager

@@ -6,9 +6,9 @@ import pytest
 from applications import BUSYBOX, service
 from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
+from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, prepare_ssh
 from test_hosts_sealed import start
 
 pytestmark = [needs_hosts, pytest.mark.full]

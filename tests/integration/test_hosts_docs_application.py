@@ -5,9 +5,10 @@ from collections.abc import Iterator
 
 import pytest
 from hosts import Host, Hosts, wait_until
+from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from pages import HostsReader
 from reboots import ReaderWithImages
-from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, needs_ssh, prepare_ssh
+from setups import needs_ssh
 
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 SHOP = """

@@ -9,64 +9,19 @@ from collections.abc import Iterator
 import pytest
 from host_clusters import roles
 from hosts import Host, Hosts, wait_until
+from laptops import HOME, as_keyholder, certificate_states, curl, http_status, keyholder, open_ports, prepare_ssh, wait_healthy
 from pages import HostsReader
-from setups import append, needs_ssh, start_sshd
+from setups import needs_ssh
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
-HOME = "/home/keyholder"
 PROD = f"{HOME}/.config/faering/contexts/prod"
 REVOKED = "/etc/faering/cluster/ca.pem.revoked"
 TALKER = "[Service]\nExecStart=/bin/sh -c 'while echo hello-from-%H; do sleep 0.5; done'\n[X-Fleet]\nMachineID={}\n"
 
 
-def prepare_ssh(machines: list[Host], laptop: Host) -> None:
-    """root and keyholder of the laptop may log in as root and as core, and know all machines: the second only by its name."""
-    laptop.sh(f"useradd -m keyholder; mkdir -p -m 700 /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; chmod 755 {HOME}")
-    known = ""
-    for host in machines:
-        start_sshd(host)
-        append(host, "/etc/ssh/keys", laptop.read("/root/.ssh/id_ed25519.pub"))
-        known += f"{'m2' if host.number == 2 else host.address} {host.read('/etc/ssh/host_key.pub')}"
-    laptop.write("/root/.ssh/known_hosts", known)
-    laptop.sh(f"cp -r /root/.ssh {HOME}; chown -R keyholder {HOME}")
-
-
-def as_keyholder(*command: str) -> list[str]:
-    return ["setpriv", "--reuid=keyholder", "--regid=keyholder", "--clear-groups", "env", f"--chdir={HOME}", f"HOME={HOME}", *command]
-
-
-def keyholder(laptop: Host, *words: str, code: int = 0) -> str:
-    """All that `faering` prints."""
-    done = laptop.run(*as_keyholder("faering", *words), stdin=subprocess.DEVNULL)
-    assert done.returncode == code, (words, done.stdout, done.stderr)
-    return done.stdout + done.stderr
-
-
-def curl(folder: str, host: Host, target: str, *more: str) -> list[str]:
-    return ["curl", "-sN", "--cacert", f"{folder}/ca.pem", "--cert", f"{folder}/cert.pem", "--key", f"{folder}/key.pem", *more,
-            f"https://{host.address}:{target}"]
-
-
-def status(laptop: Host, folder: str, host: Host, target: str, *more: str) -> int:
-    """Of HTTP; 0 if the connection is refused."""
-    return int(laptop.run(*curl(folder, host, target, "-o", "/dev/null", "-w", "%{http_code}", *more)).stdout)
-
-
-def open_ports(laptop: Host, folder: str, host: Host) -> list[int]:
-    return [port for port in (2374, 2379, 49154) if status(laptop, folder, host, f"{port}/metrics") == 200]
-
-
 def voters(laptop: Host) -> list[str]:
     prod = next(one for one in json.loads(keyholder(laptop, "context", "list", "-o", "json"))["contexts"] if one["name"] == "prod")
     return sorted(voter["name"] for voter in prod["voters"])
-
-
-def states(laptop: Host) -> dict[str, str]:
-    return {one["name"]: one["state"] for one in json.loads(keyholder(laptop, "cert", "list", "-o", "json"))["certificates"]}
-
-
-def wait_healthy(laptop: Host) -> None:
-    wait_until("all is well", lambda: laptop.run(*as_keyholder("faering", "cluster", "status")).returncode == 0)
 
 
 @pytest.fixture(scope="module", name="reader")
@@ -166,8 +121,8 @@ def test_units_ignore_the_context_of_root(hosts: Hosts) -> None:
 def test_only_clients_get_the_api_and_only_from_voters(hosts: Hosts) -> None:
     one, _, _, worker, laptop = hosts
     worker.sh("mkdir /root/own; cd /etc/faering/cluster; cp ca.pem /root/own; cp machine.pem /root/own/cert.pem; cp machine-key.pem /root/own/key.pem")
-    assert [status(worker, "/root/own", one, f"49154/fleet/v1/{what}") for what in ("state", "units")] == [200, 403]
-    assert status(worker, "/root/own", one, "49154/fleet/v1/units/talk.service", "-XDELETE") == 403
+    assert [http_status(worker, "/root/own", one, f"49154/fleet/v1/{what}") for what in ("state", "units")] == [200, 403]
+    assert http_status(worker, "/root/own", one, "49154/fleet/v1/units/talk.service", "-XDELETE") == 403
     files = [f"--{option}-file={PROD}/{option}.pem" for option in ("ca", "cert", "key")]
     for host, port in ((one, 2379), (one, 2374), (one, 2378), (worker, 49154)):
         for verb in ("list-units", "list-unit-files", "list-machines"):
@@ -194,8 +149,8 @@ def test_read_only_certificate_looks_and_changes_nothing(hosts: Hosts) -> None:
     for target, method in (("2379/faering/v1/backup", "GET"), ("2379/v2/keys/_faering/tokens", "GET"), ("2379/v2/keys/_faering/renewal/keys/x", "GET"),
                            ("2379/v2/keys/queue", "POST"), ("2379/v2/members", "POST"), ("2379/v2/auth/enable", "PUT"), ("2379/config/local/log", "PUT"),
                            ("2379/faering/v1/guard", "PUT"), ("2374/v2/", "GET"), ("49154/faering/v1/rebalance", "POST")):
-        assert status(laptop, folder, one, target, f"-X{method}") in (401, 403), target
-    assert status(laptop, folder, one, "2380/faering/v1/members") == 0
+        assert http_status(laptop, folder, one, target, f"-X{method}") in (401, 403), target
+    assert http_status(laptop, folder, one, "2380/faering/v1/members") == 0
     for query in ("", "&quorum=true"):
         listing = laptop.ok(*curl(folder, one, f"2379/v2/keys/_faering?recursive=true{query}"))
         assert "/_faering/machines/m1" in listing and "/_faering/tokens" not in listing and "sealed" not in listing
@@ -216,12 +171,12 @@ def test_revocation_ends_open_connections_on_all_machines(hosts: Hosts) -> None:
             stream(laptop, curl(folder, two, "2379/v2/keys/news?wait=true&stream=true")) as watch:
         keyholder(laptop, "cert", "revoke", "lost")
         one.ok("etcdctl", "--no-sync", "set", "/news", "secret")
-        assert status(laptop, folder, one, "49154/fleet/v1/units/talk.service", "-XDELETE") in (0, 403)
+        assert http_status(laptop, folder, one, "49154/fleet/v1/units/talk.service", "-XDELETE") in (0, 403)
         assert "secret" not in watch.communicate(timeout=60)[0]
         log.communicate(timeout=60)
     wait_until("all ports refuse it", lambda: not any(open_ports(laptop, folder, host) for host in hosts.hosts[:4]))
     assert open_ports(laptop, f"{HOME}/metrics", two) == [2374, 2379, 49154]
-    assert (states(laptop)["lost"], states(laptop)["metrics"]) == ("revoked", "valid")
+    assert (certificate_states(laptop)["lost"], certificate_states(laptop)["metrics"]) == ("revoked", "valid")
 
 
 @pytest.mark.variant
@@ -240,7 +195,7 @@ def test_context_renews_itself_unless_it_was_revoked(hosts: Hosts) -> None:
     assert "renewed" not in keyholder(laptop, "fleet", "list-units")
     assert "was revoked" in keyholder(laptop, "--context=stolen", "fleet", "list-units", code=1)
     assert "read-only" in keyholder(laptop, "--context=viewer", "store", "set", "/a", "b", code=3)
-    assert states(laptop)["metrics"] == "replaced"
+    assert certificate_states(laptop)["metrics"] == "replaced"
 
 
 @pytest.mark.full

@@ -11,11 +11,11 @@ from certificates import Authority
 from fleets import wait_for
 from host_clusters import invitation
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
+from laptops import keyholder, prepare_ssh
 from pages import HostsReader
 from receivers import SECRET, Receiver, program, receiving
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_docs_laptop import keyholder, prepare_ssh
 from test_hosts_notify import FLEET, SLEEPER, start
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]

@@ -7,9 +7,10 @@ import pytest
 from events import SLEEPER, Events
 from host_clusters import WITH_PASSPHRASE, join, roles
 from hosts import Host, Hosts, wait_until
+from laptops import as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
+from setups import needs_ssh
 from stores import BUILD
-from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
 from test_hosts_status import report, start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]

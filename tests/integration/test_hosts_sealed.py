@@ -1,38 +1,18 @@
 """Sealed files in a cluster of `faering cluster`, on hosts with systemd: workers, renewals and backups."""
-import json
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from host_clusters import CLUSTER, PASSPHRASE, ask_voter, join
 from hosts import Host, Hosts, needs_hosts, wait_until
-from test_sealed import FILES, KEYS, RECORD, SECRET, STORE, grep_for
+from sealed_files import ETCDCTL, FILES, KEYS, SECRET, add_secret, allowed_machines, grep_for, key_of, wait_for_files
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
-
-
-def add(host: Host, name: str, text: str = SECRET) -> str:
-    host.write("/run/password", text)
-    return host.ok("faering", "files", "add", name, "/run/password").strip()
 
 
 def start(host: Host, name: str, *fleet: str) -> None:
     host.write(f"/root/{name}.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\n" + "".join(f"{line}\n" for line in fleet))
     host.ok("faering", "fleet", "start", "--no-block", f"/root/{name}.service")
-
-
-def wait_for_files(host: Host, name: str) -> None:
-    wait_until(f"{name} runs on {host.name}", lambda: host.is_active(f"{name}.service"))
-    assert host.ok("cat", f"{FILES}/{name}.service/password") == SECRET
-
-
-def allowed(host: Host) -> set[str]:
-    return {key.rsplit("/", 1)[1] for key in host.run(*STORE.split(), "ls", "/_coreos.com/fleet/secrets").stdout.split()}
-
-
-def key_of(host: Host) -> str:
-    [key] = json.loads(host.sh(f"{STORE} get {RECORD}"))["keys"]
-    return key
 
 
 def serve_registry(host: Host) -> None:
@@ -53,7 +33,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
 
 def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: Hosts) -> None:
     voter, worker, _ = hosts
-    own, other, everywhere = add(voter, "own"), add(voter, "other"), add(voter, "everywhere")
+    own, other, everywhere = add_secret(voter, "own"), add_secret(voter, "other"), add_secret(voter, "everywhere")
     start(voter, "other", f"Files={other}", f"MachineID={voter.id}")
     start(voter, "own", f"Files={own}", f"MachineID={worker.id}")
     start(voter, "everywhere", f"Files={everywhere}", "Global=true")
@@ -62,7 +42,7 @@ def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: 
     assert "allow-secrets" in voter.run("faering", "fleet", "explain", "own").stdout
     assert [ask_voter(worker, voter, f"sealed/{what}") for what in (own, everywhere, "logins")] == ["403"] * 3
     assert "is a worker" in worker.run("faering", "machine", "allow-secrets", worker.name).stderr
-    assert worker.run(*STORE.split(), "set", f"/_coreos.com/fleet/secrets/{worker.id}", "voter").returncode != 0
+    assert worker.run(*ETCDCTL.split(), "set", f"/_coreos.com/fleet/secrets/{worker.id}", "voter").returncode != 0
     assert "not a worker" in voter.run("faering", "machine", "disallow-secrets", voter.name).stderr
 
     voter.ok("faering", "machine", "allow-secrets", worker.name)
@@ -88,7 +68,7 @@ def test_an_allowed_worker_has_the_login_until_it_is_disallowed(hosts: Hosts) ->
 def test_only_client_certificates_with_full_access_read_bundles(hosts: Hosts) -> None:
     voter = hosts[0]
     voter.sh("cd /root; faering cert create full; faering cert create --read-only reader")
-    for path in (f"files/{add(voter, 'own')}", "files", "logins"):
+    for path in (f"files/{add_secret(voter, 'own')}", "files", "logins"):
         assert [ask_voter(voter, voter, path, f"/root/{name}", "cert", "key") for name in ("full", "reader")] == ["200", "403"]
 
 
@@ -96,9 +76,9 @@ def test_the_permission_of_a_worker_goes_when_it_leaves(hosts: Hosts) -> None:
     voter, worker, _ = hosts
     worker.ok("systemctl", "stop", "faering-fleet")
     voter.ok("faering", "machine", "allow-secrets", worker.name)
-    assert allowed(voter) == {voter.id, worker.id}
+    assert allowed_machines(voter) == {voter.id, worker.id}
     worker.ok("faering", "cluster", "leave")
-    wait_until("it is gone", lambda: allowed(voter) == {voter.id})
+    wait_until("it is gone", lambda: allowed_machines(voter) == {voter.id})
 
 
 @pytest.mark.full
@@ -112,7 +92,7 @@ def test_a_renewal_and_the_removal_of_a_voter_replace_the_key(hosts: Hosts) -> N
     assert second != first and late.ok("faering", "files", "list") == listing
     late.power_off()
     voter.ok("faering", "machine", "remove", "--yes", late.name)
-    assert key_of(voter) not in (first, second) and allowed(voter) == {voter.id}
+    assert key_of(voter) not in (first, second) and allowed_machines(voter) == {voter.id}
     assert voter.ok("faering", "files", "list") == listing
 
 
@@ -126,7 +106,7 @@ def test_a_restore_brings_the_bundles_back(hosts: Hosts) -> None:
     free.path("/root/backup").write_bytes(voter.path("/root/backup").read_bytes())
     assert "lacks" not in free.ok("faering", "restore", *PASSPHRASE, "/root/backup")
     wait_for_files(free, "everywhere")
-    assert allowed(free) == {free.id} and "127.0.0.1:5000" in free.ok("faering", "registry", "list")
+    assert allowed_machines(free) == {free.id} and "127.0.0.1:5000" in free.ok("faering", "registry", "list")
     free.ok("faering", "cluster", "leave", "--end-cluster", "--yes")
     assert free.run("test", "-e", KEYS).returncode == free.run("test", "-e", f"{FILES}/logins.json").returncode == 1
 

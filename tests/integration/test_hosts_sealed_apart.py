@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
+from laptops import as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
+from sealed_files import ETCDCTL, KEYS, RECORD, SECRET, add_secret, allowed_machines, key_of, wait_for_files
 from stores import BUILD
-from test_hosts_docs_laptop import as_keyholder, keyholder, prepare_ssh
-from test_hosts_sealed import add, allowed, key_of, serve_registry, start, wait_for_files
-from test_sealed import KEYS, RECORD, SECRET, STORE
+from test_hosts_sealed import serve_registry, start
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -23,7 +23,7 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
         join(three, one)
         wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", one.run("faering", "cluster", "status").stdout)) == 3)
         three.power_off()
-        start(one, "everywhere", f"Files={add(one, 'everywhere')}", "Global=true")
+        start(one, "everywhere", f"Files={add_secret(one, 'everywhere')}", "Global=true")
         one.ok("faering", "cluster", "renew", "--yes")
         three.power_on()
         wait_for_files(three, "everywhere")
@@ -33,7 +33,7 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
         three.sh(f"systemctl stop faering-fleet; rm {KEYS}")  # as if its fleet had never seen the key
         three.ok("faering", "cluster", "recover", "--others-are-lost", "--yes")
         wait_for_files(three, "everywhere")
-        assert key_of(three) != before and allowed(three) == {three.id}
+        assert key_of(three) != before and allowed_machines(three) == {three.id}
 
 
 def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(released: Path, tmp_path: Path) -> None:
@@ -43,7 +43,7 @@ def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(r
         host.ok("faering", "cluster", "init")
         boot_build(host, BUILD)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
-        start(host, "sealed", f"Files={add(host, 'sealed')}")
+        start(host, "sealed", f"Files={add_secret(host, 'sealed')}")
         wait_for_files(host, "sealed")
         before = key_of(host)
         boot_build(host, released)
@@ -54,7 +54,7 @@ def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(r
         host.ok("faering", "cluster", "renew")
         boot_build(host, BUILD)
         wait_for_files(host, "sealed")
-        wait_until("the key is replaced", lambda: before not in host.sh(f"{STORE} get {RECORD}"))
+        wait_until("the key is replaced", lambda: before not in host.sh(f"{ETCDCTL} get {RECORD}"))
 
 
 def test_all_commands_work_with_a_context(tmp_path: Path) -> None:

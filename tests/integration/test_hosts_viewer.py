@@ -9,7 +9,7 @@ import pytest
 from applications import BUSYBOX, IDLE
 from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
-from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, prepare_ssh
+from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from test_live_logs import following
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]

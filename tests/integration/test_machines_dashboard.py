@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 import pytest
 from applications import Application, prepare, service
-from browsers import DESKTOP, PHONE, Browser, dashboard
+from browsers import Browser, check_looks, dashboard
 from fleets import wait_for
 from machines import Machines
 
@@ -18,18 +18,6 @@ ODD = "-a:__proto__.b@" + "x" * 150 + ".service"
 PASSWORDS = ("first-password", "second-password")
 ROUTES = ("", "machines", "machines/m2", "applications", "applications/shop", "units", "units/shop-db@1.service", f"units/{ODD}",
           f"logs/unit/{ODD}", "events", "volumes", "volumes/shop_rows")
-# The texts whose contrast is below WCAG's level AA.
-FAINT = """(() => {
-  const numbers = colour => colour.match(/[\\d.]+/g).map(Number);
-  const linear = value => value / 255 <= 0.04045 ? value / 255 / 12.92 : ((value / 255 + 0.055) / 1.055) ** 2.4;
-  const light = ([r, g, b]) => 0.2126 * linear(r) + 0.7152 * linear(g) + 0.0722 * linear(b) + 0.05;
-  const ground = one => (own => own[3] === 0 ? ground(one.parentElement) : own)(numbers(getComputedStyle(one).backgroundColor));
-  return [...document.querySelectorAll('#page *')].filter(one => [...one.childNodes].some(node => node.nodeValue?.trim())).filter(one => {
-    const ratio = light(numbers(getComputedStyle(one).color)) / light(ground(one));
-    return Math.max(ratio, 1 / ratio) < 4.5;
-  }).map(one => one.textContent);
-})()"""
-TOO_WIDE = "[...document.querySelectorAll('html, .card, .log, dialog')].filter(one => one.scrollWidth > one.clientWidth).map(one => one.innerText.slice(0, 80))"
 
 
 @pytest.fixture(scope="module", name="machines")
@@ -54,15 +42,6 @@ def page_fixture(signed_in: Browser) -> Iterator[Browser]:
     signed_in.visit("")
     yield signed_in
     assert signed_in.errors == []
-
-
-def check_looks(page: Browser) -> None:
-    for size, theme in ((PHONE, "dark"), (DESKTOP, "light")):
-        page.look_like(size, theme)
-        page.drawn()
-        assert (page.evaluate(FAINT), page.evaluate(TOO_WIDE)) == ([], []), (page.text("h1"), theme)
-    nodes = page.call("Accessibility.getFullAXTree")["nodes"]
-    assert [node for node in nodes if node.get("role", {}).get("value") in ("button", "link", "searchbox", "combobox") and not node["name"]["value"]] == []
 
 
 def confirm(page: Browser, verb: str, plan: str, command: str) -> None:

@@ -2,11 +2,10 @@
 from pathlib import Path
 
 import pytest
-from browsers import Browser, dashboard
+from browsers import Browser, check_looks, dashboard
 from fleets import wait_for
 from machines import Machines
 from repositories import saving
-from test_machines_dashboard import check_looks
 
 pytestmark = pytest.mark.full
 

@@ -10,24 +10,9 @@ from pathlib import Path
 import pytest
 from fleets import Fleet, wait_for
 from machines import Machines
+from sealed_files import ETCDCTL, FILES, KEYS, RECORD, SECRET, grep_for
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
-
-SECRET = "correct-horse-battery-staple"
-FILES = "/run/faering/files"
-KEYS = "/var/lib/faering/fleet/files-keys"
-STORE = "etcdctl --endpoints unix:///run/faering/store/client.sock"
-RECORD = "/_faering/files/shared/keys"
-
-
-def forms_of(secret: str) -> list[str]:
-    """As it is, and its middle in base64 at each of the three offsets."""
-    return [secret, *(base64.b64encode(b"x" * shift + secret.encode()).decode()[4:-4] for shift in range(3))]
-
-
-def grep_for(secret: str, *places: str) -> str:
-    """A command that lists the files with any form of the secret. The store renames files meanwhile."""
-    return "grep -rlasF " + " ".join(f"-e {form}" for form in forms_of(secret)) + " " + " ".join(places) + " || true"
 
 
 def bundle(*files: dict) -> dict:
@@ -91,7 +76,7 @@ def test_nothing_is_written_before_the_first_use(three: Machines) -> None:
     assert "no sealed files" in three.run("m1", "faering", "files", "replace-key").stderr
     assert "not logged in" in three.run("m1", "faering", "registry", "logout").stderr
     for key in ("/_faering/files", "/_coreos.com/fleet/secrets"):
-        assert "not found" in three.run("m1", *STORE.split(), "ls", key).stderr
+        assert "not found" in three.run("m1", *ETCDCTL.split(), "ls", key).stderr
     assert [keys_on(three, name) for name in three.names] == [[], [], []]
 
 
@@ -104,14 +89,14 @@ def test_first_uses_at_once_agree_and_reach_a_voter_that_was_off(three: Machines
     three.up("m3")
     assert api(three, "m3", "GET", f"files/{references.pop()}") == (200, bundle(file("a", SECRET)))
     three.up("m1")
-    wait_for("all voters may have secrets", lambda: three.sh("m1", f"{STORE} ls /_coreos.com/fleet/secrets").count("\n") == 3)
+    wait_for("all voters may have secrets", lambda: three.sh("m1", f"{ETCDCTL} ls /_coreos.com/fleet/secrets").count("\n") == 3)
     assert three.sh("m3", f"stat -c %a {KEYS}") == "600\n"
 
 
 def test_equal_content_has_one_version_and_writes_nothing(three: Machines) -> None:
     files = [file("d/b", "b"), {"path": "d/l", "link": "b"}, {"path": "d", "directory": True, "mode": 0o750, "uid": 1, "gid": 2}]
     reference = add(three, "m1", "_same", *files)
-    written = f"{STORE} ls -r /_faering/files; {STORE} -o extended get /_faering/files/data/@{reference} | grep Modified"
+    written = f"{ETCDCTL} ls -r /_faering/files; {ETCDCTL} -o extended get /_faering/files/data/@{reference} | grep Modified"
     before = three.sh("m1", written)
     assert add(three, "m2", "_same", *reversed(files)) == reference
     assert api(three, "m3", "POST", "files/_same?look=true", bundle(*files)) == (200, {"version": reference.split("@")[1]})
@@ -120,7 +105,7 @@ def test_equal_content_has_one_version_and_writes_nothing(three: Machines) -> No
     assert api(three, "m3", "GET", f"files/{reference}") == (200, bundle(files[2], files[0], files[1]))
     assert {"name": "_same", "version": reference.split("@")[1], "bytes": 1, "users": []} in api(three, "m2", "GET", "files")[1]["files"]
     assert [api(three, "m2", "DELETE", f"files/{reference}")[0] for _ in range(2)] == [204, 404]
-    assert "_same" not in three.sh("m1", f"{STORE} ls -r /_faering/files")
+    assert "_same" not in three.sh("m1", f"{ETCDCTL} ls -r /_faering/files")
 
 
 def test_bad_bundles_are_refused(three: Machines) -> None:
@@ -225,12 +210,12 @@ def test_a_new_key_changes_no_version_and_an_interrupted_change_is_finished(thre
     three.sh("m2", "faering files replace-key")
     wait_for("all have the new key alone", lambda: {tuple(keys_on(three, name)) for name in three.names},
              lambda found: len(found) == 1 and len(min(found)) == 1 and list(min(found)) != old)
-    three.sh("m1", f"""index=$({STORE} -o extended get {RECORD} | sed -n 's/^Modified-Index: //p')
-        faering files replace-key >/dev/null 2>&1 </dev/null & {STORE} watch --after-index $index {RECORD}; kill -STOP {fleet_pid(three, "m1")}""")
-    assert len(json.loads(three.sh("m2", f"{STORE} get {RECORD}"))["keys"]) == 2
+    three.sh("m1", f"""index=$({ETCDCTL} -o extended get {RECORD} | sed -n 's/^Modified-Index: //p')
+        faering files replace-key >/dev/null 2>&1 </dev/null & {ETCDCTL} watch --after-index $index {RECORD}; kill -STOP {fleet_pid(three, "m1")}""")
+    assert len(json.loads(three.sh("m2", f"{ETCDCTL} get {RECORD}"))["keys"]) == 2
     three.pull_plug("m1")
-    keys = wait_for("the others finish it", lambda: json.loads(three.sh("m2", f"{STORE} get {RECORD}"))["keys"], lambda ids: len(ids) == 1)
-    used = three.sh("m3", f"for key in $({STORE} ls -r -p /_faering/files | grep '@.*[^/]$'); do {STORE} get $key | cut -d. -f2; done")
+    keys = wait_for("the others finish it", lambda: json.loads(three.sh("m2", f"{ETCDCTL} get {RECORD}"))["keys"], lambda ids: len(ids) == 1)
+    used = three.sh("m3", f"for key in $({ETCDCTL} ls -r -p /_faering/files | grep '@.*[^/]$'); do {ETCDCTL} get $key | cut -d. -f2; done")
     assert set(used.split()) == set(keys)
     three.up("m1")
     assert three.sh("m1", "faering files list") == listing
@@ -239,7 +224,7 @@ def test_a_new_key_changes_no_version_and_an_interrupted_change_is_finished(thre
 
 def test_a_bundle_that_was_moved_in_the_store_does_not_open(three: Machines) -> None:
     mine, other = add(three, "m1", "mine", file("a", "mine")), add(three, "m1", "theirs", file("a", SECRET))
-    three.sh("m1", f"{STORE} set /_faering/files/data/@{mine} $({STORE} get /_faering/files/data/@{other})")
+    three.sh("m1", f"{ETCDCTL} set /_faering/files/data/@{mine} $({ETCDCTL} get /_faering/files/data/@{other})")
     status, answer = api(three, "m1", "GET", f"files/{mine}")
     assert status == 500 and "damaged" in answer["error"]["message"]
 

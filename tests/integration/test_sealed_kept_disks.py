@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from machines import Machines
 from released_build import released_fixture  # pylint: disable=unused-import
-from test_sealed import RECORD, STORE
+from sealed_files import ETCDCTL, RECORD
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.full]
 
@@ -20,6 +20,6 @@ def test_local_machines_of_the_release_get_certificates(released: Path, tmp_path
         assert machines.sh("m2", "etcdctl get /kept") == "yes\n"
         reference = machines.sh("m1", "faering files add kept /etc/hostname").strip()
         assert reference in machines.sh("m3", "faering files list")
-        assert machines.sh("m3", f"{STORE} get {RECORD}").count("sealed") == 1
+        assert machines.sh("m3", f"{ETCDCTL} get {RECORD}").count("sealed") == 1
     finally:
         machines.ok("down")

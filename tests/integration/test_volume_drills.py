@@ -13,7 +13,8 @@ from applications import Application, prepare, service
 from databases import POSTGRES
 from fleets import wait_for
 from machines import Machines
-from test_deploy_copies import CHECK, SECRET, needs_root, rows
+from sealed_files import SECRET
+from test_deploy_copies import CHECK, needs_root, rows
 from released_build import older_programs, upgrade_programs
 
 pytestmark = [needs_root, pytest.mark.in_order]
