@@ -165,3 +165,10 @@ def host_network() -> tuple[list[str], str, str]:
     """Links, routes and whether packets are forwarded: what must stay as it was."""
     forward = Path("/proc/sys/net/ipv4/ip_forward").read_text()
     return sorted(os.listdir("/sys/class/net")), Path("/proc/net/route").read_text(), forward
+
+
+def restart_fleet(machines: Machines) -> None:
+    before = machines.sh("m1", "pgrep -xo faering-fleet").strip()
+    machines.sh("m1", f"kill -9 {before}")
+    wait_for("fleet is back", lambda: machines.run("m1", "pgrep", "-xo", "faering-fleet").stdout.strip() not in ("", before)
+             and machines.run("m1", "faering", "fleet", "list-units").returncode == 0)

@@ -8,6 +8,7 @@ import pytest
 from applications import BUSYBOX, Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from statuses import image_holders, status
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
@@ -19,14 +20,6 @@ TAGS = "docker images --format '{{.Repository}}:{{.Tag}}'"
 def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
     with Machines(tmp_path_factory.mktemp("images")) as machines:
         yield prepare(machines)
-
-
-def status(machines: Machines, machine: str = "m1") -> dict:
-    return json.loads(machines.sh(machine, "faering status --json"))
-
-
-def holders(machines: Machines, machine: str = "m1") -> list[set[str]]:
-    return [set(image["holders"]) for image in status(machines, machine)["images"]]
 
 
 def built(machines: Machines, name: str, **keys: object) -> Application:
@@ -59,19 +52,19 @@ def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines
     app = built(three, "site", **{"x-faering": {"machines": ["m1"]}})
     assert "exists only on m1" in app.deploy()
     edition(app, "second").deploy()
-    wait_for("m1 has both", lambda: holders(three) == [{"m1"}, {"m1"}])
+    wait_for("m1 has both", lambda: image_holders(three) == [{"m1"}, {"m1"}])
     assert any("on only one machine" in note and "web of site on m1" in note for note in status(three)["notes"])
     lost = three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1")
     assert lost.returncode == 1 and "The image of web of site would be lost" in lost.stdout, lost.stdout
 
     engine(three, "m2", "start")
-    wait_for("m2 has fetched both", lambda: holders(three) == [{"m1", "m2"}] * 2)
+    wait_for("m2 has fetched both", lambda: image_holders(three) == [{"m1", "m2"}] * 2)
     (loss,) = json.loads(three.run("m1", "faering", "fleet", "whatif", "node-loss", "m1", "-o", "json").stdout)["losses"]
     assert [len(image["holders"]) for image in loss["images"]] == [1, 1]
 
     engine(three, "m3", "start")
     three.pull_plug("m1")
-    wait_for("m3 has taken the place of m1", lambda: holders(three, "m2") == [{"m2", "m3"}] * 2, seconds=120)
+    wait_for("m3 has taken the place of m1", lambda: image_holders(three, "m2") == [{"m2", "m3"}] * 2, seconds=120)
     three.sh("m3", f"docker rmi $({TAGS})")
     wait_for("m3 has fetched them again", lambda: three.sh("m3", TAGS).count("faering.invalid/app:site.") == 2)
 

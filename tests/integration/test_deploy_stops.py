@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pytest
 from applications import CHECK, Application, prepare, service
 from fleets import wait_for
-from machines import Machines
-from test_status_units import await_green, await_problem, follow, problems, restart_fleet
+from machines import Machines, restart_fleet
+from statuses import await_green, await_problem, follow_advice, problems
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 STEERED = {"volumes": ["/srv/signs:/signs"]}
@@ -91,7 +91,7 @@ def test_a_stop_outlasts_the_daemons_but_not_a_command(one: Machines) -> None:
             bring_back()
             assert app.states() == {"db.1": "running", "web.1": "running"}
         one.sh("m1", "docker rm -f shop.db.1")
-        follow(one, await_problem(one, "somebody has removed its container"))
+        follow_advice(one, await_problem(one, "somebody has removed its container"))
         assert runs(one) == 6 and not problems(one)
 
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from copies import SHELF
 from host_clusters import join
+from host_units import start_sleeper
 from hosts import Host, Hosts, needs_hosts, wait_until
-from test_hosts_sealed import start
 
 pytestmark = needs_hosts
 
@@ -26,7 +26,7 @@ def test_a_worker_holds_only_its_own_data_unless_it_is_named(tmp_path: Path) -> 
         join(worker, voter, "--worker")
         for name, home, keys in (("private", voter, []), ("named", voter, [f"CopyTo={worker.name}"]), ("own", worker, [])):
             home.sh(f"mkdir /srv/{name}; echo {name} >/srv/{name}/note")
-            start(voter, name, f"Volume=/srv/{name}", "CopyEvery=1h", *keys)
+            start_sleeper(voter, name, f"Volume=/srv/{name}", "CopyEvery=1h", *keys)
         wait_until("two are copied", lambda: volume("named").get("copyState") == volume("own").get("copyState") == "fresh")
         wait_until("the third is not", lambda: "it is a worker, and CopyTo= does not name it" in volume("private").get("copyProblem", ""))
         for words in (["copy", "/srv/private", "--to", worker.name], ["move", "/srv/private", worker.name, "--yes"]):

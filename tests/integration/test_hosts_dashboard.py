@@ -6,11 +6,11 @@ from collections.abc import Iterator
 import pytest
 from browsers import Browser, Dashboard, browser_on, dashboard
 from host_clusters import join
+from host_units import start_sleeper
 from hosts import Host, Hosts, wait_until
 from laptops import as_keyholder, keyholder, prepare_ssh
 from setups import needs_ssh
 from stores import ROOT
-from test_hosts_sealed import start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
 STOP = json.dumps({"command": "fleet stop", "arguments": ["web.service"]})
@@ -25,7 +25,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         first.ok("faering", "cluster", "init")
         join(second, first)
         join(third, first)
-        start(first, "web", f"MachineID={first.id}")
+        start_sleeper(first, "web", f"MachineID={first.id}")
         prepare_ssh([first], laptop)
         yield hosts
 

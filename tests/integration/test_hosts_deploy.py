@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 from applications import BUSYBOX, service
 from host_clusters import join
+from host_units import start_sleeper
 from hosts import Hosts, needs_hosts, wait_until
 from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_sealed import start
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -59,7 +59,7 @@ def test_an_application_waits_with_its_data_during_a_fall_back(released: Path, t
         host.ok("faering", "deploy", "/root/shop/compose.yaml", "--yes")
         boot_build(host, released)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
-        start(host, "plain")
+        start_sleeper(host, "plain")
         wait_until("the other unit runs", lambda: host.is_active("plain.service"))
         assert host.sh("docker ps -q; docker run --rm -v shop_rows:/rows bb cat /rows/log") == "start\n"
         boot_build(host, BUILD)

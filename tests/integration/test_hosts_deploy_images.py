@@ -7,7 +7,8 @@ import pytest
 from applications import BUSYBOX
 from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
-from test_deploy_images import built, holders
+from statuses import image_holders
+from test_deploy_images import built
 
 pytestmark = [needs_hosts, pytest.mark.variant]
 
@@ -22,7 +23,7 @@ def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(
         machines.sh("m1", BUSYBOX)
         app = built(machines, "site")
         app.deploy()
-        wait_until("m1 says that it has the image", lambda: holders(machines) == [{"m1"}])
+        wait_until("m1 says that it has the image", lambda: image_holders(machines) == [{"m1"}])
 
         machines.sh("m2", "nft 'add table inet held; add chain inet held out { type filter hook output priority 0; }; "
                           "add rule inet held out tcp dport 2374 reject'")
@@ -34,7 +35,7 @@ def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(
 
         machines.sh("m3", re.search("faering cluster join .*", machines.sh("m1", "faering cluster token"))[0])
         wait_until("all vote", lambda: json.loads(machines.sh("m1", "faering status --json"))["cluster"]["voters"] == 3)
-        wait_until("a second machine has the image", lambda: len(holders(machines)[0]) > 1)
+        wait_until("a second machine has the image", lambda: len(image_holders(machines)[0]) > 1)
         machines.ok("down", "m1", "--plug")
         wait_until("the site runs again", lambda: machines.run("m2", "faering", "app", "exec", "site", "web", "--", "cat", "/edition").stdout == "first\n", 120)
-        wait_until("both others have the image", lambda: holders(machines, "m2") == [{"m2", "m3"}], 120)
+        wait_until("both others have the image", lambda: image_holders(machines, "m2") == [{"m2", "m3"}], 120)

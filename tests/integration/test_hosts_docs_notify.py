@@ -10,18 +10,17 @@ import pytest
 from certificates import Authority
 from fleets import wait_for
 from host_clusters import invitation
+from host_units import CURL_FLEET, HOMELESS, SLEEPER, start_service
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from laptops import keyholder, prepare_ssh
 from pages import HostsReader
 from receivers import SECRET, Receiver, program, receiving
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_notify import FLEET, SLEEPER, start
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
 NTFY = "127.0.0.1:2586"
-HOMELESS = f"{SLEEPER}MachineMetadata=rack=none\n"
 
 
 class Reader(HostsReader):
@@ -97,7 +96,7 @@ def test_ntfy_takes_passwords_and_tokens(host: Host) -> None:
 def test_many_problems_make_one_message_and_names_stay_text(host: Host, receiver: Receiver) -> None:
     name = r"a\x2db"
     host.write(f"/root/{name}.service", HOMELESS)
-    start(host, "many@", HOMELESS, f"'{name}.service' $(seq -f many@%g 1000)")
+    start_service(host, "many@", HOMELESS, f"'{name}.service' $(seq -f many@%g 1000)")
     host.sh(f"""faering store set /_faering/backup '{{"version":1,"every":60,"failure":"<!channel> ü\\nOver: all"}}'
         faering notify add --after 1s --format ntfy http://{NTFY}/many
         faering notify add --after 1s --format slack {receiver.url("slack")}; faering notify add --after 1s {receiver.url()}""")
@@ -106,7 +105,7 @@ def test_many_problems_make_one_message_and_names_stay_text(host: Host, receiver
     assert message["title"].endswith("and 1001 more") and message["priority"] == 4 and "attachment" not in message
     assert "<!channel> ü Over: all" in message["message"] and name in message["message"]
     assert "&lt;!channel&gt; ü" in wait_for("Slack's form", lambda: receiver.messages("slack"))[0]["text"]
-    metrics = "".join(re.findall(r"^.*faering_.*\n", host.sh(f"{FLEET}/metrics"), re.M))
+    metrics = "".join(re.findall(r"^.*faering_.*\n", host.sh(f"{CURL_FLEET}/metrics"), re.M))
     subprocess.run([program("promtool"), "check", "metrics"], input=metrics, text=True, check=True)
     host.sh(f"faering store rm /_faering/backup; faering fleet destroy '{name}.service' $(seq -f many@%g 1000)")
     wait_for("all is over", lambda: sum(message["overCount"] for message in receiver.messages()) == 1002)
@@ -120,7 +119,7 @@ def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_
     with receiving(host.hosts.network, SWITCH_ADDRESS, authority.issue("tls", f"IP:{SWITCH_ADDRESS}")) as secure:
         urls = {name: receiver.url(name) for name in (*receiver.answers, "json")} | {"tls": secure.url(), "shut": f"http://127.0.0.1:9/{SECRET}"}
         host.sh("".join(f"faering notify add --after 1s --name {name} {url} & " for name, url in urls.items()) + "wait")
-        start(host, "homeless", HOMELESS)
+        start_service(host, "homeless", HOMELESS)
         receiver.wait("problems", "unit", "homeless.service")
         assert "not answered" not in host.sh("faering notify list")
         reasons = dict(re.findall(r"could not send to (\w+): (.*)", refused(host, "test")))
@@ -142,7 +141,7 @@ def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_
 
 def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> None:
     receiver.answers["json"] = (0, {}, "")
-    start(host, "homeless", HOMELESS)
+    start_service(host, "homeless", HOMELESS)
     host.sh(f"faering notify add {receiver.url()} --after 1s")
     wait_for("it is under way", lambda: receiver.messages(status=0))
     receiver.answers.clear()
@@ -155,7 +154,7 @@ def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> 
 @pytest.mark.full
 def test_a_unit_that_restarts_at_once_after_each_crash(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()}")
-    start(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
+    start_service(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
     assert "keeps crashing" in receiver.wait("problems", "unit", "crashing.service")["text"]
     remove_all(host)
     host.sh("faering fleet destroy crashing")
@@ -203,11 +202,11 @@ def test_a_laptop_and_a_worker(reader: Reader, host: Host, receiver: Receiver) -
 @pytest.mark.full
 def test_the_receivers_wait_during_a_fall_back(released: Path, host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()} --after 2s")
-    start(host, "homeless", HOMELESS)
+    start_service(host, "homeless", HOMELESS)
     receiver.wait("problems", "unit", "homeless.service")
     boot_build(host, released)
     wait_for("fleet works", lambda: host.sh("fleetctl destroy homeless"))
-    start(host, "plain", SLEEPER)
+    start_service(host, "plain", SLEEPER)
     wait_for("a unit starts", lambda: host.is_active("plain"))
     assert not host.failed_units() and host.show("faering-notify", "ActiveState") == {"ActiveState": "inactive"}
     boot_build(host, BUILD)

@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 from fleets import wait_for
 from host_clusters import CLUSTER, PASSPHRASE, join
+from host_units import start_service
 from hosts import Host, Hosts, import_image, needs_hosts
 from pebble import needs_pebble
 from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_notify import start
 
 pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.full,
               pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("named", "lego")), reason="needs BIND and lego")]
@@ -70,7 +70,7 @@ def choose(host: Host, port: int) -> None:
 
 
 def publish(host: Host, name: str, *names: str) -> None:
-    start(host, name, "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\n" + "".join(f"Publish={one} 8000\n" for one in names))
+    start_service(host, name, "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\n" + "".join(f"Publish={one} 8000\n" for one in names))
 
 
 def state(host: Host) -> dict:

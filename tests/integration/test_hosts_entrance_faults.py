@@ -5,11 +5,12 @@ from collections.abc import Iterator
 import pytest
 from clocks import give_clock, set_clock
 from fleets import wait_for
+from host_units import publish_site
 from hosts import Host, Hosts, needs_hosts
 from pebble import Pebble
 from released_build import boot_build, build_release
+from statuses import problem_texts
 from stores import BUILD
-from test_hosts_notify import start
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
 
@@ -17,16 +18,8 @@ SECONDS = 120
 HOME = "/run/faering/entrance"
 
 
-def publish(host: Host, name: str, port: int) -> None:
-    start(host, name, f"[Service]\nExecStart=/usr/bin/python3 -m http.server --directory /usr/share {port}\n[X-Fleet]\nPublish={name}.test {port}\n")
-
-
 def certificate(host: Host, name: str) -> dict:
     return json.loads(host.sh("faering entrance show --json"))["certificates"].get(f"{name}.test", {})
-
-
-def problems(host: Host) -> str:
-    return " ".join(f"{one['kind']}: {one['text']}" for one in json.loads(host.sh("faering status -o json"))["problems"])
 
 
 def visit(host: Host, name: str, root: str = "") -> int:
@@ -37,7 +30,7 @@ def visit(host: Host, name: str, root: str = "") -> int:
 
 def await_health(host: Host, name: str, root: str = "") -> None:
     wait_for("visitors are served", lambda: visit(host, name, root) == 0, seconds=SECONDS)
-    wait_for("all is well", lambda: problems(host), lambda text: not text, SECONDS)
+    wait_for("all is well", lambda: problem_texts(host), lambda text: not text, SECONDS)
 
 
 @pytest.fixture(scope="module", name="host")
@@ -51,7 +44,7 @@ def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
 
 def test_a_local_ca_that_the_last_release_has_dated_ahead(host: Host) -> None:
     set_clock(host, "+400d")
-    publish(host, "shop", 8000)
+    publish_site(host, "shop", 8000)
     wait_for("visitors get an early certificate", lambda: visit(host, "shop") == 60, seconds=SECONDS)
     key = host.sh("openssl x509 -in /root/ca -noout -pubkey -subject")
     set_clock(host, "+0")
@@ -74,9 +67,9 @@ def test_an_own_certificate_that_is_early_or_has_expired_is_reported(host: Host)
     set_clock(host, "+31d")
     host.sh("faering entrance add-cert /root/own.pem /root/own.key")
     set_clock(host, "+200d")
-    assert "certificate: shop.test: its own certificate has expired" in problems(host)
+    assert "certificate: shop.test: its own certificate has expired" in problem_texts(host)
     set_clock(host, "+0")
-    assert "certificate: shop.test: its certificate is not valid yet. It begins at" in problems(host)
+    assert "certificate: shop.test: its certificate is not valid yet. It begins at" in problem_texts(host)
     host.sh("faering entrance remove-cert shop.test")
     await_health(host, "shop")
 
@@ -85,7 +78,7 @@ def test_an_own_certificate_that_is_early_or_has_expired_is_reported(host: Host)
                                    "faering fleet destroy --no-block faering-entrance.service"])
 def test_deleted_files_come_back(host: Host, fault: str) -> None:
     host.sh(fault)
-    publish(host, "next", 8001)
+    publish_site(host, "next", 8001)
     await_health(host, "next")
     host.sh("faering fleet destroy next")
     wait_for("the name is gone", lambda: visit(host, "next") != 0, seconds=SECONDS)
@@ -93,7 +86,7 @@ def test_deleted_files_come_back(host: Host, fault: str) -> None:
 
 def test_a_stopped_entrance_is_reported(host: Host) -> None:
     host.sh("faering fleet stop faering-entrance.service")
-    assert "no machine runs the entrance" in problems(host)
+    assert "no machine runs the entrance" in problem_texts(host)
     host.sh("faering fleet start faering-entrance.service")
     await_health(host, "shop")
 

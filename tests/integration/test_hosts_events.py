@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 from events import SLEEPER, Events
 from host_clusters import WITH_PASSPHRASE, join, roles
+from host_units import start_unlinted
 from hosts import Host, Hosts, wait_until
 from laptops import as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from setups import needs_ssh
+from statuses import status_report
 from stores import BUILD
-from test_hosts_status import report, start
 
 pytestmark = [*needs_ssh, pytest.mark.in_order, pytest.mark.variant]
 PREFIX = "/_coreos.com/fleet"
@@ -28,7 +29,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         one, two, three, worker, laptop = made
         made.power_on()
         one.ok("faering", "cluster", "init")
-        start(one, "web.service", SLEEPER)
+        start_unlinted(one, "web.service", SLEEPER)
         events_on(one).first("web.service", "placed")
         prepare_ssh([one], laptop)
         join(two, one)
@@ -53,7 +54,7 @@ def test_the_loss_of_the_leader_is_recorded_once(hosts: Hosts, tmp_path: Path) -
     assert moved["reason"] == "machine h1 is away"
     assert [event["action"] for event in viewer.all("h1") if event["action"] != "registered"][-3:] == ["lost", "moved", "returned"]
     assert [event["subject"] for event in viewer.all() if event["action"] == "lost"] == ["h1"]
-    assert moved in report(two)["events"] and moved["text"] in two.ok("faering", "status")
+    assert moved in status_report(two)["events"] and moved["text"] in two.ok("faering", "status")
 
 
 def test_who_asked(hosts: Hosts) -> None:
@@ -72,7 +73,7 @@ def test_who_asked(hosts: Hosts) -> None:
 def test_a_worker_reports_failures_and_the_guard_keeps_others_out(hosts: Hosts) -> None:
     one, worker = hosts[0], hosts[3]
     events = events_on(one)
-    start(one, "bad.service", FAILING.format(worker.id))
+    start_unlinted(one, "bad.service", FAILING.format(worker.id))
     failed = events.story("bad.service", "started placed failed")[-1]
     assert failed["text"] == "bad.service failed on h4: its program exited with status 4."
     assert events_on(worker).first("bad.service", "failed") == failed
@@ -111,7 +112,7 @@ def test_events_in_a_mixed_cluster_and_through_a_fall_back(released: Path, tmp_p
         old.ok("faering", "cluster", "init")
         join(new, old)
         join(worker, old, "--worker")
-        start(new, "bad.service", FAILING.format(worker.id))
+        start_unlinted(new, "bad.service", FAILING.format(worker.id))
         before = events_on(new).story("bad.service", "started failed")
         boot_build(new, released)
         new.write("/root/web.service", SLEEPER)

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 import stock
+from host_units import FLEET, NOWHERE, RUN, fleet_api, runs, unit_state, write_unit
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
 pytestmark = needs_hosts
-FLEET = ("faering", "fleet")
 STORE_DISK = "/srv/store"
 
 
@@ -48,28 +48,14 @@ def host(request, hosts) -> Host:
     return hosts[request.param == "embedded"]
 
 
-def api(host: Host, path: str) -> dict:
-    return json.loads(host.ok("curl", "-sS", "--unix-socket", "/run/faering/fleet.sock", f"http://localhost/faering/v1/{path}"))
-
-
-def unit(host: Host, name: str, service: str, fleet: str | None = None) -> str:
-    """Writes a unit file, by default one for this host."""
-    host.write(f"/root/{name}.service", f"[Service]\n{service}\n[X-Fleet]\n{f'MachineID={host.id}' if fleet is None else fleet}\n")
-    return f"/root/{name}.service"
-
-
-def state(host: Host, name: str) -> dict:
-    return next(iter(api(host, f"states/{name}.service").get("states", [])), {})
-
-
 def test_machine_with_a_nearly_full_disk_takes_no_new_units_until_it_has_room(hosts):
     full, other = hosts
 
     def why() -> str:
-        return next(one.get("diskFull", "") for one in api(other, "machines")["machines"] if one["id"] == full.id)
+        return next(one.get("diskFull", "") for one in fleet_api(other, "machines")["machines"] if one["id"] == full.id)
 
     def disk() -> dict:
-        usage = api(other, f"usage?machine={full.id}")
+        usage = fleet_api(other, f"usage?machine={full.id}")
         assert isinstance(usage["load"], float) and usage["cpus"] >= 1 and len(usage["disks"]) == 2
         return next(one for one in usage["disks"] if one["path"].startswith(STORE_DISK))
 
@@ -77,20 +63,20 @@ def test_machine_with_a_nearly_full_disk_takes_no_new_units_until_it_has_room(ho
         size = full.path(f"{STORE_DISK}/filler").stat().st_size + disk()["free"] - (mebibytes << 20)
         full.sh(f"fallocate -l {size} {STORE_DISK}/filler; truncate -s {size} {STORE_DISK}/filler")
 
-    full.ok(*FLEET, "start", unit(full, "old", "ExecStart=/bin/sleep 1000"))
+    full.ok(*FLEET, "start", write_unit(full, "old", "ExecStart=/bin/sleep 1000"))
     assert not why() and not disk()["nearlyFull"] and disk()["size"] == 200 << 20
     full.write(f"{STORE_DISK}/filler", "")
     leave_free(40)
     assert f"the disk of {STORE_DISK}/log is nearly full" in wait_until("the cluster knows", why)
     assert why() in full.journal("faering-fleet")
-    full.ok(*FLEET, "start", "--no-block", unit(full, "new", "ExecStart=/bin/sleep 1000"))
+    full.ok(*FLEET, "start", "--no-block", write_unit(full, "new", "ExecStart=/bin/sleep 1000"))
     wait_until("the other machine has heard of it", lambda: other.ok(*FLEET, "list-unit-files", "--fields", "unit,dstate").count("launched") == 2)
     explained = other.ok(*FLEET, "explain", "new")
     assert "1 with a nearly full disk" in explained and why() in explained
     leave_free(56)  # above the reserve of 50 MiB, but not by enough
-    assert disk()["nearlyFull"] and state(other, "old")["active"] == "active" and not state(other, "new")
+    assert disk()["nearlyFull"] and unit_state(other, "old")["active"] == "active" and not unit_state(other, "new")
     full.ok("rm", f"{STORE_DISK}/filler")
-    wait_until("the new unit runs", lambda: state(other, "new").get("active") == "active")
+    wait_until("the new unit runs", lambda: unit_state(other, "new").get("active") == "active")
     assert not why() and "the disks have room again" in full.journal("faering-fleet")
 
 
@@ -117,14 +103,14 @@ def test_new_unit_does_not_start_where_the_earlier_one_was_placed(hosts, how):
     earlier, later = hosts
     for host in hosts:
         host.write("/run/trace", "")
-    earlier.ok(*FLEET, "start", unit(earlier, "app", LEAVES_TRACE.format("old")))
+    earlier.ok(*FLEET, "start", write_unit(earlier, "app", LEAVES_TRACE.format("old")))
     try:
         if how == "cordon":
             earlier.ok("faering", "machine", "cordon", earlier.name)
         lose_engine(hosts)
         if how != "replace":
             later.ok(*FLEET, "destroy", "app")
-        later.ok(*FLEET, "start", "--replace", unit(later, "app", LEAVES_TRACE.format("new"), "" if how == "cordon" else None))
+        later.ok(*FLEET, "start", "--replace", write_unit(later, "app", LEAVES_TRACE.format("new"), "" if how == "cordon" else None))
         wait_until("the new unit has run", lambda: "new" in trace(earlier) + trace(later))
         assert (trace(earlier), trace(later)) == (["old"], ["new"])
     finally:
@@ -135,22 +121,19 @@ def test_new_unit_does_not_start_where_the_earlier_one_was_placed(hosts, how):
 def test_unit_that_is_made_again_while_its_daemon_stands_still_is_started_again(hosts):
     other, host = hosts
     host.write("/run/trace", "")
-    path = unit(other, "app", LEAVES_TRACE.format("run"), f"MachineID={host.id}")
+    path = write_unit(other, "app", LEAVES_TRACE.format("run"), f"MachineID={host.id}")
     other.ok(*FLEET, "start", path)
     host.ok("systemctl", "kill", "--signal=STOP", "--kill-whom=main", "faering-fleet")
     try:
         other.ok(*FLEET, "destroy", "--no-block", "app")
         other.ok(*FLEET, "start", "--no-block", path)
-        wait_until("it is placed", lambda: api(other, "instances?prefix=app.")["units"][0].get("machine"))
+        wait_until("it is placed", lambda: fleet_api(other, "instances?prefix=app.")["units"][0].get("machine"))
     finally:
         host.ok("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "faering-fleet")
     wait_until("it has run twice", lambda: trace(host) == ["run", "run"])
 
 
 # ---- units that are tried again ----
-
-RUN = "ExecStartPre=-docker rm -f app\nExecStart={docker} run --name app --net none {image} sleep 1000\nExecStop=docker rm -f app\n"
-NOWHERE = "127.0.0.1:9/app"
 
 
 @pytest.fixture
@@ -161,37 +144,32 @@ def image(host) -> Iterator[str]:
     host.run("docker", "rmi", "-f", NOWHERE)
 
 
-def runs(host: Host, name: str = "app") -> bool:
-    found = state(host, name)
-    return found.get("active") == "active" and "progress" not in found
-
-
 @pytest.mark.parametrize("more", ["Restart=always", pytest.param("", marks=pytest.mark.full),
                                   pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
                                   pytest.param("Restart=always\nStartLimitBurst=1\nStartLimitInterval=1h", marks=pytest.mark.full)])
 def test_unit_runs_once_its_image_is_there(host, image, more):
-    done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image) + more))
+    done = host.run(*FLEET, "start", write_unit(host, "app", RUN.format(docker="docker", image=image) + more))
     assert re.search(r"app.service is failed on .*: its image could not be pulled: .*next attempt at \d\d:", done.stderr), done.stderr
     assert done.returncode == 1 and "Unable to find image" in done.stderr
-    found = state(host, "app")
+    found = unit_state(host, "app")
     assert found["active"] != "active" and "could not be pulled" in found["text"] and found["launched"]
     host.ok("docker", "tag", "bb", image)
     wait_until("it runs", lambda: runs(host))
-    assert host.ok("docker", "ps", "-q", "-f", "name=app") and state(host, "app")["text"] == ""
+    assert host.ok("docker", "ps", "-q", "-f", "name=app") and unit_state(host, "app")["text"] == ""
 
 
 def test_failed_pulls_are_repeated_more_slowly_and_end_with_a_stop(host, image):
-    assert host.run(*FLEET, "start", unit(host, "app", f"ExecStartPre=docker pull {image}\nExecStart=/bin/sleep 1000")).returncode == 1
-    wait_until("the second attempt has failed", lambda: re.search(r"does not answer.*after a pause of (4|8|16|32|60) s", state(host, "app")["text"]))
+    assert host.run(*FLEET, "start", write_unit(host, "app", f"ExecStartPre=docker pull {image}\nExecStart=/bin/sleep 1000")).returncode == 1
+    wait_until("the second attempt has failed", lambda: re.search(r"does not answer.*after a pause of (4|8|16|32|60) s", unit_state(host, "app")["text"]))
     host.ok(*FLEET, "stop", "app")
-    assert not state(host, "app")["launched"] and "retries" not in state(host, "app")
+    assert not unit_state(host, "app")["launched"] and "retries" not in unit_state(host, "app")
 
 
 @pytest.mark.full
 def test_attempts_outlive_the_daemon_and_bring_back_what_requires_the_unit(host, image):
-    side = unit(host, "side", "ExecStart=/bin/sleep 1000\n[Unit]\nBindsTo=app.service\nAfter=app.service")
-    host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image)), side)
-    wait_until("it waits", lambda: state(host, "app").get("retries") and state(host, "side")["active"] != "active")
+    side = write_unit(host, "side", "ExecStart=/bin/sleep 1000\n[Unit]\nBindsTo=app.service\nAfter=app.service")
+    host.run(*FLEET, "start", write_unit(host, "app", RUN.format(docker="docker", image=image)), side)
+    wait_until("it waits", lambda: unit_state(host, "app").get("retries") and unit_state(host, "side")["active"] != "active")
     host.ok("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "faering-fleet")
     host.ok("docker", "tag", "bb", image)
     wait_until("the daemon is back", lambda: host.run(*FLEET, "list-machines").returncode == 0)
@@ -200,9 +178,9 @@ def test_attempts_outlive_the_daemon_and_bring_back_what_requires_the_unit(host,
 
 def test_program_that_fails_is_reported_and_left_alone(host, image):
     service = f"Type=oneshot\nExecStartPre=-docker pull {image}\nExecStart=docker run --rm --net none bb sh -c 'echo no database; exit 3'"
-    done = host.run(*FLEET, "start", unit(host, "app", service))
+    done = host.run(*FLEET, "start", write_unit(host, "app", service))
     assert done.returncode == 1 and "status 3" in done.stderr and "no database" in done.stderr, done.stderr
-    assert state(host, "app")["active"] == "failed" and "retries" not in state(host, "app")
+    assert unit_state(host, "app")["active"] == "failed" and "retries" not in unit_state(host, "app")
 
 
 def test_unit_runs_once_the_engine_is_up(host):
@@ -210,7 +188,7 @@ def test_unit_runs_once_the_engine_is_up(host):
     shutil.copy(stock.program("docker"), host.path("/opt/docker"))
     host.ok("systemctl", "stop", "faering-containers")
     try:
-        done = host.run(*FLEET, "start", unit(host, "app", "ExecStart=/opt/docker run --rm --net none bb sleep 1000\nKillSignal=SIGKILL"))
+        done = host.run(*FLEET, "start", write_unit(host, "app", "ExecStart=/opt/docker run --rm --net none bb sleep 1000\nKillSignal=SIGKILL"))
         assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
     finally:
         host.ok("systemctl", "start", "faering-containers")
@@ -221,7 +199,7 @@ def test_unit_runs_once_the_engine_is_up(host):
 @pytest.mark.parametrize("before", ["", "TimeoutStartSec=2\nExecStartPre=-docker rm -f app\n"])
 def test_client_that_waits_for_the_engine_in_vain_has_failed(host, before):
     host.ok("systemctl", "stop", "faering-containers")
-    done = host.run(*FLEET, "start", unit(host, "app", before + "ExecStart=docker run --name app --net none bb sleep 1000\nExecStop=docker rm -f app"))
+    done = host.run(*FLEET, "start", write_unit(host, "app", before + "ExecStart=docker run --name app --net none bb sleep 1000\nExecStop=docker rm -f app"))
     host.ok("systemctl", "start", "faering-containers")
     assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
     wait_until("it runs", lambda: runs(host))
@@ -232,7 +210,7 @@ def test_unit_runs_once_the_engine_that_it_requires_can_start(hosts):
     host, block = hosts[0], "/run/systemd/system/faering-containers.service.d/block.conf"
     host.write(block, "[Service]\nExecStartPre=/bin/false\nRestart=no\n")
     host.sh("systemctl daemon-reload; systemctl stop faering-containers")
-    done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "[Unit]\nRequires=docker.service\nAfter=docker.service"))
+    done = host.run(*FLEET, "start", write_unit(host, "app", RUN.format(docker="docker", image="bb") + "[Unit]\nRequires=docker.service\nAfter=docker.service"))
     host.sh(f"rm {block}; systemctl daemon-reload")
     assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
     wait_until("it runs", lambda: runs(host))
@@ -241,19 +219,19 @@ def test_unit_runs_once_the_engine_that_it_requires_can_start(hosts):
 @pytest.mark.parametrize("host", ["systemd", pytest.param("embedded", marks=pytest.mark.full)], indirect=True)
 def test_unit_moves_off_a_machine_that_cannot_pull(hosts, host):
     lacks, has = host, next(other for other in hosts if other is not host)
-    has.ok(*FLEET, "start", unit(has, "load", "ExecStart=/bin/sleep 1000"))  # so that the other machine is chosen first
+    has.ok(*FLEET, "start", write_unit(has, "load", "ExecStart=/bin/sleep 1000"))  # so that the other machine is chosen first
     service = f"ExecStart=/bin/sh -c '[ %H = {has.name} ] || exec docker run 127.0.0.1:9/none; exec sleep 1000'\nRestart=always\nRestartSec=20"
-    lacks.ok(*FLEET, "start", "--no-block", unit(lacks, "app", service, "MoveAfterFailures=3"))
-    wait_until("it has moved", lambda: state(has, "app").get("machine") == has.id and state(has, "app")["active"] == "active")
+    lacks.ok(*FLEET, "start", "--no-block", write_unit(lacks, "app", service, "MoveAfterFailures=3"))
+    wait_until("it has moved", lambda: unit_state(has, "app").get("machine") == has.id and unit_state(has, "app")["active"] == "active")
     assert "it failed 3 times: its image could not be pulled" in has.ok(*FLEET, "explain", "app")
 
 
 @pytest.mark.parametrize("host", ["systemd", pytest.param("embedded", marks=pytest.mark.full)], indirect=True)
 def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
-    host.ok(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "Restart=always\nRestartSec=5"))
-    done = host.run(*FLEET, "update", "app", "--file", unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
+    host.ok(*FLEET, "start", write_unit(host, "app", RUN.format(docker="docker", image="bb") + "Restart=always\nRestartSec=5"))
+    done = host.run(*FLEET, "update", "app", "--file", write_unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
     assert done.returncode == 1 and "could not be pulled" in done.stderr and "rolled back" in done.stderr, (
-        f"{done.stderr}{state(host, 'app')}\n{host.sh('docker ps -a; faering fleet journal app')}")
+        f"{done.stderr}{unit_state(host, 'app')}\n{host.sh('docker ps -a; faering fleet journal app')}")
     assert runs(host) and host.ok("docker", "ps", "-q", "-f", "name=app")
 
 
@@ -261,8 +239,8 @@ def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
 def test_pauses_grow_when_a_script_calls_docker(host, image):
     """The agent finds no client while the script does other things. That must not pass for a start that has worked."""
     host.write("/opt/app.sh", f"#!/bin/sh\nsleep 0.3\nexec docker run --rm --net none {image}\n", 0o755)
-    host.ok(*FLEET, "start", "--no-block", unit(host, "script", "ExecStart=/opt/app.sh"))
-    wait_until("two attempts in a row have failed", lambda: state(host, "script").get("retries", 0) >= 2)
+    host.ok(*FLEET, "start", "--no-block", write_unit(host, "script", "ExecStart=/opt/app.sh"))
+    wait_until("two attempts in a row have failed", lambda: unit_state(host, "script").get("retries", 0) >= 2)
 
 
 # ---- a journal that is behind ----
@@ -288,7 +266,7 @@ def wait_for_question_to_journal(host: Host) -> None:
 ], ids=["run", "pull", "program"])
 def test_start_names_the_reason_that_reaches_the_journal_late(hosts, service, words):
     host = hosts[0]
-    command = host.command("timeout", "120", *FLEET, "start", unit(host, "late", service))
+    command = host.command("timeout", "120", *FLEET, "start", write_unit(host, "late", service))
     with contextlib.ExitStack() as running:
         with journal_stopped(host):
             start = running.enter_context(subprocess.Popen(command, stderr=subprocess.PIPE, text=True))
@@ -309,22 +287,22 @@ def test_late_reason_is_found_after_a_restart(hosts, failures, last):
     script = "".join(f"mkdir /run/failure{n} 2>&- && exec docker run {NOWHERE}; " for n in range(failures)) + f"touch /run/last; {last}"
     host.sh("rm -rf /run/failure? /run/last; touch /run/hold")
     with journal_stopped(host):
-        host.ok(*FLEET, "start", "--no-block", unit(host, "late", f"ExecStart=/bin/sh -c '{script}'\nRestart=always"))
+        host.ok(*FLEET, "start", "--no-block", write_unit(host, "late", f"ExecStart=/bin/sh -c '{script}'\nRestart=always"))
         wait_until("the last attempt has begun", lambda: host.run("test", "-e", "/run/last").returncode == 0)
     host.ok("journalctl", "--sync")
-    found = state(host, "late")
+    found = unit_state(host, "late")
     assert found.get("progress") == "reading its log" or found.get("retries"), found
     host.sh("rm /run/hold")
-    wait_until("the reason is known", lambda: "could not be pulled" in state(host, "late")["text"])
+    wait_until("the reason is known", lambda: "could not be pulled" in unit_state(host, "late")["text"])
 
 
 def test_unit_moves_for_the_reason_that_reaches_the_journal_late(hosts):
     host = hosts[0]
     service = f"ExecStart=docker run {NOWHERE}\nRestart=always\nRestartSec=20"
     with journal_stopped(host):
-        host.ok(*FLEET, "start", "--no-block", unit(host, "leaves", service, f"MachineID={host.id}\nMoveAfterFailures=1"))
+        host.ok(*FLEET, "start", "--no-block", write_unit(host, "leaves", service, f"MachineID={host.id}\nMoveAfterFailures=1"))
         wait_for_question_to_journal(host)
-        wait_until("the cluster knows of the failure", lambda: state(host, "leaves").get("progress") == "reading its log")
+        wait_until("the cluster knows of the failure", lambda: unit_state(host, "leaves").get("progress") == "reading its log")
     wait_until("it should leave", lambda: "where it failed" in host.ok(*FLEET, "explain", "leaves"))
     assert "its image could not be pulled" in host.ok(*FLEET, "explain", "leaves")
 
@@ -333,7 +311,7 @@ def test_unit_moves_for_the_reason_that_reaches_the_journal_late(hosts):
 def test_failure_is_reported_although_the_journal_never_answers(hosts):
     host = hosts[0]
     with journal_stopped(host):
-        done = host.run(*FLEET, "start", unit(host, "mute", f"ExecStart=docker run {NOWHERE}"))
+        done = host.run(*FLEET, "start", write_unit(host, "mute", f"ExecStart=docker run {NOWHERE}"))
     assert done.returncode == 1 and "status 125" in done.stderr, done.stderr
     host.ok("journalctl", "--sync")
     assert "cannot find out why mute.service has failed: systemd-journald does not answer" in host.journal("faering-fleet")
@@ -353,7 +331,7 @@ def test_start_shows_what_it_waits_for_until_the_container_runs(host):
     wait_until("the registry listens", lambda: host.run("curl", "-s", "http://127.0.0.1:5000/v2/").returncode == 0)
     host.sh("systemctl kill --signal STOP registry; systemctl stop faering-containers")
     name = f"127.0.0.1:5000/slow-{host.name}"
-    path = unit(host, "app", f"ExecStart=docker run --rm --net none {name} busybox sleep 1000\nKillSignal=SIGKILL")
+    path = write_unit(host, "app", f"ExecStart=docker run --rm --net none {name} busybox sleep 1000\nKillSignal=SIGKILL")
     with subprocess.Popen(host.command("timeout", "120", *FLEET, "start", path), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as start:
         read_until(start, "waiting for the container engine")
         host.ok("systemctl", "start", "faering-containers")
@@ -363,37 +341,37 @@ def test_start_shows_what_it_waits_for_until_the_container_runs(host):
     assert name in host.ok("docker", "ps")
     # A pull that has succeeded does not excuse the program. As a oneshot it cannot count as started, however slowly it fails.
     crash = f"Type=oneshot\nExecStartPre=docker pull {name}\nExecStart=docker run --rm --net none {name}-2 busybox false"
-    done = host.run(*FLEET, "start", unit(host, "crash", crash))
-    assert done.returncode == 1 and "status 1" in done.stderr and "retries" not in state(host, "crash"), done.stderr
+    done = host.run(*FLEET, "start", write_unit(host, "crash", crash))
+    assert done.returncode == 1 and "status 1" in done.stderr and "retries" not in unit_state(host, "crash"), done.stderr
     host.ok("systemctl", "stop", "registry")
 
 
 def test_start_and_restart_report_each_unit_on_each_machine(hosts):
     one, two = hosts
-    slow = unit(one, "slow", "ExecStartPre=/bin/sleep 2.5\nExecStart=/bin/sleep 1000")
-    loops = unit(one, "loops", "ExecStart=/bin/sh -c 'echo port in use; exit 4'\nRestart=always")
-    partly = unit(one, "partly", f"ExecStartPre=/bin/sh -c 'echo this is %H; [ %H = {one.name} ]'\nExecStart=/bin/sleep 1000", "Global=true")
+    slow = write_unit(one, "slow", "ExecStartPre=/bin/sleep 2.5\nExecStart=/bin/sleep 1000")
+    loops = write_unit(one, "loops", "ExecStart=/bin/sh -c 'echo port in use; exit 4'\nRestart=always")
+    partly = write_unit(one, "partly", f"ExecStartPre=/bin/sh -c 'echo this is %H; [ %H = {one.name} ]'\nExecStart=/bin/sleep 1000", "Global=true")
     done = one.run(*FLEET, "start", slow, loops, partly)
     assert done.returncode == 1 and runs(one, "slow"), done.stderr
     assert "slow.service is" not in done.stderr and "exited with status 4" in done.stderr and "port in use" in done.stderr
     assert done.stderr.count("partly.service is failed") == 1 and f"this is {two.name}" in done.stderr
     done = one.run(*FLEET, "restart", "slow", "partly")
     assert done.returncode == 1 and "partly.service is failed" in done.stderr and runs(one, "slow"), done.stderr
-    one.ok(*FLEET, "start", "--replace", unit(one, "partly", "ExecStart=/bin/sleep 1000", "Global=true"))
-    assert [found["active"] for found in api(one, "states/partly.service")["states"]] == ["active", "active"]
+    one.ok(*FLEET, "start", "--replace", write_unit(one, "partly", "ExecStart=/bin/sleep 1000", "Global=true"))
+    assert [found["active"] for found in fleet_api(one, "states/partly.service")["states"]] == ["active", "active"]
 
 
 def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
-    path = unit(host, "app", "ExecStartPre=-/opt/bin/docker rm -f app\nExecStart=/opt/bin/docker run --name app bb")
+    path = write_unit(host, "app", "ExecStartPre=-/opt/bin/docker rm -f app\nExecStart=/opt/bin/docker run --name app bb")
     said = host.ok(*FLEET, "lint", path)
     assert said.count("warning") == 1 and ":3:11: warning: the program /opt/bin/docker is on no machine; install the package faering-docker" in said
     host.ok(*FLEET, "submit", path)
     done = host.run(*FLEET, "start", "app")
     assert done.returncode == 1 and done.stderr.count("faering-docker") == 1, done.stderr
-    installs = unit(host, "installs", "ExecStartPre=-/opt/absent\nExecStartPre=/bin/cp /bin/sleep /run/later\nExecStart=/run/later 1000")
+    installs = write_unit(host, "installs", "ExecStartPre=-/opt/absent\nExecStartPre=/bin/cp /bin/sleep /run/later\nExecStart=/run/later 1000")
     assert "warning" not in host.ok(*FLEET, "lint", installs)
     next(other for other in hosts if other is not host).write(f"/opt/not-on-{host.name}", "", 0o755)
-    assert "no machine" not in host.ok(*FLEET, "lint", unit(host, "other", f"ExecStart=/opt/not-on-{host.name}"))
+    assert "no machine" not in host.ok(*FLEET, "lint", write_unit(host, "other", f"ExecStart=/opt/not-on-{host.name}"))
 
 
 # ---- what commands show ----
@@ -405,7 +383,7 @@ def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
 def test_top_and_status_count_the_container(hosts, host, service):
     other = next(other for other in hosts if other is not host)
     holds = "--net none --tmpfs /m bb sh -c 'busybox dd if=/dev/zero of=/m/f bs=1M count=100; echo filled; sleep 1000'"
-    host.ok(*FLEET, "start", unit(host, "app", service.format(holds)))
+    host.ok(*FLEET, "start", write_unit(host, "app", service.format(holds)))
     wait_until("it holds its memory", lambda: "filled" in host.sh("docker logs $(docker ps -q)"))
     (row,) = json.loads(other.ok(*FLEET, "top", "-o", "json"))
     assert 100 << 20 < row["memory"] < 150 << 20 and row["tasks"] >= 1
@@ -414,7 +392,7 @@ def test_top_and_status_count_the_container(hosts, host, service):
 
 def test_log_is_shown_by_status_and_outlives_the_unit(hosts, host):
     other = next(other for other in hosts if other is not host)
-    host.ok(*FLEET, "start", unit(host, "talks", f"ExecStart=/bin/sh -c 'echo last words of {host.name}; exec sleep 1000'"))
+    host.ok(*FLEET, "start", write_unit(host, "talks", f"ExecStart=/bin/sh -c 'echo last words of {host.name}; exec sleep 1000'"))
     wait_until("status has them", lambda: f"last words of {host.name}" in other.ok(*FLEET, "status", "talks"))
     for verb in ("unload", "destroy"):
         host.ok(*FLEET, verb, "talks")
@@ -430,11 +408,11 @@ def test_plan_shows_where_a_global_unit_begins_and_ends(hosts):
         return [(row.get("from"), row.get("to")) for row in json.loads(one.run(*FLEET, "plan", "-o", "json", *words).stdout)["units"]]
 
     ids = sorted(host.id for host in hosts)
-    path = unit(one, "all", "ExecStart=/bin/sleep 1000", "Global=true")
+    path = write_unit(one, "all", "ExecStart=/bin/sleep 1000", "Global=true")
     assert plan(path) == [(None, to) for to in ids]
     one.ok(*FLEET, "start", path)
     assert plan(path) == [] and plan("--destroy", "all") == [(there, None) for there in ids]
-    done = one.run(*FLEET, "plan", unit(one, "none", "ExecStart=/bin/sleep 1000", "Global=true\nMachineMetadata=a=b"))
+    done = one.run(*FLEET, "plan", write_unit(one, "none", "ExecStart=/bin/sleep 1000", "Global=true\nMachineMetadata=a=b"))
     assert done.returncode == 1 and "no machine can run it" in done.stdout
 
 
@@ -444,13 +422,13 @@ def test_health_of_a_container_orders_starts_and_decides_a_trial(host):
                 "ExecStop=docker rm -f db")
 
     def instance(name: str) -> dict:
-        return api(host, f"instances?prefix={name}.")["units"][0]
+        return fleet_api(host, f"instances?prefix={name}.")["units"][0]
 
     here = f"MachineID={host.id}\nTogether=shop\n"
     checked = here + "HealthCheck=container:%p"
-    job = unit(host, "job", "Type=oneshot\nExecStart=/bin/sh -c 'echo ran >>/run/job.log'", here + "Once=true\nNeeds=db.service healthy")
+    job = write_unit(host, "job", "Type=oneshot\nExecStart=/bin/sh -c 'echo ran >>/run/job.log'", here + "Once=true\nNeeds=db.service healthy")
     host.ok(*FLEET, "start", "--no-block", job)
-    host.ok(*FLEET, "start", unit(host, "db", service("--health-start-period 60s --health-start-interval 200ms --health-cmd 'test -e /ready'"), checked))
+    host.ok(*FLEET, "start", write_unit(host, "db", service("--health-start-period 60s --health-start-interval 200ms --health-cmd 'test -e /ready'"), checked))
     assert instance("db")["health"] == "pending" and instance("job")["progress"] == "waiting for db.service to be healthy"
     host.ok("docker", "exec", "db", "sh", "-c", ">/ready")
     wait_until("the job is recorded", lambda: instance("job")["done"])
@@ -463,7 +441,7 @@ def test_health_of_a_container_orders_starts_and_decides_a_trial(host):
         body = {"options": [dict(zip(("section", "name", "value"), (section, *line.split("=", 1)), strict=True)) for section, line in lines]}
         assert not host.ok("curl", "-sS", "--unix-socket", "/run/faering/fleet.sock", "-X", "PUT", "-d", json.dumps(body),
                            "http://localhost/faering/v1/trials/db.service")
-        return wait_until("a verdict", lambda: (found := api(host, "trials/db.service"))["state"] != "running" and found)
+        return wait_until("a verdict", lambda: (found := fleet_api(host, "trials/db.service"))["state"] != "running" and found)
 
     assert verdict("")["state"] == "passed"
     undone = verdict("--health-cmd 'echo password; exit 7'")

@@ -7,9 +7,9 @@ import pytest
 from copies import SHELF
 from fleets import wait_for
 from host_clusters import invitation
+from host_units import SLEEPER, publish_site, start_service
 from hosts import Host, Hosts, needs_hosts
-from test_hosts_entrance_faults import problems, publish
-from test_hosts_notify import SLEEPER, start
+from statuses import problem_texts
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -18,7 +18,7 @@ NEWER = '{"format":99,"version":99}'
 
 
 def await_health(host: Host) -> None:
-    wait_for("all is well", lambda: problems(host), lambda found: not found, SECONDS)
+    wait_for("all is well", lambda: problem_texts(host), lambda found: not found, SECONDS)
 
 
 @pytest.fixture(scope="module", name="hosts")
@@ -29,7 +29,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         host = hosts[0]
         host.ok("faering", "cluster", "init")
         hosts[1].ok("faering", "cluster", *invitation(host, "--worker"))
-        publish(host, "shop", 8000)
+        publish_site(host, "shop", 8000)
         host.write("/root/offsite.env", "RESTIC_REPOSITORY=/srv/offsite\nRESTIC_PASSWORD=secret\n")
         host.write("/etc/faering/backup.env", "FAERING_BACKUP_DIRECTORY=/srv\nFAERING_BACKUP_PASSPHRASE_FILE=/root/phrase\n")
         host.sh("echo open sesame >/root/phrase; systemctl enable --now faering-backup.timer; systemctl start faering-backup")
@@ -50,7 +50,7 @@ def test_a_record_that_cannot_be_read_is_a_problem(hosts: Hosts, key: str, value
     before = host.ok("faering", "store", "get", key).strip()
     host.ok("faering", "store", "set", key, value)
     try:
-        assert wanted in problems(host)
+        assert wanted in problem_texts(host)
         assert value != NEWER or " rm " not in host.sh("faering status")
     finally:
         host.ok("faering", "store", "set", key, before)
@@ -74,8 +74,8 @@ def test_an_entrance_that_cannot_be_read_is_a_problem_where_it_may_be_read(hosts
     voter.sh("faering machine allow-secrets h2")
     voter.ok("faering", "store", "set", key, "rubbish")
     try:
-        assert key in problems(voter)
-        wait_for("the worker says so", lambda: problems(worker), lambda found: "entrance: The state of the entrance is not known" in found, 20)
+        assert key in problem_texts(voter)
+        wait_for("the worker says so", lambda: problem_texts(worker), lambda found: "entrance: The state of the entrance is not known" in found, 20)
     finally:
         voter.ok("faering", "store", "set", key, before)
     await_health(voter)
@@ -86,13 +86,13 @@ def test_a_systemctl_that_hangs_does_not_stop_fleet(hosts: Hosts) -> None:
     host.write("/root/hang", "#!/bin/sh\nwhile [ -e /root/hangs ]; do sleep 0.1; done; exit 1\n")
     host.sh("chmod +x /root/hang; touch /root/hangs; mv /usr/bin/systemctl /root/systemctl; cp /root/hang /usr/bin/systemctl")
     try:
-        wait_for("the problem", lambda: problems(host), lambda found: "not known whether h1 would make its next regular backup" in found, 30)
+        wait_for("the problem", lambda: problem_texts(host), lambda found: "not known whether h1 would make its next regular backup" in found, 30)
         slowest, end = 0.0, time.monotonic() + 6  # longer than fleet keeps systemd's answer
         while time.monotonic() < end:
             slowest = max(slowest, float(host.sh("curl -sf -o /dev/null -w %{time_total} --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/usage")))
         assert slowest < 1  # fleet used to stand for that long
         host.sh("rm /root/hangs")
-        assert "is stopped" not in problems(host)
+        assert "is stopped" not in problem_texts(host)
     finally:
         host.sh("rm -f /root/hangs; mv /root/systemctl /usr/bin/systemctl")
     await_health(host)
@@ -108,7 +108,7 @@ def test_a_command_on_one_of_our_units_ends(hosts: Hosts, name: str, remedy: str
     if (name, verb) == ("entrance", "destroy"):
         assert "makes it again" in said
     else:
-        print(wait_for("the problem", lambda: problems(host), lambda found: f"{name}: " in found, SECONDS))
+        print(wait_for("the problem", lambda: problem_texts(host), lambda found: f"{name}: " in found, SECONDS))
         host.sh(f"faering {remedy}")
     await_health(host)
 
@@ -116,7 +116,7 @@ def test_a_command_on_one_of_our_units_ends(hosts: Hosts, name: str, remedy: str
 def test_a_copy_that_has_lost_a_file_is_not_taken_for_whole(hosts: Hosts) -> None:
     host = hosts[0]
     host.sh("mkdir /srv/diary; cd /srv/diary; echo one >one; echo two >two; ln two also; ln -s two link; mkfifo pipe")
-    start(host, "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1d\nCopyTo=h2\n")
+    start_service(host, "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1d\nCopyTo=h2\n")
     copy = wait_for("a copy", lambda: next((one["copy"] for one in json.loads(host.sh("faering volume list -o json"))), None), seconds=SECONDS)
     rewind = ("faering", "volume", "rewind", "/srv/diary", "--to", copy["id"], "--yes")
     host.ok(*rewind)

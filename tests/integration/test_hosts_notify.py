@@ -6,13 +6,12 @@ from collections.abc import Iterator
 import pytest
 from fleets import wait_for
 from host_clusters import invitation, roles
+from host_units import CURL_FLEET, SLEEPER, start_service
 from hosts import SWITCH_ADDRESS, Host, Hosts, import_image, needs_hosts
 from receivers import RULES, SECONDS, SECRET, Receiver, alerts, program, receiving
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 
-FLEET = "curl -sf --unix-socket /run/faering/fleet.sock http://localhost"
-SLEEPER = "[Service]\nExecStart=/bin/sleep 10000\n[X-Fleet]\n"
 IMAGES = "/var/lib/faering/containers"
 
 
@@ -34,13 +33,8 @@ def receiver_fixture(hosts: Hosts) -> Iterator[Receiver]:
         yield receiver
 
 
-def start(host: Host, name: str, text: str, instances: str = "") -> None:
-    host.write(f"/root/{name}.service", text)
-    host.sh(f"cd /root; faering fleet start --no-block {instances or repr(name + '.service')}")
-
-
 def wait_alerts(host: Host, *expected: str) -> None:
-    wait_for("the alerts", lambda: alerts(host.sh(f"{FLEET}/metrics"), host.sh("curl -sf http://127.0.0.1:2379/metrics")),
+    wait_for("the alerts", lambda: alerts(host.sh(f"{CURL_FLEET}/metrics"), host.sh("curl -sf http://127.0.0.1:2379/metrics")),
              lambda found: found == set(expected), SECONDS)
 
 
@@ -72,11 +66,11 @@ def test_each_condition_begins_and_ends(hosts: Hosts, receiver: Receiver) -> Non
     one, two, three = hosts
     conditions = [("unit", "broken.service"), ("unit", "homeless.service"), ("disk", "h3"), ("backup", ""), ("offsite", ""),
                   ("copy", "/srv/diary"), ("certificate", "shop.test")]
-    start(one, "broken", "[Service]\nExecStart=/bin/false\n")
-    start(one, "homeless", f"{SLEEPER}MachineMetadata=rack=none\n")
+    start_service(one, "broken", "[Service]\nExecStart=/bin/false\n")
+    start_service(one, "homeless", f"{SLEEPER}MachineMetadata=rack=none\n")
     one.sh("mount --bind /bin/false /usr/bin/rsync")
-    start(one, "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1h\n")
-    start(one, "shop", f"{SLEEPER}Publish=shop.test 8000\n")
+    start_service(one, "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1h\n")
+    start_service(one, "shop", f"{SLEEPER}Publish=shop.test 8000\n")
     two.sh("""faering entrance acme https://127.0.0.1:9/directory --yes
         faering store set /_faering/backup '{"version":1,"every":86400,"time":1000,"machine":"h2"}'
         faering store set /_faering/offsite/state/request '{"settings":"a","request":1,"since":1000}'
@@ -119,7 +113,7 @@ def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receive
     one, two, _ = hosts
     conditions = [("network", "h2"), ("unit", "still.service"), ("entrance", "")]
     import_image(two)
-    start(one, "still", "[Service]\nExecStart=docker run --rm --init --name still bb sleep 1d\n[X-Fleet]\nMachineName=h2\nPublish=still.test 8000\n")
+    start_service(one, "still", "[Service]\nExecStart=docker run --rm --init --name still bb sleep 1d\n[X-Fleet]\nMachineName=h2\nPublish=still.test 8000\n")
     wait_for("it runs", lambda: two.run("docker", "exec", "still", "echo").returncode == 0, seconds=SECONDS)
     wait_for("the entrance has a unit", lambda: one.run("faering", "fleet", "stop", "faering-entrance").returncode == 0, seconds=SECONDS)
     two.sh("docker pause still; ip rule add to 172.16.0.0/12 prohibit")
@@ -134,7 +128,7 @@ def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receive
 @pytest.mark.variant
 def test_the_sender_dies_and_returns(hosts: Hosts, receiver: Receiver) -> None:
     sender, other, _ = sender_first(hosts)
-    start(other, "earlier", f"{SLEEPER}MachineMetadata=rack=none\n")
+    start_service(other, "earlier", f"{SLEEPER}MachineMetadata=rack=none\n")
     receiver.wait("problems", "unit", "earlier.service")
     sender.pull_plug()
     assert f"{sender.name} ({sender.address}) is down" in receiver.wait("problems", "machine", sender.name)["text"]
@@ -150,10 +144,10 @@ def test_the_sender_dies_and_returns(hosts: Hosts, receiver: Receiver) -> None:
 def test_a_reboot_for_an_update_is_not_a_loss(hosts: Hosts, receiver: Receiver) -> None:
     sender, _, rebooting = sender_first(hosts)
     receiver.requests.clear()
-    rebooting.sh(f"""{FLEET}/faering/v1/machines/self -X PUT -H 'Content-Type: application/json' -d '{{"rebooting":true}}'""")
+    rebooting.sh(f"""{CURL_FLEET}/faering/v1/machines/self -X PUT -H 'Content-Type: application/json' -d '{{"rebooting":true}}'""")
     rebooting.power_off()
     wait_alerts(sender, "MachineNotBack")
-    start(sender, "later", "[Service]\nExecStart=/bin/false\n")
+    start_service(sender, "later", "[Service]\nExecStart=/bin/false\n")
     receiver.wait("problems", "unit", "later.service")
     assert not receiver.about("problems", "machine", rebooting.name)
 
@@ -180,7 +174,7 @@ def test_a_voter_says_that_it_has_no_majority_also_after_a_boot(hosts: Hosts, re
 def test_a_sender_without_a_way_out_lets_another_send(hosts: Hosts, receiver: Receiver) -> None:
     sender = sender_first(hosts)[0]
     sender.sh(f"ip route add unreachable {SWITCH_ADDRESS}/32")
-    start(sender, "third", "[Service]\nExecStart=/bin/false\n")
+    start_service(sender, "third", "[Service]\nExecStart=/bin/false\n")
     assert receiver.wait("problems", "unit", "third.service")["from"] != sender.address
     sender.sh(f"ip route del unreachable {SWITCH_ADDRESS}/32")
 
@@ -191,6 +185,6 @@ def test_a_sender_whose_fleet_hangs_is_reported(hosts: Hosts, receiver: Receiver
     for host in hosts:
         other.sh(f"faering machine uncordon {host.name}")
     sender.sh("systemctl kill -s STOP faering-fleet")
-    start(other, "fourth", f"{SLEEPER}MachineMetadata=rack=none\n")
+    start_service(other, "fourth", f"{SLEEPER}MachineMetadata=rack=none\n")
     receiver.wait("problems", "machine", sender.name)
     assert receiver.wait("problems", "unit", "fourth.service")["sender"] != sender.name

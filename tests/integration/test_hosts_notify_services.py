@@ -16,12 +16,12 @@ from aiosmtpd.smtp import AuthResult
 from certificates import Authority, Pair
 from fleets import wait_for
 from host_clusters import invitation, roles
+from host_units import HOMELESS, start_service
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from receivers import SECONDS, SECRET, Receiver, receiving
 from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_docs_notify import HOMELESS, refused, remove_all
-from test_hosts_notify import start
+from test_hosts_docs_notify import refused, remove_all
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -116,7 +116,7 @@ def test_bad_options_are_refused(host: Host) -> None:
 
 def test_each_chat_gets_what_it_takes(host: Host, receiver: Receiver) -> None:
     chats = {"discord": ("content", 2000), "gotify": ("message", 2800), "telegram": ("text", 4096), "mattermost": ("text", 4000), "slack": ("text", 4000)}
-    start(host, "homeless@", HOMELESS, "$(seq -f homeless@%g 60)")
+    start_service(host, "homeless@", HOMELESS, "$(seq -f homeless@%g 60)")
     fail_backup(host)
     for name in chats:
         host.sh(f"faering notify add --after 1s --format {name} '{receiver.url(name)}/sendMessage?chat_id=-7'")
@@ -143,7 +143,7 @@ def test_refusals_hold_nothing_back(host: Host, receiver: Receiver) -> None:
     assert short["title"].endswith("] 1 problem") and "was refused" in short["text"]
     wait_for("the note", lambda: "picky got only the short form" in host.sh("faering status"))
     assert "busy do not arrive. 1 attempt has failed" in wait_for("the refusal", lambda: problems(host), lambda text: "status 403" in text)
-    start(host, "homeless", HOMELESS)
+    start_service(host, "homeless", HOMELESS)
     assert "1 earlier message was refused" in receiver.wait("problems", "unit", "homeless.service", "wall")["text"]
     receiver.wait("problems", "unit", "homeless.service", "picky")
     wait_for("the receiver works again", lambda: "wall" not in problems(host))
@@ -196,7 +196,7 @@ def assert_silent(receiver: Receiver) -> None:
 def test_the_heartbeat_needs_working_receivers(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add --every 1s {receiver.url('beat')}; faering notify add --after 1s {receiver.url()}")
     assert re.search(r"heartbeat +heartbeat +every 1s", host.sh("faering notify list"))
-    start(host, "homeless", HOMELESS)
+    start_service(host, "homeless", HOMELESS)
     receiver.wait("problems", "unit", "homeless.service")
     await_beats(receiver)
     receiver.answers["json"] = (500, {}, "")
@@ -229,7 +229,7 @@ def test_new_kinds_wait_during_a_fall_back(hosts: Hosts, host: Host, receiver: R
     await_beats(receiver)
     boot_build(host, build_release("2f994627"))
     wait_for("the release names them", lambda: problems(host).count("format 2, and this release reads format 1") == 3, seconds=SECONDS)
-    start(host, "homeless", HOMELESS)
+    start_service(host, "homeless", HOMELESS)
     receiver.wait("problems", "unit", "homeless.service")
     assert_silent(receiver)
     assert not receiver.messages("chat") and not host.failed_units()

@@ -9,8 +9,9 @@ from clocks import give_clock, set_clock
 from copies import SHELF
 from fleets import wait_for
 from host_clusters import invitation, roles
+from host_units import SLEEPER, start_service
 from hosts import Host, Hosts, needs_hosts
-from test_hosts_notify import SLEEPER, start
+from statuses import problem_texts
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -27,7 +28,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
             host.ok("faering", "cluster", *invitation(hosts[0]))
         wait_for("three vote", lambda: roles(hosts[0]) == ["leader", "voter", "voter"], seconds=SECONDS)
         hosts[0].sh("mkdir /srv/diary; echo one >/srv/diary/one; echo two >/srv/diary/two")
-        start(hosts[0], "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1d\n")
+        start_service(hosts[0], "diary", f"{SLEEPER}MachineName=h1\nVolume=/srv/diary\nCopyEvery=1d\n")
         wait_for("a copy is made", lambda: newest_copy(hosts), seconds=SECONDS)
         yield hosts
 
@@ -36,17 +37,13 @@ def newest_copy(hosts: Hosts) -> dict | None:
     return next((one["copy"] for one in json.loads(hosts[0].sh("faering volume list -o json"))), None)
 
 
-def problems(host: Host) -> str:
-    return " ".join(f"{one['kind']}: {one['text']}" for one in json.loads(host.sh("faering status -o json"))["problems"])
-
-
 def await_problem(hosts: Hosts, text: str) -> None:
     began = time.monotonic()
-    print(wait_for(text, lambda: problems(hosts[1]), lambda found: text in found, SECONDS), f"({time.monotonic() - began:.0f} s)")
+    print(wait_for(text, lambda: problem_texts(hosts[1]), lambda found: text in found, SECONDS), f"({time.monotonic() - began:.0f} s)")
 
 
 def await_health(hosts: Hosts) -> None:
-    wait_for("all is well", lambda: problems(hosts[1]), lambda found: not found, SECONDS)
+    wait_for("all is well", lambda: problem_texts(hosts[1]), lambda found: not found, SECONDS)
 
 
 @contextlib.contextmanager
@@ -66,7 +63,7 @@ def test_no_machine_would_take_the_copy(hosts: Hosts) -> None:
     one, two, three = hosts
     await_health(hosts)
     one.sh("faering machine cordon h2")
-    assert not problems(two)
+    assert not problem_texts(two)
     with without("/usr/bin/rsync", three):
         await_problem(hosts, "copy: No machine would take the next copy of volume /srv/diary: h2 is cordoned, h3 has no rsync.")
     three.sh(f"fallocate -l 60M {SHELF}/.ballast")
@@ -94,7 +91,7 @@ def test_a_firewall_keeps_the_copy_from_all_holders(hosts: Hosts) -> None:
 def test_a_holder_without_rsync_is_passed_over(hosts: Hosts) -> None:
     holder = next(host for host in hosts if host.name == newest_copy(hosts)["hostname"])
     with without("/usr/bin/rsync", holder):
-        assert not problems(holder)
+        assert not problem_texts(holder)
         hosts[0].sh("faering volume copy /srv/diary")
     assert newest_copy(hosts)["hostname"] != holder.name
 
@@ -143,10 +140,10 @@ def test_what_the_regular_backup_lacks(hosts: Hosts) -> None:
 def test_another_machine_gets_the_copy_of_one_that_is_gone(hosts: Hosts) -> None:
     holder = next(host for host in hosts if host.name == newest_copy(hosts)["hostname"])
     holder.pull_plug()
-    wait_for("the problem", lambda: f"machine-down: {holder.name}" in problems(hosts[0]), seconds=SECONDS)
+    wait_for("the problem", lambda: f"machine-down: {holder.name}" in problem_texts(hosts[0]), seconds=SECONDS)
     hosts[0].sh(f"faering machine remove --yes {holder.name}")
     wait_for("a new copy", lambda: newest_copy(hosts), lambda found: found and found["hostname"] not in (holder.name, "h1"), SECONDS)
-    wait_for("all is well", lambda: problems(hosts[0]), lambda found: not found, SECONDS)
+    wait_for("all is well", lambda: problem_texts(hosts[0]), lambda found: not found, SECONDS)
 
 
 # ---- off-site ----
@@ -168,7 +165,7 @@ def saver_fixture(hosts: Hosts) -> Host:
 @pytest.mark.parametrize("verb, word", [("stop", "stopped"), ("destroy", "destroyed")])
 def test_the_offsite_service_is_ended(saver: Host, verb: str, word: str) -> None:
     saver.sh(f"faering fleet {verb} faering-offsite.service")
-    assert f"offsite: Nothing is saved off-site, because faering-offsite.service was {word}." in problems(saver)
+    assert f"offsite: Nothing is saved off-site, because faering-offsite.service was {word}." in problem_texts(saver)
     assert word in saver.sh("faering offsite show 2>&1")
     saver.sh("faering offsite run; faering status --check")
 
@@ -178,7 +175,7 @@ def test_the_offsite_service_is_ended(saver: Host, verb: str, word: str) -> None
 def test_what_the_next_run_lacks(saver: Host, path: str) -> None:
     with without(path, saver):
         began = time.monotonic()
-        print(wait_for("the failure", lambda: problems(saver), lambda found: "offsite: The last off-site run" in found, SECONDS), time.monotonic() - began)
+        print(wait_for("the failure", lambda: problem_texts(saver), lambda found: "offsite: The last off-site run" in found, SECONDS), time.monotonic() - began)
     saver.sh("faering offsite run; faering status --check")
 
 

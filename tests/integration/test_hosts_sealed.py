@@ -1,24 +1,13 @@
 """Sealed files in a cluster of `faering cluster`, on hosts with systemd: workers, renewals and backups."""
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from host_clusters import CLUSTER, PASSPHRASE, ask_voter, join
-from hosts import Host, Hosts, needs_hosts, wait_until
+from host_units import serve_registry, start_sleeper
+from hosts import Hosts, needs_hosts, wait_until
 from sealed_files import ETCDCTL, FILES, KEYS, SECRET, add_secret, allowed_machines, grep_for, key_of, wait_for_files
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
-
-
-def start(host: Host, name: str, *fleet: str) -> None:
-    host.write(f"/root/{name}.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\n" + "".join(f"{line}\n" for line in fleet))
-    host.ok("faering", "fleet", "start", "--no-block", f"/root/{name}.service")
-
-
-def serve_registry(host: Host) -> None:
-    host.write("/opt/registry.py", Path(__file__).with_name("registries.py").read_text())
-    host.sh("systemd-run -q --unit registry python3 /opt/registry.py 5000 /tmp")
-    wait_until("the registry listens", lambda: host.run("curl", "-s", "http://127.0.0.1:5000/v2/").returncode == 0)
 
 
 @pytest.fixture(scope="module", name="hosts")
@@ -34,9 +23,9 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
 def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: Hosts) -> None:
     voter, worker, _ = hosts
     own, other, everywhere = add_secret(voter, "own"), add_secret(voter, "other"), add_secret(voter, "everywhere")
-    start(voter, "other", f"Files={other}", f"MachineID={voter.id}")
-    start(voter, "own", f"Files={own}", f"MachineID={worker.id}")
-    start(voter, "everywhere", f"Files={everywhere}", "Global=true")
+    start_sleeper(voter, "other", f"Files={other}", f"MachineID={voter.id}")
+    start_sleeper(voter, "own", f"Files={own}", f"MachineID={worker.id}")
+    start_sleeper(voter, "everywhere", f"Files={everywhere}", "Global=true")
     wait_for_files(voter, "other")
     assert "noexec" not in voter.ok("findmnt", "-n", "-o", "OPTIONS", "-T", FILES).splitlines()[-1]
     assert "allow-secrets" in voter.run("faering", "fleet", "explain", "own").stdout

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 from host_clusters import join
+from host_units import serve_registry, start_sleeper
 from hosts import Hosts, needs_hosts, wait_until
 from laptops import as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from sealed_files import ETCDCTL, KEYS, RECORD, SECRET, add_secret, allowed_machines, key_of, wait_for_files
 from stores import BUILD
-from test_hosts_sealed import serve_registry, start
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -23,7 +23,7 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
         join(three, one)
         wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", one.run("faering", "cluster", "status").stdout)) == 3)
         three.power_off()
-        start(one, "everywhere", f"Files={add_secret(one, 'everywhere')}", "Global=true")
+        start_sleeper(one, "everywhere", f"Files={add_secret(one, 'everywhere')}", "Global=true")
         one.ok("faering", "cluster", "renew", "--yes")
         three.power_on()
         wait_for_files(three, "everywhere")
@@ -43,12 +43,12 @@ def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(r
         host.ok("faering", "cluster", "init")
         boot_build(host, BUILD)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
-        start(host, "sealed", f"Files={add_secret(host, 'sealed')}")
+        start_sleeper(host, "sealed", f"Files={add_secret(host, 'sealed')}")
         wait_for_files(host, "sealed")
         before = key_of(host)
         boot_build(host, released)
         wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
-        start(host, "plain")
+        start_sleeper(host, "plain")
         wait_until("the other unit runs", lambda: host.is_active("plain.service"))
         assert not host.is_active("sealed.service")
         host.ok("faering", "cluster", "renew")
@@ -72,7 +72,7 @@ def test_all_commands_work_with_a_context(tmp_path: Path) -> None:
         keyholder(laptop, "files", "replace-key")
         done = laptop.run(*as_keyholder("faering", "registry", "login", "-u", "me", "--password-stdin", "127.0.0.1:5000"), input="secret")
         assert "127.0.0.1:5000" in keyholder(laptop, "registry", "list"), done.stderr
-        start(voter, "own", f"Files={reference}", f"MachineID={worker.id}")
+        start_sleeper(voter, "own", f"Files={reference}", f"MachineID={worker.id}")
         wait_for_files(worker, "own")
         assert "own.service" in keyholder(laptop, "files", "list")
         laptop.write("/run/passphrase", "a long passphrase\n")

@@ -4,19 +4,17 @@ import re
 from collections.abc import Iterator
 
 import pytest
+from host_units import start_unlinted
 from hosts import Host, Hosts, needs_hosts, wait_until
+from statuses import status_report
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 NAMES = ("ash", "birch", "cedar")
 SLEEPER = "[Service]\nExecStart=/bin/sleep 100000\n"
 
 
-def report(host: Host) -> dict:
-    return json.loads(host.ok("faering", "status", "--json"))
-
-
 def problems(host: Host) -> list[tuple[str, str]]:
-    return sorted((problem["kind"], problem["subject"]) for problem in report(host)["problems"])
+    return sorted((problem["kind"], problem["subject"]) for problem in status_report(host)["problems"])
 
 
 def wait_for(host: Host, *wanted: tuple[str, str]) -> str:
@@ -34,11 +32,6 @@ def wait_for(host: Host, *wanted: tuple[str, str]) -> str:
         raise
 
 
-def start(host: Host, name: str, text: str) -> None:
-    host.write(f"/root/{name}", text)
-    host.ok("faering", "fleet", "start", "--no-block", "--no-lint", f"/root/{name}")
-
-
 def said(host: Host, *words: str) -> str:
     done = host.run("faering", *words)
     return done.stdout + done.stderr
@@ -51,20 +44,20 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         made[0].ok("faering", "cluster", "init", "--name", NAMES[0])
         for host, name in zip(made.hosts[1:], NAMES[1:]):
             host.sh(re.findall(r"faering cluster join .*", made[0].ok("faering", "cluster", "token"))[0] + f" --name {name}")
-        wait_until("all three vote and run", lambda: report(made[0])["cluster"]["votersAnswering"] == 3 and not problems(made[0]))
+        wait_until("all three vote and run", lambda: status_report(made[0])["cluster"]["votersAnswering"] == 3 and not problems(made[0]))
         yield made
 
 
 def test_a_healthy_cluster(hosts: Hosts) -> None:
-    start(hosts[0], "web.service", SLEEPER + f"[X-Fleet]\nMachineID={hosts[2].id}\n")
-    start(hosts[0], "once.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
-    start(hosts[0], "agent.service", SLEEPER + "[X-Fleet]\nGlobal=true\n")
+    start_unlinted(hosts[0], "web.service", SLEEPER + f"[X-Fleet]\nMachineID={hosts[2].id}\n")
+    start_unlinted(hosts[0], "once.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
+    start_unlinted(hosts[0], "agent.service", SLEEPER + "[X-Fleet]\nGlobal=true\n")
     wait_until("they run", lambda: "Units: 2 running, 1 finished." in said(hosts[1], "status"))
     screen = wait_for(hosts[1])
     assert "is all right" in screen
     for host, name in zip(hosts, NAMES):
         assert re.search(rf"^{name} +{host.address} +(leader|voter) +up +\d\S+ +\d +\d+\.\d\d +[\d.]+[MGT]$", screen, re.M)
-    assert {name: (daemon["up"], daemon["why"]) for name, daemon in report(hosts[1])["host"].items()} == \
+    assert {name: (daemon["up"], daemon["why"]) for name, daemon in status_report(hosts[1])["host"].items()} == \
         {"store": (True, ""), "fleet": (True, ""), "containers": (True, "")}
 
 
@@ -78,7 +71,7 @@ def test_a_user_of_the_group_sees_it_and_another_is_told_why_not(hosts: Hosts) -
 
 def test_machines_are_called_by_their_names(hosts: Hosts) -> None:
     host = hosts[0]
-    start(host, "beside.service", SLEEPER + "[X-Fleet]\nMachineOf=web.service\n")
+    start_unlinted(host, "beside.service", SLEEPER + "[X-Fleet]\nMachineOf=web.service\n")
     wait_until("it runs", lambda: host.run("faering", "fleet", "status", "beside").returncode == 0)
     commands = ["fleet ls", "fleet list-unit-files", "fleet list-machines", "fleet status beside", "fleet explain beside",
                 "fleet whatif node-loss cedar", "fleet whatif any-1", "fleet top", "fleet journal agent", "machine cordon cedar", "status",
@@ -102,7 +95,7 @@ def test_units_in_trouble(hosts: Hosts) -> None:
              "sick.service": SLEEPER + "[X-Fleet]\nHealthCheck=tcp://:9\nHealthInterval=1s\n",
              "picky.service": SLEEPER + "[X-Fleet]\nMachineMetadata=gpu=yes\n"}
     for name, text in units.items():
-        start(host, name, text)
+        start_unlinted(host, name, text)
     screen = wait_for(host, ("failed", "broken.service"), ("failed", "crashing.service"), ("ended", "ended.service"),
                       ("unhealthy", "sick.service"), ("unplaced", "picky.service"))
     assert re.search(r"^! broken.service has failed on (ash|birch|cedar): .*status 1.*\n  \"faering fleet status broken.service\"", screen, re.M)
@@ -174,7 +167,7 @@ def test_one_machine_is_off_and_then_two(hosts: Hosts) -> None:
 
     host.reboot()  # now it knows nothing but its disk
     wait_until("it answers", lambda: ("no-majority", "") in problems(host), step=0.5)
-    assert [machine["state"] for machine in report(host)["machines"]] == ["up", "down", "down"]
+    assert [machine["state"] for machine in status_report(host)["machines"]] == ["up", "down", "down"]
 
     hosts[1].power_on()
     wait_for(host, ("machine-down", "cedar"), ("no-margin", ""), ("unplaced", "web.service"))

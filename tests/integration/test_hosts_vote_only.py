@@ -8,7 +8,8 @@ import pytest
 from applications import BUSYBOX, CHECK, Application, service
 from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
-from test_deploy_images import edition, holders, status
+from statuses import image_holders, status
+from test_deploy_images import edition
 from test_deploy_placement import running
 
 pytestmark = [needs_hosts, pytest.mark.variant, pytest.mark.in_order]
@@ -96,7 +97,7 @@ def test_nothing_lands_on_it_even_if_the_deploy_is_typed_there(machines: HostMac
     said = machines.sh(SMALL, f"cd {app.folder}; faering deploy --yes --publish web:80=shop.test --copy-every 1h 2>&1")
     assert re.search("Building web on m[12]", said) and "The first copy of shop_rows is on m2" in said and SMALL not in said, said
     assert running(app) == sorted(LARGE) and app.home("db") == "m1"
-    wait_until("both large machines have the images", lambda: holders(machines) == [LARGE, LARGE])
+    wait_until("both large machines have the images", lambda: image_holders(machines) == [LARGE, LARGE])
     wait_green(machines)
     assert SMALL not in machines.sh("m1", "faering entrance show")
     assert "it only votes" in machines.sh("m1", "faering fleet explain shop-web@1.service")

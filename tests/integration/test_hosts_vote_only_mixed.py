@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 from host_clusters import invitation
+from host_units import FLEET, write_unit
 from hosts import Hosts, needs_hosts, wait_until
 from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_healing import FLEET, unit
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -28,9 +28,9 @@ def test_a_drain_keeps_units_away_while_a_release_does_not_know_the_setting(tmp_
         small.ok("faering", "machine", "drain", small.name)
         assert "does not know that" not in small.ok("faering", "status")
         for name in ("one", "two"):
-            old.ok(*FLEET, "start", unit(old, name, "ExecStart=/bin/sleep 1000"))
+            old.ok(*FLEET, "start", write_unit(old, name, "ExecStart=/bin/sleep 1000"))
         assert small.name not in old.ok(*FLEET, "list-units")
 
         boot_build(small, released)
         wait_until("the release runs with the line", lambda: old.run("faering", "machine", "uncordon", small.name).returncode == 0)
-        old.ok(*FLEET, "start", unit(old, "three", "ExecStart=/bin/sleep 1000", f"MachineID={small.id}"))
+        old.ok(*FLEET, "start", write_unit(old, "three", "ExecStart=/bin/sleep 1000", f"MachineID={small.id}"))

@@ -1,14 +1,14 @@
 """Whether `faering status` is green exactly when services and timers do what was asked. test_hosts_status_units.py has the same with systemd."""
 import json
 import os
-import re
 from collections.abc import Iterator
 
 import pytest
 from applications import Application, prepare, service
 from copies import Site, Stall
 from fleets import wait_for
-from machines import Machines
+from machines import Machines, restart_fleet
+from statuses import await_green, await_problem, follow_advice, problems
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
 OFTEN = {"schedule": "*:*:0/2"}
@@ -27,37 +27,6 @@ def no_signs(one: Machines) -> None:
     one.sh("m1", "mkdir -p /srv/signs; rm -f /srv/signs/*")
 
 
-def problems(machines: Machines) -> list[dict]:
-    return json.loads(machines.sh("m1", "faering status --json"))["problems"]
-
-
-def await_problem(machines: Machines, words: str) -> dict:
-    found = []
-
-    def look() -> bool:
-        found[:] = [problem for problem in problems(machines) if words in problem["text"]]
-        return bool(found)
-    wait_for(f"status says: {words}", look, seconds=90)
-    return found[0]
-
-
-def await_green(machines: Machines) -> None:
-    wait_for("status is green", lambda: machines.run("m1", "faering", "status", "--check").returncode == 0, seconds=150)
-
-
-def follow(machines: Machines, problem: dict) -> str:
-    """Runs the command that the advice begins with."""
-    done = machines.run("m1", "sh", "-c", re.match('"(.*?)" ', problem["next"]).group(1))
-    return done.stdout + done.stderr
-
-
-def restart_fleet(machines: Machines) -> None:
-    before = machines.sh("m1", "pgrep -xo faering-fleet").strip()
-    machines.sh("m1", f"kill -9 {before}")
-    wait_for("fleet is back", lambda: machines.run("m1", "pgrep", "-xo", "faering-fleet").stdout.strip() not in ("", before)
-             and machines.run("m1", "faering", "fleet", "list-units").returncode == 0)
-
-
 def until(sign: str) -> str:
     return f"trap 'exit 0' TERM; until [ -e /signs/{sign} ]; do sleep 0.1; done"
 
@@ -70,7 +39,7 @@ def test_a_crash_loop_slows_down_and_is_a_problem_until_it_has_run_steadily(one:
         one.sh("m1", "touch /srv/signs/crash")
         problem = await_problem(one, "keeps crashing on m1")
         assert problem["kind"] == "failed" and "its program exited with status 3" in problem["text"]
-        assert "panic" in follow(one, problem)
+        assert "panic" in follow_advice(one, problem)
         wait_for("it pauses", lambda: "pausing for 13 s" in app.ps()["worker.1"]["why"], seconds=90)
         starts = [float(line) for line in one.sh("m1", "cat /srv/signs/starts").split()]
         assert starts[-1] - starts[-2] >= 6.4 and starts[-2] - starts[-3] >= 3.2
@@ -123,7 +92,7 @@ def test_a_scheduled_service_is_a_problem_from_a_failed_run_until_one_succeeds(o
     with Application(one, "nightly", {"dump": {"image": "bb", "command": ["sh", "-c", script], "x-faering": OFTEN, **STEERED}}) as app:
         app.deploy()
         problem = await_problem(one, "nightly-dump@1.service has failed in its last run on m1: its program exited with status 4.")
-        assert "no database" in follow(one, problem)
+        assert "no database" in follow_advice(one, problem)
         wait_for("there is an event", lambda: "status 4" in one.sh("m1", "faering events nightly-dump@1"))
         assert 'unit="nightly-dump@1.service",condition="failed"' in one.sh("m1", "curl -s --unix-socket /run/faering/fleet.sock http://fleet/metrics")
         one.sh("m1", "touch /srv/signs/slow; rm /srv/signs/runs")
@@ -143,7 +112,7 @@ def test_a_timer_of_ones_own_reports_the_service_that_it_names(one: Machines) ->
     one.write("m1", "/root/clock.timer", "[Timer]\nOnCalendar=*:*:0/3\nAccuracySec=1s\nUnit=odd\\x2dname.service\n")
     try:
         one.sh("m1", "cd /root; faering fleet load odd*.service; faering fleet start clock.timer")
-        assert "its words" in follow(one, await_problem(one, "has failed in its last run on m1"))
+        assert "its words" in follow_advice(one, await_problem(one, "has failed in its last run on m1"))
     finally:
         one.sh("m1", "cd /root; faering fleet destroy clock.timer odd*.service")
 
@@ -180,7 +149,7 @@ def test_a_setup_may_end_but_a_server_may_not(one: Machines) -> None:
         wait_for("they still are", lambda: len(problems(one)) == 2)
         one.sh("m1", "rm /srv/signs/end")
         for problem in problems(one):
-            follow(one, problem)
+            follow_advice(one, problem)
         assert app.states() == {"setup.1": "done", "server.1": "running", "db.1": "running"} and not problems(one)
 
 
@@ -191,7 +160,7 @@ def test_a_pause_by_hand_is_a_problem_until_its_advice_is_followed(one: Machines
         [problem] = problems(one)
         assert (problem["kind"], problem["text"]) == ("paused", "The container of still-web@1.service is paused on m1.")
         assert json.loads(one.sh("m1", "faering app top still --json"))[0]["why"] == "paused"
-        follow(one, problem)
+        follow_advice(one, problem)
         assert not problems(one)
 
 
