@@ -5,10 +5,13 @@ import pytest
 from debian_hosts import DebianHosts
 from debs import packages_of, root_for
 from hosts import Host
+from service_endings import (  # pylint: disable=unused-import
+    prepare,
+    test_a_service_stops_with_its_own_signal_while_the_engine_hangs,
+    test_a_service_that_only_ends_fails_its_deploy,
+    test_units_stop_their_containers_while_the_engine_is_stopped,
+)
 from stores import BUILD
-from test_hosts_endings import (  # pylint: disable=unused-import
-    prepare, test_a_service_stops_with_its_own_signal_while_the_engine_hangs, test_a_service_that_only_ends_fails_its_deploy,
-    test_units_stop_their_containers_while_the_engine_is_stopped)
 
 
 @pytest.fixture(scope="module", name="host")

@@ -10,6 +10,9 @@ from pathlib import Path
 from hosts import Host, Hosts, import_image, wait_until
 
 FLEET_KEYS = "/_coreos.com/fleet"
+PLAIN = "[Service]\nExecStart=/bin/sleep infinity\n"
+# Takes most of its margin to stop, and says when it is done.
+ONCE = "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 6; touch /run/%n.stopped'\n[X-Fleet]\nOnPartition=stop\n"
 
 
 def store_get(host: Host, path: str) -> dict:
@@ -129,3 +132,9 @@ class Cluster:
             wait_until(f"{name} runs", lambda name=name: host.is_active(name))
         for other in others:
             voter.ok("faering", "fleet", "uncordon", other.id)
+
+
+def failover_of(host: Host, asked: Host) -> str:
+    """What the host's fleet has registered with."""
+    node = wait_until(f"{host.name} is registered", lambda: fleet_key(asked, f"machines/{host.id}/object"))
+    return json.loads(node["value"]).get("Failover", "")

@@ -22,6 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from hosts import NET, Host, Hosts, wait_until
+from machines import Machines
 from stores import ROOT
 
 MANUAL = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -223,5 +224,30 @@ class HostsReader(Reader):
         elif command.text == "systemctl reboot":
             host.reboot()
             wait_until("fleet answers there again", lambda: host.run("fleetctl", "list-machines").returncode == 0)
+        else:
+            super().type(command)
+
+
+class MachinesReader(Reader):
+    """A machine that is off is switched on by the next command for it."""
+
+    def __init__(self, machines: Machines):
+        super().__init__()
+        self.machines = machines
+        self.off: set[str] = set()
+
+    def run(self, machine: str, script: str) -> subprocess.CompletedProcess:
+        return self.machines.run(machine, "bash", "-c", f"cd /root; {script}")
+
+    def write(self, machine: str, name: str, text: str) -> None:
+        self.machines.write(machine, f"/root/{name}", text)
+
+    def type(self, command: Command) -> None:
+        if command.machine in self.off:
+            self.off.remove(command.machine)
+            self.machines.up(command.machine)
+        if command.text == "poweroff --force":
+            self.machines.pull_plug(command.machine)
+            self.off.add(command.machine)
         else:
             super().type(command)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from certificates import Pair
 from fleets import wait_for
+from hosts import Host
 from stock import STOCK
 from stores import ROOT
 
@@ -116,3 +117,14 @@ def alerts(fleet: str | None, store: str = "") -> set[str]:
     found = set(re.findall(r'alertname="Faering(\w+)"', done.stderr))
     assert found or done.returncode == 0, done
     return found
+
+
+def notify_refusal(host: Host, *words: str, code: int = 1, typed: str = "") -> str:
+    done = host.run("faering", "notify", *words, input=typed, timeout=90)
+    assert done.returncode == code and SECRET not in done.stdout + done.stderr, done
+    return done.stderr
+
+
+def remove_receivers(host: Host) -> None:
+    host.sh("for name in $(faering notify list --no-legend | cut -d' ' -f1); do faering notify remove $name; done")
+    assert "notify" not in host.sh("faering files list; faering fleet list-unit-files; faering status").partition("Last events")[0]

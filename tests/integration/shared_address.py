@@ -8,7 +8,9 @@
 """
 import contextlib
 import http.client
+import http.server
 import itertools
+import json
 import socket
 import ssl
 import threading
@@ -17,10 +19,13 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from hosts import NET, Host, Hosts, run, wait_until
+from hosts import NET, SWITCH_ADDRESS, Host, Hosts, run, wait_until
+from stores import ROOT
 
 ADDRESS = f"{NET}.50"
 UNIT = "faering-keepalived.service"
+ROUTED = "203.0.113.7"
+COMMAND = ("faering", "entrance", "address")
 
 
 def add_address(voter: Host, address: str = ADDRESS, *options: str) -> str:  # pylint: disable=keyword-arg-before-vararg
@@ -101,3 +106,70 @@ class Visitor:
             finally:
                 ended.set()
                 asking.result()
+
+
+def publish_shop(voter: Host) -> None:
+    voter.write("/root/shop.service", "[Service]\nExecStart=/bin/busybox httpd -f -p 8000 -h /etc\n[X-Fleet]\nGlobal=true\nPublish=shop.test 8000\n")
+    voter.ok("faering", "fleet", "start", "/root/shop.service")
+
+
+def visit(hosts: Hosts, address: str = ADDRESS) -> None:
+    Visitor(hosts, "shop.test", address).wait("/hostname")
+
+
+def settle(hosts: Hosts, address: str = ADDRESS) -> tuple[Host, list[Host]]:
+    """Waits until all machines compete and nothing is wrong. Returns the holder and the others."""
+    def show() -> dict:
+        return json.loads(hosts[0].run("faering", "entrance", "show", "--json").stdout or "{}")
+
+    def is_well() -> bool:
+        shown = show()
+        return [one["state"] for one in shown.get("machines", [])] == ["serving"] * len(hosts) and all(
+            len(one["holders"]) == 1 and not one["awaited"] + one["problems"] and one.get("claim", "done") == "done" for one in shown["addresses"])
+    wait_until(lambda: str(show()), is_well)
+    wait_until("keepalived runs everywhere", lambda: all(host.path("/run/faering/address/vrrp.pid").exists() for host in hosts))
+    first = holder(hosts, address)
+    return first, [host for host in hosts if host is not first]
+
+
+def refusal(host: Host, *words: str) -> str:
+    done = host.run(*COMMAND, *words)
+    assert done.returncode != 0, done.stdout
+    return done.stderr
+
+
+@contextlib.contextmanager
+def hanging(host: Host, unit: str) -> Iterator[None]:
+    host.ok("systemctl", "kill", "-s", "STOP", unit)
+    try:
+        yield
+    finally:
+        host.ok("systemctl", "kill", "-s", "CONT", unit)
+
+
+@contextlib.contextmanager
+def cloud(hosts: Hosts) -> Iterator[tuple[list[Host], set[Host]]]:
+    """A provider that routes an address to whoever asks, and on the first host the example script for it, as Windows saves it.
+    Gives the machines whose claims it has carried out, and a set of those that it refuses."""
+    claims, refused = [], set()
+
+    class Provider(http.server.BaseHTTPRequestHandler):
+        def do_POST(self) -> None:  # pylint: disable=invalid-name
+            host = hosts[int(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["server"][1:]) - 1]
+            admits = host not in refused and self.headers["Authorization"] == "Bearer s3cret"
+            if admits:
+                run(*hosts.inside("ip", "route", "replace", self.path.split("/")[2], "via", host.address))
+                claims.append(host)
+            self.send_response(200 if admits else 403)
+            self.end_headers()
+
+    with hosts.network():
+        server = http.server.HTTPServer((SWITCH_ADDRESS, 0), Provider)
+    script = (ROOT / "data/examples/claim-address.sh").read_text().replace("https://api.provider.example", f"http://{SWITCH_ADDRESS}:{server.server_port}")
+    hosts[0].write("/root/claim", "\ufeff" + script.replace("YOUR-TOKEN", "s3cret").replace("\n", "\r\n"))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    try:
+        yield claims, refused
+    finally:
+        server.shutdown()
+        server.server_close()

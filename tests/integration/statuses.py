@@ -3,7 +3,7 @@ import json
 import re
 
 from fleets import wait_for
-from hosts import Host
+from hosts import Host, wait_until
 from machines import Machines
 
 
@@ -45,3 +45,9 @@ def follow_advice(machines: Machines, problem: dict) -> str:
     """Runs the command that the advice begins with."""
     done = machines.run("m1", "sh", "-c", re.match('"(.*?)" ', problem["next"]).group(1))
     return done.stdout + done.stderr
+
+
+def await_status(host: Host, *texts: str) -> None:
+    def status() -> str:
+        return " ".join(host.run("faering", "status").stdout.split())
+    wait_until(status, lambda: all(map(status().__contains__, texts)))

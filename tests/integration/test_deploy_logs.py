@@ -7,8 +7,8 @@ import time
 import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
+from log_followers import following
 from machines import Machines
-from test_live_logs import following
 
 pytestmark = [pytest.mark.variant, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")]
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from applications import prepare
 from machines import Machines
-from test_docs_moving_data import MachinesReader
+from pages import MachinesReader
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 

@@ -14,7 +14,7 @@ from host_units import CURL_FLEET, HOMELESS, SLEEPER, start_service
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from laptops import keyholder, prepare_ssh
 from pages import HostsReader
-from receivers import SECRET, Receiver, program, receiving
+from receivers import SECRET, Receiver, notify_refusal, program, receiving, remove_receivers
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 
@@ -56,25 +56,14 @@ def published(host: Host, topic: str) -> list[dict]:
     return [json.loads(line) for line in wait_for("a message", lambda: host.sh(f"curl -sf {NTFY}/{topic}/json?poll=1")).splitlines()]
 
 
-def refused(host: Host, *words: str, code: int = 1, typed: str = "") -> str:
-    done = host.run("faering", "notify", *words, input=typed, timeout=90)
-    assert done.returncode == code and SECRET not in done.stdout + done.stderr, done
-    return done.stderr
-
-
-def remove_all(host: Host) -> None:
-    host.sh("for name in $(faering notify list --no-legend | cut -d' ' -f1); do faering notify remove $name; done")
-    assert "notify" not in host.sh("faering files list; faering fleet list-unit-files; faering status").partition("Last events")[0]
-
-
 def test_bad_input_is_refused_without_the_url(host: Host) -> None:
     url = f"http://127.0.0.1:9/{SECRET}"
     for words, text in [([], "one URL"), ([SECRET], "must begin with"), ([f"http:///{SECRET}"], "no host"), ([f"{url} x"], "%20"),
                         ([f"http://127.0.0.1:{SECRET}/"], "Port"), ([url * 200], "longer"), ([url, url], "too many"), (["--name", url], "--name"),
                         ([url, "--format", "xml"], "json, ntfy, slack"), ([url, "--after", "5"], "5min")]:
-        assert text in refused(host, "add", *words, code=2)
-    assert "one line" in refused(host, "add", code=2, typed=f"{url}\n{url}\n")
-    assert "no receiver" in refused(host, "test") and "no receiver" in refused(host, "remove", url)
+        assert text in notify_refusal(host, "add", *words, code=2)
+    assert "one line" in notify_refusal(host, "add", code=2, typed=f"{url}\n{url}\n")
+    assert "no receiver" in notify_refusal(host, "test") and "no receiver" in notify_refusal(host, "remove", url)
     assert "notify" not in host.sh("faering files list; ls /var/lib/faering")
 
 
@@ -88,9 +77,9 @@ def test_ntfy_takes_passwords_and_tokens(host: Host) -> None:
     made = host.sh(f"exec 2>&1; NTFY_PASSWORD={SECRET} ntfy user add --role=admin ann; ntfy access everyone closed read; ntfy token add ann")
     for name, login in {"none": "", "password": f"ann:{SECRET}@", "token": ":" + re.search(r"tk_\w+", made)[0] + "@"}.items():
         host.sh(f"faering notify add --format ntfy --name {name} http://{login}{NTFY}/closed")
-    assert re.fullmatch(r".* m1 could not send to none: .* 403 \(the URL's password .*\n", refused(host, "test"))
+    assert re.fullmatch(r".* m1 could not send to none: .* 403 \(the URL's password .*\n", notify_refusal(host, "test"))
     assert len(published(host, "closed")) == 2
-    remove_all(host)
+    remove_receivers(host)
 
 
 def test_many_problems_make_one_message_and_names_stay_text(host: Host, receiver: Receiver) -> None:
@@ -109,7 +98,7 @@ def test_many_problems_make_one_message_and_names_stay_text(host: Host, receiver
     subprocess.run([program("promtool"), "check", "metrics"], input=metrics, text=True, check=True)
     host.sh(f"faering store rm /_faering/backup; faering fleet destroy '{name}.service' $(seq -f many@%g 1000)")
     wait_for("all is over", lambda: sum(message["overCount"] for message in receiver.messages()) == 1002)
-    remove_all(host)
+    remove_receivers(host)
 
 
 def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_path: Path) -> None:
@@ -122,7 +111,7 @@ def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_
         start_service(host, "homeless", HOMELESS)
         receiver.wait("problems", "unit", "homeless.service")
         assert "not answered" not in host.sh("faering notify list")
-        reasons = dict(re.findall(r"could not send to (\w+): (.*)", refused(host, "test")))
+        reasons = dict(re.findall(r"could not send to (\w+): (.*)", notify_refusal(host, "test")))
         expected = {"hangs": "not answered within", "busy": "429", "gone": "no_service", "echo": "400", "moved": "redirect", "tls": "not trusted",
                     "shut": "Connection refused"}
         assert reasons.keys() == expected.keys() and all(text in reasons[name] for name, text in expected.items()), reasons
@@ -136,7 +125,7 @@ def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_
     assert receiver.wait("problems", "unit", "homeless.service", "busy")["id"] == first["id"]
     assert SECRET not in host.sh("journalctl; faering status --all; faering notify list")
     host.sh("faering fleet destroy homeless")
-    remove_all(host)
+    remove_receivers(host)
 
 
 def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> None:
@@ -147,7 +136,7 @@ def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> 
     receiver.answers.clear()
     host.sh(f"faering notify add {receiver.url()} --after 2s; faering notify test")
     assert not receiver.about("problems", "unit", "homeless.service")
-    remove_all(host)
+    remove_receivers(host)
     host.sh("faering fleet destroy homeless")
 
 
@@ -156,24 +145,24 @@ def test_a_unit_that_restarts_at_once_after_each_crash(host: Host, receiver: Rec
     host.sh(f"faering notify add {receiver.url()}")
     start_service(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
     assert "keeps crashing" in receiver.wait("problems", "unit", "crashing.service")["text"]
-    remove_all(host)
+    remove_receivers(host)
     host.sh("faering fleet destroy crashing")
 
 
 def test_names_bundles_and_later_formats(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()} --after 5min")
-    assert "another URL" in refused(host, "add", receiver.url("other"), "--name", "json")
-    assert "json has this URL" in refused(host, "add", receiver.url(), "--name", "other")
+    assert "another URL" in notify_refusal(host, "add", receiver.url("other"), "--name", "json")
+    assert "json has this URL" in notify_refusal(host, "add", receiver.url(), "--name", "other")
     (bundle,) = (one for one in json.loads(host.sh("faering files list -o json")) if one["name"] == "faering-notify.url")
     host.sh(f"faering files remove faering-notify.url@{bundle['version']}")
-    assert "add the URL again" in refused(host, "test")
+    assert "add the URL again" in notify_refusal(host, "test")
     assert re.match("Updated .* 5min", host.sh(f"faering notify add {receiver.url()}"))
     assert "json-2" in host.sh(f"faering files replace-key; faering notify add {receiver.url('other')}; faering notify test")
     host.sh("""faering store set /_faering/notify/receivers/later '{"format":3}'""")
-    for text in (host.sh("faering status"), refused(host, "test"), refused(host, "remove", "later")):
+    for text in (host.sh("faering status"), notify_refusal(host, "test"), notify_refusal(host, "remove", "later")):
         assert "format 3, and this release reads format 2" in text
     host.sh("faering store rm /_faering/notify/receivers/later")
-    remove_all(host)
+    remove_receivers(host)
 
 
 @pytest.mark.full
@@ -190,13 +179,13 @@ def test_a_laptop_and_a_worker(reader: Reader, host: Host, receiver: Receiver) -
     other.ok("faering", "cluster", *invitation(host, "--worker"))
     host.sh("faering machine allow-secrets m2")
     wait_for("the unit runs on the worker", lambda: other.is_active("faering-notify"))
-    assert "worker" in refused(other, "add", receiver.url("other"))
+    assert "worker" in notify_refusal(other, "add", receiver.url("other"))
     assert other.run("grep", "-rlD", "skip", SECRET, "/var/lib/faering", "/run/faering").stdout == ""
     other.pull_plug()
     receiver.wait("problems", "machine", "m2")
     host.sh("faering machine remove m2 --yes")
     receiver.wait("over", "machine", "m2")
-    remove_all(host)
+    remove_receivers(host)
 
 
 @pytest.mark.full

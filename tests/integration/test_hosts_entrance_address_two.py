@@ -6,9 +6,9 @@ from failovers import join
 from host_machines import form_cluster
 from hosts import NET, NET6, Hosts, needs_hosts, run, wait_until
 from released_build import boot_build, build_release
-from shared_address import ADDRESS, add_address, cut_power, holder, holders
+from shared_address import ADDRESS, COMMAND, ROUTED, add_address, cloud, cut_power, hanging, holder, holders, publish_shop, refusal, settle, visit
+from statuses import await_status
 from stores import BUILD
-from test_hosts_entrance_address import COMMAND, ROUTED, await_status, cloud, hanging, publish, refusal, settle, visit
 
 pytestmark = needs_hosts
 
@@ -18,7 +18,7 @@ SIX = f"{NET6}:50"
 def test_the_other_machine_takes_over(tmp_path: Path) -> None:
     with Hosts(tmp_path, 2) as hosts:
         form_cluster(hosts)
-        publish(hosts[0])
+        publish_shop(hosts[0])
         add_address(hosts[0])
         visit(hosts)
         cut_power(holder(hosts))
@@ -39,7 +39,7 @@ def test_both_families_outlive_the_only_voter(tmp_path: Path, ipv6: bool) -> Non
         run(*hosts.inside("ip", "address", "add", "dev", "br0", *other_family(1)))
         for host in hosts:
             host.ok("ip", "address", "add", "dev", "host0", *other_family(10 + host.number))
-        publish(voter)
+        publish_shop(voter)
         for address in (ADDRESS, SIX):
             add_address(voter, address.upper())
         assert "another device answers" in refusal(voter, "add", f"{NET6}:1")
@@ -64,7 +64,7 @@ def test_two_machines_claim_without_a_majority(tmp_path: Path) -> None:
     with Hosts(tmp_path, 2) as hosts, cloud(hosts) as (claims, _):
         voter, other = hosts
         form_cluster(hosts)
-        publish(voter)
+        publish_shop(voter)
         add_address(voter, ROUTED, "--claim", "/root/claim")
         with hanging(other, "faering-entrance"):
             wait_until("the voter has it", lambda: holders(hosts, ROUTED) == claims[-1:] == [voter])
@@ -88,7 +88,7 @@ def test_the_address_waits_during_a_fall_back(tmp_path: Path) -> None:
         voter, other = hosts
         boot_build(voter, older)
         voter.ok("faering", "cluster", "init")
-        publish(voter)
+        publish_shop(voter)
         visit(hosts, voter.address)
         text = voter.ok("faering", "fleet", "cat", "faering-entrance")
         other.power_on()

@@ -1,17 +1,13 @@
 """Quick failover on hosts with systemd. The simulation checks its times at every phase, and tests/bench/failover measures them."""
-import json
 import time
 from collections.abc import Iterator
 
 import pytest
-from failovers import Cluster, busy_cores, fleet_key, join, preload, slow_disks, stall, store_get
+from failovers import ONCE, PLAIN, Cluster, busy_cores, failover_of, fleet_key, join, preload, slow_disks, stall, store_get
 from hosts import Host, Hosts, needs_hosts, wait_until
 from stores import BUILD
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
-PLAIN = "[Service]\nExecStart=/bin/sleep infinity\n"
-# Takes most of its margin to stop, and says when it is done.
-ONCE = "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 6; touch /run/%n.stopped'\n[X-Fleet]\nOnPartition=stop\n"
 DISTURBED_SECONDS = 22  # longer than every TTL
 
 
@@ -32,12 +28,6 @@ def cluster(hosts) -> Cluster:
     for host in cluster.voters:
         cluster.start_on(host, {f"plain-{host.name}": PLAIN, f"once-{host.name}": ONCE})
     return cluster
-
-
-def failover_of(host: Host, asked: Host) -> str:
-    """What the host's fleet has registered with."""
-    node = wait_until(f"{host.name} is registered", lambda: fleet_key(asked, f"machines/{host.id}/object"))
-    return json.loads(node["value"]).get("Failover", "")
 
 
 def set_fleet(host: Host, path: str, text: str) -> None:

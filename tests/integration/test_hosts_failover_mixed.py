@@ -2,11 +2,10 @@
 from pathlib import Path
 
 import pytest
-from failovers import Cluster, fleet_key, join
+from failovers import ONCE, PLAIN, Cluster, failover_of, fleet_key, join
 from hosts import Hosts, needs_hosts, wait_until
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_failover import ONCE, PLAIN, failover_of
 
 pytestmark = [needs_hosts, pytest.mark.full]
 

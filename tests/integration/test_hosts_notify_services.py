@@ -18,10 +18,9 @@ from fleets import wait_for
 from host_clusters import invitation, roles
 from host_units import HOMELESS, start_service
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
-from receivers import SECONDS, SECRET, Receiver, receiving
+from receivers import SECONDS, SECRET, Receiver, notify_refusal, receiving, remove_receivers
 from released_build import boot_build, build_release
 from stores import BUILD
-from test_hosts_docs_notify import refused, remove_all
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
@@ -43,7 +42,7 @@ def host_fixture(hosts: Hosts) -> Iterator[Host]:
     yield hosts[0]
     hosts[0].run("faering", "store", "rm", "/_faering/backup")
     hosts[0].sh("faering fleet list-unit-files | grep -o '^homeless[^[:space:]]*' | xargs -r faering fleet destroy")
-    remove_all(hosts[0])
+    remove_receivers(hosts[0])
 
 
 @pytest.fixture(name="receiver")
@@ -110,7 +109,7 @@ def test_bad_options_are_refused(host: Host) -> None:
                         ([mail, *ADDRESSES, "--password-stdin"], "--user"), ([mail, *ADDRESSES, "--format", "slack"], "smtps://"),
                         ([web, "--format", "email"], "smtps://"), ([web, "--to", USER], "smtps://"), ([web, "--format", "telegram"], "chat_id"),
                         ([web, "--every", "1min", "--after", "1min"], "heartbeat"), ([web, "--every", "1min", "--format", "json"], "heartbeat")]:
-        assert text in refused(host, "add", *words, code=2)
+        assert text in notify_refusal(host, "add", *words, code=2)
     assert "notify" not in host.sh("faering files list")
 
 
@@ -163,7 +162,7 @@ def test_mail_needs_tls_and_the_password(hosts: Hosts, host: Host, tmp_path: Pat
             add_mail(host, name, f"smtp://{SWITCH_ADDRESS}:{port}")
         add_mail(host, "mistyped", f"smtps://{SWITCH_ADDRESS}", "wrong")
         add_mail(host, "scheme", f"smtps://{SWITCH_ADDRESS}:587")
-        reasons = dict(re.findall(r"could not send to (\w+): (.*)", refused(host, "test")))
+        reasons = dict(re.findall(r"could not send to (\w+): (.*)", notify_refusal(host, "test")))
         expected = {"plain": "STARTTLS", "misnamed": "not trusted", "stranger": "not trusted", "mistyped": "535 (the user or the password", "scheme": "scheme"}
         assert reasons.keys() == expected.keys() and all(text in reasons[name] for name, text in expected.items()), reasons
         wait_for("the status has each", lambda: problems(host).count("The last test") == len(expected))

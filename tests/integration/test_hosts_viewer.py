@@ -10,7 +10,7 @@ from applications import BUSYBOX, IDLE
 from host_clusters import join
 from hosts import Hosts, needs_hosts, wait_until
 from laptops import HOME, as_keyholder, keyholder, prepare_ssh
-from test_live_logs import following
+from log_followers import following
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 

@@ -1,9 +1,7 @@
 """`journal -f -o json` and `app logs -f -o json`, as a program reads them."""
-import contextlib
 import json
 import os
 import re
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,40 +9,11 @@ from pathlib import Path
 import pytest
 from applications import Application, prepare, service
 from fleets import BUILD, EXPIRY_SECONDS, Fleet, wait_for
+from log_followers import following
 from machines import Machines
 from relay import LastAnswer, Relay
 
-FOLLOW = ["-f", "-n", "200", "-o", "json"]
 SERVES = ("--serve-logs", "http://127.0.0.1:{port}")
-
-
-class Output:
-    """What a follower has written so far."""
-
-    def __init__(self, folder: Path):
-        self.out, self.err = folder / "follower.out", folder / "follower.err"
-
-    def lines(self) -> list[dict]:
-        return [json.loads(line.decode()) for line in self.out.read_bytes().split(b"\n")[:-1]]
-
-    def wait(self, **wanted: str) -> None:
-        wait_for(f"a line with {wanted}", lambda: any(wanted.items() <= line.items() for line in self.lines()) or self.err.read_text(),
-                 lambda found: found is True, EXPIRY_SECONDS)
-
-    def complaint(self, text: str) -> str:
-        return wait_for(text, self.err.read_text, lambda told: text in told and told.endswith("\n"))
-
-
-@contextlib.contextmanager
-def following(folder: Path, command: list[str]) -> Iterator[Output]:
-    output = Output(folder)
-    with output.out.open("w") as out, output.err.open("w") as err, \
-            subprocess.Popen([*command, *FOLLOW], stdin=subprocess.DEVNULL, stdout=out, stderr=err) as process:
-        try:
-            yield output
-            assert process.poll() is None
-        finally:
-            process.kill()
 
 
 def journal(socket: Path, *units: str) -> list[str]:
