@@ -17,6 +17,10 @@ tar -C /root/bb -c . | docker import - bb"""
 IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
 CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "500ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
+# Without a health check, each start takes three seconds.
+QUICK_CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "5s", "start_period": "1m", "start_interval": "100ms"}
+PAGE_CHECK = {"test": ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1/"], "start_period": "1m", "start_interval": "200ms"}
+GLOBAL = {"mode": "global"}
 
 
 def prepare(machines: Machines) -> Machines:
@@ -124,3 +128,31 @@ def at_terminal(app: Application, answers: dict[str, Callable[[str], str]], *opt
             return process.wait(), said
         finally:
             process.kill()
+
+
+def edition(app: Application, text: str, base: str = "bb") -> Application:
+    app.write("Dockerfile", f"FROM {base}\nRUN echo {text} >/edition\n")
+    return app
+
+
+def built_app(machines: Machines, name: str, **keys: object) -> Application:
+    web = service(build=".", **keys)
+    if web["image"] == "bb":
+        del web["image"]
+    return edition(Application(machines, name, {"web": web}, volumes={"rows": {}}), "first")
+
+
+def page_server(page: str, **keys: object) -> dict:
+    return service(f"echo {page} >/tmp/index.html; httpd -h /tmp", healthcheck=PAGE_CHECK, **keys)
+
+
+def global_agent(release, script="touch /tmp/well", **keys):
+    return service(f"echo {release} >/index.html; httpd -h /; {script}", deploy=GLOBAL, healthcheck=CHECK, **keys)
+
+
+def machines_running(app, name="agent"):
+    return sorted(row["machine"] for row in json.loads(app.app("ps", "--json")) if (row["service"], row["state"]) == (name, "running"))
+
+
+def agent_releases(app):
+    return [app.app("exec", "agent", "--machine", machine, "--", "cat", "/index.html").strip() for machine in machines_running(app)]

@@ -1,11 +1,16 @@
 """Compose projects for comparing readers: generated ones, and those of tests/compose/cases.txt."""
 import json
+import os
 import random
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from stock import program
+
 CASES = Path(__file__).resolve().parent.parent / "compose/cases.txt"
+NEWEST = os.environ.get("FAERING_COMPOSE")
+OUR_LABELS = {"com.docker.compose." + name for name in ("project", "service", "oneoff", "network", "volume")}
 
 
 @dataclass
@@ -137,3 +142,30 @@ class Generator:
         if self.random.random() < 0.6:
             files["compose.override.yaml"] = "services:\n" + "".join(f"  s{number}:\n" + self.keys(True) for number in self.some(list(range(count)), 2))
         return Project(f"seed {self.seed}", files, environment={"SET": "set", "EMPTY": ""})
+
+
+def compose_program() -> str:
+    return NEWEST or program("cli-plugins/docker-compose")
+
+
+def differences(ours: object, theirs: object, path: str = "") -> list[str]:
+    if isinstance(ours, dict) and isinstance(theirs, dict):
+        return [line for key in sorted({*ours, *theirs}) for line in differences(ours.get(key, "absent"), theirs.get(key, "absent"), f"{path}.{key}")]
+    return [] if ours == theirs else [f"{path}: {ours} here, {theirs} with Compose"]
+
+
+def comparable(value: object, names: dict[str, str], key: str = "") -> object:
+    """Without what differs on purpose, what is empty, and the order that Compose leaves to chance."""
+    if isinstance(value, dict):
+        pairs = {name: comparable(item, names, name) for name, item in value.items()
+                 if name != "RestartPolicy" and (not name.startswith("com.docker.compose.") or name in OUR_LABELS)}
+        if not NEWEST:  # version 2 sends volumes in Mounts, and capabilities as they are written
+            pairs = {name: item for name, item in pairs.items()
+                     if (key, name) not in {("HostConfig", "Binds"), ("HostConfig", "Mounts"), ("", "Mode")} and not name.startswith("Cap")}
+        return {name: item for name, item in pairs.items() if item or key == "ExposedPorts"}
+    if isinstance(value, list):
+        items = [comparable(item, names) for item in value if key != "Aliases" or not re.fullmatch(r"app-\w+-1|[0-9a-f]{12}", item)]
+        return items if key in ("Cmd", "Entrypoint", "Test") else sorted(items, key=lambda item: json.dumps(item, sort_keys=True))
+    for name, service in names.items():
+        value = value.replace(name, service) if isinstance(value, str) else value
+    return value

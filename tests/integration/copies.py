@@ -6,6 +6,7 @@ import os
 import shlex
 import shutil
 import stat
+import struct
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,6 +20,9 @@ MARKS = ("trusted.faering.", "user.faering.", "trusted.overlay.")
 NAMED_VOLUMES = "/var/lib/faering/containers/volumes"
 # Nodes in a machine's own /dev. A loop device is free again when its mount is gone.
 LOOPS = "[ -e /dev/loop-control ] || { mknod /dev/loop-control c 10 237; for n in $(seq 0 63); do mknod /dev/loop$n b 7 $n; done; }"
+MB = 1 << 20
+ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
+ODD_NAMES = ["new\nline", os.fsdecode(b"latin-\xe9\xff"), "-rf", "#hash", ";semicolon", " blank ", "back\\slash", "[*?]", "a:b", ".~tmp~", "n" * 255]
 
 
 def kernel_has(file_system: str) -> bool:
@@ -207,3 +211,66 @@ class Stall:
 
     def end(self) -> None:
         self.site.machines.run(self.machine, "rm", "-f", "/run/stall/job", "/run/stall/taken")
+
+
+def acl(user: int) -> bytes:
+    """Lets that user read, too. The entries are those of the owner, the user, the group, the mask and the others."""
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in ((1, 7, -1), (2, 4, user), (4, 5, -1), (16, 5, -1), (32, 0, -1)))
+
+
+def fill_volume(top: Path) -> None:
+    """One of everything."""
+    for name in ("folder/empty", "shared", "becomes-file"):
+        (top / name).mkdir(parents=True)
+    for name in ("mode", "owner", "attribute", "acl", "content", "steady", "goes", "becomes-folder", "becomes-link", "gains-link", "loses-link",
+                 "one", "setuid", "capable", "becomes-file/inner", *ODD_NAMES, *(f"folder/{name}" for name in ODD_NAMES)):
+        (top / name).write_bytes(os.urandom(100))
+    os.link(top / "one", top / "folder/two")
+    os.link(top / "loses-link", top / "parts")
+    with open(top / "holes", "wb") as file:
+        file.seek(4 * MB)
+        file.write(b"middle")
+        file.truncate(8 * MB)
+    for name, target in (("relative", "folder/two"), ("absolute", "/etc/passwd"), ("dangling", "../../nowhere"), ("link-owner", "one"), ("link-target", "one")):
+        (top / name).symlink_to(target)
+    os.mkfifo(top / "fifo")
+    os.mknod(top / "device", stat.S_IFCHR | 0o600, os.makedev(1, 3))
+    os.mknod(top / "socket", stat.S_IFSOCK | 0o600)
+    for name in (".", "setuid", "shared", "relative", "fifo"):
+        os.chown(top / name, 70001, 70002, follow_symlinks=False)
+    for name, mode in ((".", 0o750), ("setuid", 0o6755), ("shared", 0o3777), ("steady", 0)):
+        (top / name).chmod(mode)
+    for name, key, value in ((".", "user.top", b"1"), ("attribute", "user.note", b"\0\xff"), ("folder", "trusted.note", b"t"), ("acl", ACL, acl(70003)),
+                             ("shared", DEFAULT_ACL, acl(70004)), ("capable", "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))):
+        os.setxattr(top / name, key, value)
+    os.utime(top / "steady", ns=(0, 1_000_000_000_123_456_789))
+
+
+def overwrite_unseen(path: Path) -> None:
+    """Its size and time stay."""
+    before = path.stat()
+    path.write_bytes(os.urandom(before.st_size))
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+
+def change_volume(top: Path) -> None:
+    (top / "mode").chmod(0o600)
+    (top / "folder").chmod(0o711)
+    (top / "fifo").chmod(0o600)
+    for name in ("owner", "link-owner"):
+        os.chown(top / name, 70005, 70005, follow_symlinks=False)
+    os.setxattr(top / "attribute", "user.note", b"other")
+    os.removexattr(top, "user.top")
+    os.setxattr(top / "acl", ACL, acl(70006))
+    for name in ("content", "one", *ODD_NAMES):
+        overwrite_unseen(top / name)
+    for name in ("goes", "becomes-folder", "becomes-link", "link-target", "parts"):
+        (top / name).unlink()
+    shutil.rmtree(top / "becomes-file")
+    (top / "becomes-file").write_text("file")
+    (top / "becomes-folder").mkdir()
+    (top / "becomes-folder/inner").write_text("inner")
+    (top / "becomes-link").symlink_to("steady")
+    (top / "link-target").symlink_to("two")
+    shutil.copy2(top / "loses-link", top / "parts")
+    os.link(top / "gains-link", top / "folder/gained")

@@ -7,12 +7,14 @@ import shlex
 import subprocess
 from pathlib import Path
 
+import pytest
 from fleets import wait_for
 from stores import BUILD
 
 FAERING = BUILD / "src/cli/faering"
 RUN_SECONDS = 60
 NS_GET_ID = 0x8008B70D
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 
 class Machines:

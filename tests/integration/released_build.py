@@ -13,6 +13,9 @@ from stores import BUILD, ROOT
 
 RELEASE = "1e49889"
 LAST_RELEASE = "3c89e9ec"  # 0.4.0, to which a machine must be able to fall back
+FLEET_PROGRAMS = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
+# Where the build of each release has the two programs.
+FLEET_RELEASES = {"1e49889": FLEET_PROGRAMS, "8773d4b": {**FLEET_PROGRAMS, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
 
 
 def build_release(commit: str) -> Path:
@@ -70,3 +73,35 @@ def boot_build(host: Host, build: Path) -> None:
         host.power_off()
     run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
     host.power_on()
+
+
+def build_released_fleet(commit: str, folder: Path) -> None:
+    """Its two programs, from the repository's history."""
+    source = folder / "source"
+    source.mkdir(parents=True)
+    archive = subprocess.run(["git", "-C", str(ROOT), "archive", commit], capture_output=True, check=False)
+    assert archive.returncode == 0, f"this test needs the repository's history, with commit {commit}: run git fetch --unshallow"
+    subprocess.run(["tar", "-x", "-C", str(source)], input=archive.stdout, check=True)
+    for command in (["meson", "setup", "-Dtests=disabled", "-Dwerror=false", "--buildtype=plain", str(folder / "build"), str(source)],
+                    ["ninja", "-j", "2", "-C", str(folder / "build"), *FLEET_RELEASES[commit].values()]):
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, (command, done.stdout[-4000:], done.stderr)
+
+
+@pytest.fixture(scope="module", params=["1e49889", "8773d4b"])
+def released_fleet(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder with the programs of that version; they are built once for each build folder."""
+    commit = request.param
+    kept = BUILD / f"released-{commit}"
+    if not kept.exists():
+        made = tmp_path_factory.mktemp("released")
+        build_released_fleet(commit, made)
+        whole = BUILD / f"released-{commit}.{os.getpid()}"
+        whole.mkdir()
+        for name, path in FLEET_RELEASES[commit].items():
+            shutil.copy2(made / "build" / path, whole / name)
+        try:
+            whole.rename(kept)
+        except OSError:  # another process has built them meanwhile
+            shutil.rmtree(whole)
+    return kept

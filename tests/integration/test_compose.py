@@ -10,17 +10,12 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from compose_projects import CASES, Generator, Project, written_cases
+from compose_projects import CASES, NEWEST, Generator, Project, comparable, compose_program, differences, written_cases
 from engines import Engine
-from stock import RUN_SECONDS, Docker, program
+from stock import RUN_SECONDS, Docker
 from stores import BUILD
 
-NEWEST = os.environ.get("FAERING_COMPOSE")
 READER = str(BUILD / "tests/integration/compose-model")
-
-
-def compose() -> str:
-    return NEWEST or program("cli-plugins/docker-compose")
 
 
 def run(command: list[str], project: Project, folder: Path) -> subprocess.CompletedProcess:
@@ -40,14 +35,8 @@ def printed(value: object, top: bool = True) -> object:
             if (top or not key.startswith("x-")) and (key, item) != ("create_host_path", True)}
 
 
-def differences(ours: object, theirs: object, path: str = "") -> list[str]:
-    if isinstance(ours, dict) and isinstance(theirs, dict):
-        return [line for key in sorted({*ours, *theirs}) for line in differences(ours.get(key, "absent"), theirs.get(key, "absent"), f"{path}.{key}")]
-    return [] if ours == theirs else [f"{path}: {ours} here, {theirs} with Compose"]
-
-
 def their_model(project: Project, folder: Path) -> object:
-    done = run([compose(), *project.arguments, "config", "--format", "json"], project, folder)
+    done = run([compose_program(), *project.arguments, "config", "--format", "json"], project, folder)
     return printed(json.loads(done.stdout.replace("$$", "$").replace(str(folder), "/project"))) if done.returncode == 0 else None
 
 
@@ -190,24 +179,6 @@ networks:
 volumes:
   data: {labels: [g=h], driver_opts: {type: tmpfs, device: tmpfs}}
 """
-OUR_LABELS = {"com.docker.compose." + name for name in ("project", "service", "oneoff", "network", "volume")}
-
-
-def comparable(value: object, names: dict[str, str], key: str = "") -> object:
-    """Without what differs on purpose, what is empty, and the order that Compose leaves to chance."""
-    if isinstance(value, dict):
-        pairs = {name: comparable(item, names, name) for name, item in value.items()
-                 if name != "RestartPolicy" and (not name.startswith("com.docker.compose.") or name in OUR_LABELS)}
-        if not NEWEST:  # version 2 sends volumes in Mounts, and capabilities as they are written
-            pairs = {name: item for name, item in pairs.items()
-                     if (key, name) not in {("HostConfig", "Binds"), ("HostConfig", "Mounts"), ("", "Mode")} and not name.startswith("Cap")}
-        return {name: item for name, item in pairs.items() if item or key == "ExposedPorts"}
-    if isinstance(value, list):
-        items = [comparable(item, names) for item in value if key != "Aliases" or not re.fullmatch(r"app-\w+-1|[0-9a-f]{12}", item)]
-        return items if key in ("Cmd", "Entrypoint", "Test") else sorted(items, key=lambda item: json.dumps(item, sort_keys=True))
-    for name, service in names.items():
-        value = value.replace(name, service) if isinstance(value, str) else value
-    return value
 
 
 def inspect_all(engine: Engine) -> dict:
@@ -230,7 +201,7 @@ def test_containers_equal_those_of_compose(tmp_path: Path):
         docker.write({"compose.yaml": OPTIONS, "folder/file": "", "profile.json": '{\n  "defaultAction": "SCMP_ACT_ALLOW"\n}\n'})
 
         def run_compose(*words: str) -> None:
-            done = engine.run("env", "-i", "-C", str(tmp_path), *(f"{name}={value}" for name, value in docker.environment.items()), compose(), *words)
+            done = engine.run("env", "-i", "-C", str(tmp_path), *(f"{name}={value}" for name, value in docker.environment.items()), compose_program(), *words)
             assert done.returncode == 0, done.stderr
 
         run_compose("create")

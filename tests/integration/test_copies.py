@@ -5,21 +5,17 @@ import os
 import re
 import shutil
 import stat
-import struct
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from copies import SHELF, Site, Stall, check, describe
+from copies import MB, SHELF, Site, Stall, change_volume, check, describe, fill_volume, overwrite_unseen
 from fleets import wait_for
 from machines import RUN_SECONDS, Machines
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
-MB = 1 << 20
 HOUR, DAY = 3600, 86400
-ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
-ODD_NAMES = ["new\nline", os.fsdecode(b"latin-\xe9\xff"), "-rf", "#hash", ";semicolon", " blank ", "back\\slash", "[*?]", "a:b", ".~tmp~", "n" * 255]
 
 
 @pytest.fixture(scope="module", name="site")
@@ -28,80 +24,17 @@ def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield Site(machines)
 
 
-def acl(user: int) -> bytes:
-    """Lets that user read, too. The entries are those of the owner, the user, the group, the mask and the others."""
-    return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in ((1, 7, -1), (2, 4, user), (4, 5, -1), (16, 5, -1), (32, 0, -1)))
-
-
-def fill(top: Path) -> None:
-    """One of everything."""
-    for name in ("folder/empty", "shared", "becomes-file"):
-        (top / name).mkdir(parents=True)
-    for name in ("mode", "owner", "attribute", "acl", "content", "steady", "goes", "becomes-folder", "becomes-link", "gains-link", "loses-link",
-                 "one", "setuid", "capable", "becomes-file/inner", *ODD_NAMES, *(f"folder/{name}" for name in ODD_NAMES)):
-        (top / name).write_bytes(os.urandom(100))
-    os.link(top / "one", top / "folder/two")
-    os.link(top / "loses-link", top / "parts")
-    with open(top / "holes", "wb") as file:
-        file.seek(4 * MB)
-        file.write(b"middle")
-        file.truncate(8 * MB)
-    for name, target in (("relative", "folder/two"), ("absolute", "/etc/passwd"), ("dangling", "../../nowhere"), ("link-owner", "one"), ("link-target", "one")):
-        (top / name).symlink_to(target)
-    os.mkfifo(top / "fifo")
-    os.mknod(top / "device", stat.S_IFCHR | 0o600, os.makedev(1, 3))
-    os.mknod(top / "socket", stat.S_IFSOCK | 0o600)
-    for name in (".", "setuid", "shared", "relative", "fifo"):
-        os.chown(top / name, 70001, 70002, follow_symlinks=False)
-    for name, mode in ((".", 0o750), ("setuid", 0o6755), ("shared", 0o3777), ("steady", 0)):
-        (top / name).chmod(mode)
-    for name, key, value in ((".", "user.top", b"1"), ("attribute", "user.note", b"\0\xff"), ("folder", "trusted.note", b"t"), ("acl", ACL, acl(70003)),
-                             ("shared", DEFAULT_ACL, acl(70004)), ("capable", "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))):
-        os.setxattr(top / name, key, value)
-    os.utime(top / "steady", ns=(0, 1_000_000_000_123_456_789))
-
-
-def overwrite_unseen(path: Path) -> None:
-    """Its size and time stay."""
-    before = path.stat()
-    path.write_bytes(os.urandom(before.st_size))
-    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
-
-
-def change(top: Path) -> None:
-    (top / "mode").chmod(0o600)
-    (top / "folder").chmod(0o711)
-    (top / "fifo").chmod(0o600)
-    for name in ("owner", "link-owner"):
-        os.chown(top / name, 70005, 70005, follow_symlinks=False)
-    os.setxattr(top / "attribute", "user.note", b"other")
-    os.removexattr(top, "user.top")
-    os.setxattr(top / "acl", ACL, acl(70006))
-    for name in ("content", "one", *ODD_NAMES):
-        overwrite_unseen(top / name)
-    for name in ("goes", "becomes-folder", "becomes-link", "link-target", "parts"):
-        (top / name).unlink()
-    shutil.rmtree(top / "becomes-file")
-    (top / "becomes-file").write_text("file")
-    (top / "becomes-folder").mkdir()
-    (top / "becomes-folder/inner").write_text("inner")
-    (top / "becomes-link").symlink_to("steady")
-    (top / "link-target").symlink_to("two")
-    shutil.copy2(top / "loses-link", top / "parts")
-    os.link(top / "gains-link", top / "folder/gained")
-
-
 @pytest.mark.parametrize("volume", ["all-kinds", pytest.param("/srv/all kinds", marks=pytest.mark.full)])
 def test_files_survive_copies_a_move_and_a_rewind(site: Site, volume: str) -> None:
     quoted, top = f'"{volume}"', site.files("m1", volume)
-    fill(top)
+    fill_volume(top)
     with site.unit("kinds", f"Volume={quoted}", "CopyEvery=1h"):
         old = describe(top)
         (scheduled,) = wait_for("the first copy", lambda: site.copies(quoted))
         assert scheduled["reason"] == "schedule" and scheduled["hostname"] != "m1"
         check(site.stored(scheduled, volume), old)
         first = site.copy(quoted)  # this one is not thinned out
-        change(top)
+        change_volume(top)
         new = describe(top)
         second = site.copy(quoted)
         check(site.stored(second, volume), new)
@@ -127,12 +60,12 @@ def test_files_survive_copies_a_move_and_a_rewind(site: Site, volume: str) -> No
     pytest.param("between3", "copy {} --to m3", '"send"', "pass 2", marks=pytest.mark.full)], ids=["next-copy", "move", "first-copy"])
 def test_changes_between_two_passes_arrive(site: Site, volume: str, order: str, job: str, when: str) -> None:
     top = site.files("m1", volume)
-    fill(top)
+    fill_volume(top)
     with site.unit("between", f"Volume={volume}"):
         old, first = describe(top), site.copy(volume, "--to m2")
         with Stall(site, "m1", job, when) as stall, site.running(f"volume {order.format(volume)}") as command:
             stall.wait()
-            change(top)
+            change_volume(top)
             new = describe(top)
             stall.end()
             said = command.communicate(timeout=RUN_SECONDS)[0]
@@ -381,13 +314,13 @@ def test_one_machine_keeps_its_copies_itself_also_of_a_volume_that_the_store_has
     with Machines(tmp_path, 1) as machines:
         site = Site(machines)
         top = site.files("m1", "alone")
-        fill(top)
+        fill_volume(top)
         with site.unit("alone", "Volume=alone", "CopyEvery=1h"):
             old = describe(top)
             (first,) = wait_for("the first copy", lambda: site.copies("alone"))
             assert site.volume("alone")["copyState"] == "local"
             assert "copy only on m1" in site.faering("volume list") and "without a copy on another machine" in site.faering("status --check")
-            change(top)
+            change_volume(top)
             check(site.stored(site.copy("alone"), "alone"), describe(top))
             site.faering(f"volume rewind alone --to {first['id']} --yes")
             check(top, old)

@@ -5,11 +5,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from copies import SHELF, Site, Stall, check, describe, kernel_has, mount_disk
+from copies import MB, SHELF, Site, Stall, change_volume, check, describe, fill_volume, kernel_has, mount_disk, overwrite_unseen
 from fleets import wait_for
 from machines import RUN_SECONDS, Machines
 from released_build import older_programs, upgrade_programs
-from test_copies import MB, change, fill, overwrite_unseen
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"),
               pytest.mark.skipif(not (kernel_has("xfs") and kernel_has("btrfs")), reason="the kernel lacks XFS, Btrfs or loop devices")]
@@ -54,14 +53,14 @@ def free(site: Site, folder: str) -> int:
 def test_a_copy_shows_the_moment_of_the_pause(site: Site, file_system: str) -> None:
     volume = f"/var/{file_system}"
     top = disk(site, volume, file_system)
-    fill(top)
+    fill_volume(top)
     for name in ("one", "acl", "attribute"):
         (top / name).write_bytes(os.urandom(MB + 1))
     with site.unit("moment", f"Volume={volume}", service=holding(*(f"{volume}/{name}" for name in ("one", "acl", "attribute", "holes", "capable", "setuid")))):
         old = describe(top)
         with after_the_pause(site, volume):
             check(top, old)
-            change(top)
+            change_volume(top)
         (first,) = site.copies(volume)
         check(site.stored(site.copy(volume), volume), describe(top))
         check(site.stored(first, volume), old)
@@ -71,13 +70,13 @@ def test_a_copy_shows_the_moment_of_the_pause(site: Site, file_system: str) -> N
 def test_changes_just_before_the_pause_arrive(site: Site) -> None:
     volume = "/var/late"
     top = disk(site, volume, "xfs")
-    fill(top)
+    fill_volume(top)
     with site.unit("late", f"Volume={volume}"):
         old, first = describe(top), site.copy(volume)
         # With nothing changed, the first run of rsync is the last before the pause.
         with Stall(site, "m1", '"send"', "after pass 1") as stall, site.running(f"volume copy {volume}") as command:
             stall.wait()
-            change(top)
+            change_volume(top)
             for number in range(2000):
                 (top / f"folder/{number}").write_bytes(os.urandom(number * 37))
             stall.end()
@@ -184,7 +183,7 @@ def test_an_older_release_receives_clones_and_inherits_none(tmp_path: Path) -> N
         site, volume = Site(machines), "/var/mixed"
         upgrade_programs(machines, ["m1"])
         top = disk(site, volume, "xfs")
-        fill(top)
+        fill_volume(top)
         (top / "large").write_bytes(os.urandom(32 * MB))
         before = free(site, volume)
         with site.unit("mixed", f"Volume={volume}", service=holding(f"{volume}/large")):

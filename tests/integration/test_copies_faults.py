@@ -14,7 +14,7 @@ import pytest
 from copies import SHELF, Site, Stall, place_of
 from fleets import wait_for
 from machines import Machines
-from test_fleet_upgrade import released  # noqa: F401  pylint: disable=unused-import
+from released_build import released_fleet  # noqa: F401  pylint: disable=unused-import
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
@@ -303,12 +303,12 @@ def check_others_run(site: Site, machine: str) -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
+@pytest.mark.parametrize("released_fleet", ["1e49889"], indirect=True)
 @pytest.mark.parametrize("step, victim", itertools.product(("sending", "finishing", "finished", "proving"), ("m2", "m3")))
-def test_a_move_waits_for_a_machine_that_has_fallen_back(site: Site, writer: Writer, released: Path, step: str, victim: str) -> None:  # noqa: F811
+def test_a_move_waits_for_a_machine_that_has_fallen_back(site: Site, writer: Writer, released_fleet: Path, step: str, victim: str) -> None:  # noqa: F811
     with contextlib.ExitStack() as stack:
         with held_at(writer, f"volume move {writer.name} m3 --yes", *MOVE[step]):
-            stack.enter_context(fallen_back(site, victim, released))
+            stack.enter_context(fallen_back(site, victim, released_fleet))
         written = writer.acknowledged(victim)
         check_others_run(site, victim)
         if step != "proving":
@@ -321,8 +321,8 @@ def test_a_move_waits_for_a_machine_that_has_fallen_back(site: Site, writer: Wri
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
-def test_copies_outlast_a_fall_back_of_all_machines(site: Site, released: Path) -> None:  # noqa: F811
+@pytest.mark.parametrize("released_fleet", ["1e49889"], indirect=True)
+def test_copies_outlast_a_fall_back_of_all_machines(site: Site, released_fleet: Path) -> None:  # noqa: F811
     top = site.seed("m2", "scheduled")
     service = f"ExecStart=/bin/sh -c 'echo start >>{place_of('scheduled')}/rows; exec sleep 1000000'"
     with site.unit("scheduled", "Volume=scheduled", "CopyEvery=5s", "CopyTo=m3", service=service):
@@ -330,7 +330,7 @@ def test_copies_outlast_a_fall_back_of_all_machines(site: Site, released: Path) 
         copy = site.copy("scheduled")
         with contextlib.ExitStack() as stack:
             for name in ("m2", "m3", "m1"):
-                stack.enter_context(fallen_back(site, name, released))
+                stack.enter_context(fallen_back(site, name, released_fleet))
             check_others_run(site, "m2")
             assert "upgrade it first" in site.faering("volume copy scheduled", 1)
             assert rows_of(site.files("m2", "scheduled") / "rows") == rows_of(site.stored(copy, "scheduled") / "rows") == ["start"]

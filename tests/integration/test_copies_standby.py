@@ -8,11 +8,10 @@ from pathlib import Path
 
 import pytest
 from applications import IDLE, Application, prepare, service
-from copies import SHELF, Site, Stall, check, describe
+from copies import SHELF, Site, Stall, change_volume, check, describe, fill_volume
 from fleets import wait_for
 from machines import Machines
 from released_build import older_programs, upgrade_programs
-from test_copies import change, fill
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
@@ -74,13 +73,13 @@ def disk(site: Site, machine: str, path: str, megabytes: int = 64) -> Iterator[N
 
 def test_a_recovery_renames_an_exact_tree(site: Site) -> None:
     top = site.files("m2", "kinds")
-    fill(top)
+    fill_volume(top)
     with guarded(site, "kinds", "Volume=kinds", "MachineName=m2 m3"):
         tree = wait_ready(site, "kinds")
         check(tree, describe(top))
         site.copy("kinds")
         steady = (wait_ready(site, "kinds") / "holes").stat()
-        change(top)
+        change_volume(top)
         new, copy = describe(top), site.copy("kinds")
         assert copy["hostname"] == "m3"  # m1 could not run the unit
         check(wait_ready(site, "kinds"), new)
@@ -124,11 +123,11 @@ def test_paths_files_and_other_disks_are_renamed_too(site: Site) -> None:
 @pytest.mark.parametrize("fault", ["missing", "stale", "torn"])
 def test_a_bad_tree_still_gives_the_right_data(site: Site, fault: str) -> None:
     top = site.files("m2", fault)
-    fill(top)
+    fill_volume(top)
     with guarded(site, fault, f"Volume={fault}", "CopyTo=m3"):
         wait_ready(site, fault)
         expected, first = describe(top), site.copy(fault)
-        change(top)
+        change_volume(top)
         site.copy(fault)
         tree = wait_ready(site, fault)
         order = f"volume recover {fault} --from {first['id']} --yes"

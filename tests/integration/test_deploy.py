@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 from applications import CHECK, Application, kill_at, prepare, service
+from compose_projects import comparable, compose_program, differences
 from fleets import wait_for
 from machines import Machines
 from sealed_files import SECRET, grep_for
 from stock import program
-from test_compose import comparable, compose, differences
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
 
@@ -333,7 +333,7 @@ def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three:
     web = service(environment={"A": "b"}, labels={"a": "b"}, user="70", working_dir="/tmp", restart="always", init=True, mem_limit="64m", ports=["80"],
                   volumes=["rows:/rows:ro", "./pages:/pages:ro", "/etc/passwd:/etc/passwd:ro"], tmpfs="/run", healthcheck={**CHECK, "test": "true"},
                   networks={"default": {"aliases": ["other"]}}, mac_address="02:42:ac:11:00:42", stop_grace_period="3s", **{"x-faering": {"machines": "m1"}})
-    with open(compose(), "rb") as program:
+    with open(compose_program(), "rb") as program:
         subprocess.run(three.command("exec", "m1", "--", "install", "/dev/stdin", "/root/compose"), stdin=program, check=True)
     with Application(three, "same", {"web": web}, volumes={"rows": {}}) as app:
         app.write("pages/file", "")

@@ -1,22 +1,17 @@
 """What `faering deploy` does about copies, on the three machines of `faering up 3`. src/app has the tests of the keys."""
 import json
-import os
 import re
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
-from machines import FAERING, Machines
+from machines import Machines, needs_root
 from sealed_files import SECRET, grep_for
+from shops import printed, rows, shop
 
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 pytestmark = pytest.mark.in_order
-
-# Without a health check, each start takes three seconds.
-CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "5s", "start_period": "1m", "start_interval": "100ms"}
 
 
 @pytest.fixture(scope="module", name="three")
@@ -25,27 +20,8 @@ def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines
         yield prepare(machines)
 
 
-def shop(three: Machines, name: str) -> Application:
-    data = ["rows:/rows"]
-    return Application(three, name, {
-        "db": service(volumes=data, healthcheck=CHECK, environment={"VERSION": "1"}),
-        "migrate": {"image": "bb", "command": ["sh", "-c", "echo migrate >>/rows/log"], "volumes": data, "x-faering": {"once": True}},
-        "web": service(healthcheck=CHECK, environment={"VERSION": "1"}),
-    }, volumes={"rows": {}})
-
-
-def rows(app: Application) -> dict:
-    listed = json.loads(app.machines.sh("m1", "faering volume list -o json"))
-    return next(one for one in listed if one["name"] == f"{app.name}_rows")
-
-
 def made_for_deploys(app: Application) -> list[str]:
     return [copy["id"] for copy in rows(app)["copies"] if copy["reason"] == "deploy"]
-
-
-def printed(folder: Path, file: dict, *options: str) -> subprocess.CompletedProcess:
-    (folder / "compose.yaml").write_text(json.dumps(file))
-    return subprocess.run([FAERING, "deploy", "--print", "--name", "shop", *options], cwd=folder, capture_output=True, text=True, check=False)
 
 
 def test_print_shows_the_keys_and_bad_options_are_refused(tmp_path: Path) -> None:

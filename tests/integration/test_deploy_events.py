@@ -3,18 +3,17 @@ import os
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import QUICK_CHECK, Application, prepare, service
 from events import Events
 from fleets import wait_for
 from machines import Machines
 from sealed_files import SECRET
-from test_deploy_copies import CHECK
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
 
 def test_the_life_of_an_application_and_its_volume(tmp_path: Path) -> None:
-    services = {"db": service(volumes=["rows:/rows"], healthcheck=CHECK), "web": service(healthcheck=CHECK, environment={"PASSWORD": SECRET})}
+    services = {"db": service(volumes=["rows:/rows"], healthcheck=QUICK_CHECK), "web": service(healthcheck=QUICK_CHECK, environment={"PASSWORD": SECRET})}
     with Machines(tmp_path) as machines, Application(prepare(machines), "shop", services, volumes={"rows": {}}) as shop:
         events = Events(lambda *words: machines.command("exec", "m2", "--", "faering", *words))
         shop.deploy("--copy-every", "1h")

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import BUSYBOX, Application, prepare, service
+from applications import BUSYBOX, Application, built_app, edition, prepare, service
 from fleets import wait_for
 from machines import Machines
 from statuses import image_holders, status
@@ -22,25 +22,13 @@ def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines
         yield prepare(machines)
 
 
-def built(machines: Machines, name: str, **keys: object) -> Application:
-    web = service(build=".", **keys)
-    if web["image"] == "bb":
-        del web["image"]
-    return edition(Application(machines, name, {"web": web}, volumes={"rows": {}}), "first")
-
-
-def edition(app: Application, text: str, base: str = "bb") -> Application:
-    app.write("Dockerfile", f"FROM {base}\nRUN echo {text} >/edition\n")
-    return app
-
-
 def engine(machines: Machines, machine: str, verb: str) -> None:
     assert machines.init(machine, "POST", f"units/faering-containers.service/{verb}")[0] == 200
 
 
 def test_one_server_gets_no_advice_that_needs_a_second(tmp_path: Path) -> None:
     with Machines(tmp_path, 1) as one:
-        said = built(prepare(one), "site", volumes=["rows:/rows"]).deploy()
+        said = built_app(prepare(one), "site", volumes=["rows:/rows"]).deploy()
         assert "exists only on" not in said and "on another" not in said and "faering offsite set" in said, said
         refused = one.run("m1", "faering", "volume", "copies", "site")
         assert refused.returncode == 1 and "These begin with that name: site_rows" in refused.stderr, refused.stderr
@@ -49,7 +37,7 @@ def test_one_server_gets_no_advice_that_needs_a_second(tmp_path: Path) -> None:
 def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines) -> None:
     for machine in ("m2", "m3"):
         engine(three, machine, "stop")
-    app = built(three, "site", **{"x-faering": {"machines": ["m1"]}})
+    app = built_app(three, "site", **{"x-faering": {"machines": ["m1"]}})
     assert "exists only on m1" in app.deploy()
     edition(app, "second").deploy()
     wait_for("m1 has both", lambda: image_holders(three) == [{"m1"}, {"m1"}])
@@ -70,7 +58,7 @@ def test_a_built_image_stays_on_two_machines_as_they_come_and_go(three: Machines
 
 
 def test_a_rollback_and_a_move_stop_nothing_without_the_image(three: Machines) -> None:
-    app = built(three, "shop", volumes=["rows:/rows"])
+    app = built_app(three, "shop", volumes=["rows:/rows"])
     app.deploy()
     earlier = app.inspect("web.1")["Config"]["Image"]
     edition(app, "second").deploy()
@@ -102,7 +90,7 @@ def test_the_bundle_of_a_deploy_that_has_ended_early_goes_with_the_application(t
 
     three.sh("m1", "echo mine >/root/note && faering files add shop.web /root/note")
     mine = bundles()
-    app = built(three, "shop", **{"x-faering": {"machines": ["m2"]}})
+    app = built_app(three, "shop", **{"x-faering": {"machines": ["m2"]}})
     app.deploy()
     engine(three, "m2", "stop")
     assert "so nothing was stopped" in edition(app, "second").try_deploy().stderr
@@ -117,7 +105,7 @@ def test_what_a_deploy_has_fetched_goes_with_its_last_application_and_the_users_
     three.sh("m3", BUSYBOX)
     for name in ("pulled", "base", "wanted"):
         three.sh("m3", f"tar -C /root/bb -c . | docker import -c 'ENV A={name}' - localhost:1/{name}")
-    first = edition(built(three, "first", image="named:1"), "first", "localhost:1/base")
+    first = edition(built_app(three, "first", image="named:1"), "first", "localhost:1/base")
     first.services.update(pulled=service(image="localhost:1/pulled", pull_policy="always"), wanted=service(image="localhost:1/wanted", pull_policy="always"),
                           loaded=service())
     second = Application(three, "second", {"pulled": service(image="localhost:1/pulled")})

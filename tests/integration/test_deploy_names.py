@@ -5,22 +5,21 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import Application, page_server, prepare, service
 from dockerd import Dockerd
 from machines import Machines
 from stock import Docker
-from test_deploy_network import server
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.full]
 
 NETWORKS = {"back": {"internal": True}, "side": {"name": "given"}}
 SERVICES = {
-    "web": server("web", networks={"default": {"aliases": ["www.shop.test", "Front"]}, "back": {"aliases": ["inner"]}}, scale=2),
-    "db": server("db", container_name="box", hostname="own", domainname="shop.test", networks={"back": {"aliases": ["other"]}}),
-    "job_queue": server("queue"),
-    "Mixed.Case": server("mixed", networks=["default", "side"]),
-    "apart": server("apart", networks=["side"]),
-    "alone": server("alone", network_mode="none"),
+    "web": page_server("web", networks={"default": {"aliases": ["www.shop.test", "Front"]}, "back": {"aliases": ["inner"]}}, scale=2),
+    "db": page_server("db", container_name="box", hostname="own", domainname="shop.test", networks={"back": {"aliases": ["other"]}}),
+    "job_queue": page_server("queue"),
+    "Mixed.Case": page_server("mixed", networks=["default", "side"]),
+    "apart": page_server("apart", networks=["side"]),
+    "alone": page_server("alone", network_mode="none"),
     "guest": service(network_mode="service:job_queue"),
 }
 NAMES = """web WEB web. www.shop.test Front front inner db box own own.shop.test other job_queue Mixed.Case mixed.case apart alone guest nobody

@@ -10,13 +10,12 @@ from collections import Counter
 from collections.abc import Iterator
 
 import pytest
-from applications import Application, prepare, service
+from applications import PAGE_CHECK, Application, page_server, prepare, service
 from fleets import wait_for
 from machines import Machines
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
-CHECK = {"test": ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1/"], "start_period": "1m", "start_interval": "200ms"}
 ON_BRIDGES = {"mac_address": "02:42:ac:11:00:42"}
 
 
@@ -24,10 +23,6 @@ ON_BRIDGES = {"mac_address": "02:42:ac:11:00:42"}
 def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
     with Machines(tmp_path_factory.mktemp("deploy-network")) as machines:
         yield prepare(machines)
-
-
-def server(page: str, **keys: object) -> dict:
-    return service(f"echo {page} >/tmp/index.html; httpd -h /tmp", healthcheck=CHECK, **keys)
 
 
 def fetch(app: Application, name: str, *hosts: str) -> list[str]:
@@ -43,11 +38,11 @@ def planned(output: str) -> dict[str, str]:
 
 
 def test_services_are_spread_as_planned_and_have_all_their_names(three: Machines) -> None:
-    services = {"db": server("db", volumes=["rows:/rows"], container_name="box", hostname="own", networks={"back": {"aliases": ["other"]}}),
-                "dump": server("dump", volumes=["rows:/rows"], networks=["back"]),
-                "first": service("ping -c 1 -W 1 web | grep -q ^PING || exit 1", healthcheck={**CHECK, "test": "true"}),
-                "queue": server("queue", volumes=["/own"], scale=2),
-                "web": server("web", networks=["default", "back"], links=["db:linked"], depends_on=["first"], scale=5)}
+    services = {"db": page_server("db", volumes=["rows:/rows"], container_name="box", hostname="own", networks={"back": {"aliases": ["other"]}}),
+                "dump": page_server("dump", volumes=["rows:/rows"], networks=["back"]),
+                "first": service("ping -c 1 -W 1 web | grep -q ^PING || exit 1", healthcheck={**PAGE_CHECK, "test": "true"}),
+                "queue": page_server("queue", volumes=["/own"], scale=2),
+                "web": page_server("web", networks=["default", "back"], links=["db:linked"], depends_on=["first"], scale=5)}
     with Application(three, "wide", services, volumes={"rows": {}}, networks={"back": {"internal": True}}) as app:
         plan = planned(app.deploy())
         assert plan == {name: ",".join(sorted(set(app.places(name)))) for name in services}
@@ -62,7 +57,7 @@ def test_services_are_spread_as_planned_and_have_all_their_names(three: Machines
 
 @pytest.mark.variant
 def test_instances_with_a_fixed_port_need_a_machine_each(three: Machines) -> None:
-    with Application(three, "ports", {"web": server("web", ports=["8080:80"])}) as app:
+    with Application(three, "ports", {"web": page_server("web", ports=["8080:80"])}) as app:
         done = app.try_deploy("--scale", "web=4")
         assert done.returncode == 1 and "each of the 4 instances of web needs a machine of its own" in done.stderr, done.stderr
         app.deploy("--scale", "web=3")
@@ -72,7 +67,7 @@ def test_instances_with_a_fixed_port_need_a_machine_each(three: Machines) -> Non
 @pytest.mark.variant
 def test_an_application_on_bridges_changes_to_the_cluster_network_and_back(three: Machines) -> None:
     """Its units and records are those of a deploy from before the cluster network; test-draft.c holds them against recorded ones."""
-    with Application(three, "old", {"db": server("db", volumes=["rows:/rows"], **ON_BRIDGES), "web": server("web")}, volumes={"rows": {}}) as app:
+    with Application(three, "old", {"db": page_server("db", volumes=["rows:/rows"], **ON_BRIDGES), "web": page_server("web")}, volumes={"rows": {}}) as app:
         assert "in bridge networks, because db has mac_address" in app.deploy()
         home = app.home()
         app.app("scale", "web=2")
@@ -90,8 +85,8 @@ def test_an_application_on_bridges_changes_to_the_cluster_network_and_back(three
 @pytest.mark.parametrize("order", [("bound", "free"), ("free", "bound")], ids="-".join)
 def test_applications_of_both_kinds_reach_each_other(three: Machines, order: tuple[str, str]) -> None:
     shared = {"networks": {"square": {"external": True}}}
-    with Application(three, "bound", {"stall": server("stall", networks=["square"], **ON_BRIDGES)}, **shared) as bound, \
-            Application(three, "free", {"guest": server("guest", networks=["square", "default"]), "back": server("back")}, **shared) as free:
+    with Application(three, "bound", {"stall": page_server("stall", networks=["square"], **ON_BRIDGES)}, **shared) as bound, \
+            Application(three, "free", {"guest": page_server("guest", networks=["square", "default"]), "back": page_server("back")}, **shared) as free:
         first, output = [{"bound": bound, "free": free}[name].deploy() for name in order]
         assert first.count("warning: no other application is in the external network square") == 1, first
         assert f"the application {order[0]}" in output and "warning" not in output, output
@@ -101,8 +96,8 @@ def test_applications_of_both_kinds_reach_each_other(three: Machines, order: tup
 @pytest.mark.variant
 def test_a_name_is_published_remembered_guarded_and_taken_back(three: Machines) -> None:
     labels = {"traefik.http.routers.api.rule": "Host(`api.test`)", "traefik.http.services.api.loadbalancer.server.port": "80"}
-    with Application(three, "site", {"web": server("web", ports=["80:80"]), "api": server("api", labels=labels)}) as app, \
-            Application(three, "rival", {"web": server("rival", **ON_BRIDGES)}) as rival:
+    with Application(three, "site", {"web": page_server("web", ports=["80:80"]), "api": page_server("api", labels=labels)}) as app, \
+            Application(three, "rival", {"web": page_server("rival", **ON_BRIDGES)}) as rival:
         output = app.deploy("--publish", "web:80=Site.test", "--scale", "web=2")
         assert "The entrance replaces the port 80 of web" in output and output.endswith("site is running: https://site.test\n"), output
         assert "  --publish api:80=api.test\n" in output and "Publish=" not in three.sh("m1", "faering fleet cat site-api@1")

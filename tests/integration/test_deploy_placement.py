@@ -3,32 +3,19 @@ import json
 import os
 
 import pytest
-from applications import CHECK, Application, kill_at, prepare, service
+from applications import CHECK, GLOBAL, Application, agent_releases, global_agent, kill_at, machines_running, prepare, service
 from fleets import wait_for
 from machines import Machines
 
 pytestmark = [pytest.mark.variant, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")]
 
 ALL = ["m1", "m2", "m3"]
-GLOBAL = {"mode": "global"}
 
 
 @pytest.fixture(scope="module", name="three")
 def three_fixture(tmp_path_factory):
     with Machines(tmp_path_factory.mktemp("placement"), 3) as machines:
         yield prepare(machines)
-
-
-def agent(release, script="touch /tmp/well", **keys):
-    return service(f"echo {release} >/index.html; httpd -h /; {script}", deploy=GLOBAL, healthcheck=CHECK, **keys)
-
-
-def running(app, name="agent"):
-    return sorted(row["machine"] for row in json.loads(app.app("ps", "--json")) if (row["service"], row["state"]) == (name, "running"))
-
-
-def releases(app):
-    return [app.app("exec", "agent", "--machine", machine, "--", "cat", "/index.html").strip() for machine in running(app)]
 
 
 def starts(app):
@@ -51,8 +38,8 @@ def refusal(app, *options):
 
 def test_a_global_service_with_what_real_ones_have(three):
     mounts = ["/:/host:ro", "/var/run/docker.sock:/docker.sock", "/srv/absent:/absent:ro", "positions:/positions", "./a.conf:/a.conf:ro"]
-    services = {"agent": agent(1, "echo on $(cat /host/etc/machine-id); touch /tmp/well", volumes=mounts, ports=["9100:80"], depends_on=["db"],
-                               **{"x-faering": {"publish": "80=agent.example"}}),
+    services = {"agent": global_agent(1, "echo on $(cat /host/etc/machine-id); touch /tmp/well", volumes=mounts, ports=["9100:80"], depends_on=["db"],
+                                      **{"x-faering": {"publish": "80=agent.example"}}),
                 "node": service(deploy=GLOBAL, network_mode="host", pid="host", image="built", build="."),
                 "db": service(volumes=["rows:/rows"]), "reader": service(depends_on={"agent": {"condition": "service_healthy"}})}
     with Application(three, "mon", services, volumes={"positions": {}, "rows": {}}) as app:
@@ -60,7 +47,7 @@ def test_a_global_service_with_what_real_ones_have(three):
         app.write("Dockerfile", "FROM bb\nVOLUME /state\n")
         said = app.deploy()
         assert "m1,m2,m3" in said and "on each machine" in said and "its own data for agent" in said and "no effect" not in said
-        assert running(app) == running(app, "node") == ALL and not problems(three)
+        assert machines_running(app) == machines_running(app, "node") == ALL and not problems(three)
         assert app.sh("reader", "wget -qO- agent") == "1"
         assert [three.sh("m1", f"curl -s {three.address(machine)}:9100") for machine in ALL] == ["1\n"] * 3
         wait_for("it is published", lambda: three.run("m1", "curl", "-sk", "--resolve", "agent.example:443:127.0.0.1", "https://agent.example").stdout == "1\n")
@@ -79,64 +66,64 @@ def test_a_global_service_with_what_real_ones_have(three):
         app.app("start")
         assert "is global" in three.run("m1", "faering", "app", "scale", "mon", "node=2").stderr
         app.app("scale", "node=0")
-        assert running(app, "node") == []
+        assert machines_running(app, "node") == []
         app.app("scale", "node=1")
-        assert running(app, "node") == ALL
+        assert machines_running(app, "node") == ALL
     assert [three.sh(machine, "docker ps -aq") for machine in ALL] == [""] * 3
 
 
 def test_machines_take_turns_and_a_bad_version_goes_back(three):
-    with Application(three, "roll", {"agent": agent(1)}) as app:
+    with Application(three, "roll", {"agent": global_agent(1)}) as app:
         app.deploy()
-        app.services["agent"] = agent(2)
+        app.services["agent"] = global_agent(2)
         told = steps(app.deploy())
-        assert [what for _, what, *_ in told if what != "waiting:"] == ["replacing", "healthy"] * 3 and releases(app) == ["2"] * 3
+        assert [what for _, what, *_ in told if what != "waiting:"] == ["replacing", "healthy"] * 3 and agent_releases(app) == ["2"] * 3
 
         before = starts(app)
-        app.services["agent"] = agent(3, "exit 1")
+        app.services["agent"] = global_agent(3, "exit 1")
         assert "Going back to version 2" in refusal(app)
-        assert releases(app) == ["2"] * 3 and sum(new != old for new, old in zip(starts(app), before)) == 1
+        assert agent_releases(app) == ["2"] * 3 and sum(new != old for new, old in zip(starts(app), before)) == 1
 
-        app.services["agent"] = agent(4, "sleep 2; touch /tmp/well") | {"healthcheck": CHECK | {"start_period": "60s"}}
+        app.services["agent"] = global_agent(4, "sleep 2; touch /tmp/well") | {"healthcheck": CHECK | {"start_period": "60s"}}
         with kill_at(three, app.command(), ") healthy"):
             pass
         three.sh("m1", "curl -s -X DELETE --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks/roll")
         app.app("resume", "--yes")
-        assert releases(app) == ["4"] * 3
+        assert agent_releases(app) == ["4"] * 3
         app.app("rollback", "--yes")
-        assert releases(app) == ["2"] * 3 and not problems(three)
+        assert agent_releases(app) == ["2"] * 3 and not problems(three)
         assert json.loads(three.sh("m1", "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/rolls"))["rolls"] == []
 
-        app.services["agent"] = agent(5, **{"x-faering": {"machines": ["m1", "m3"]}})
+        app.services["agent"] = global_agent(5, **{"x-faering": {"machines": ["m1", "m3"]}})
         app.deploy()
-        assert running(app) == ["m1", "m3"] and three.sh("m2", "docker ps -aq") == ""
+        assert machines_running(app) == ["m1", "m3"] and three.sh("m2", "docker ps -aq") == ""
         app.services["agent"]["deploy"] = {}
         app.deploy()
-        assert len(running(app)) == 1
+        assert len(machines_running(app)) == 1
         app.app("rollback", "--yes")
-        assert running(app) == ["m1", "m3"]
+        assert machines_running(app) == ["m1", "m3"]
 
 
 def test_a_global_service_follows_the_machines(three):
-    with Application(three, "far", {"agent": agent(1)}) as app:
+    with Application(three, "far", {"agent": global_agent(1)}) as app:
         three.ok("down", "m3")
         wait_for("m3 has gone", lambda: "m3" not in three.sh("m1", "fleetctl list-machines --fields hostname"))
         app.deploy()
-        app.services["agent"] = agent(2)
+        app.services["agent"] = global_agent(2)
         app.deploy()
-        assert running(app) == ["m1", "m2"]
+        assert machines_running(app) == ["m1", "m2"]
         three.up("m3")
-        wait_for("m3 runs it, too", lambda: running(app) == ALL)
-        wait_for("all have the new version", lambda: releases(app) == ["2"] * 3 and not problems(three))
+        wait_for("m3 runs it, too", lambda: machines_running(app) == ALL)
+        wait_for("all have the new version", lambda: agent_releases(app) == ["2"] * 3 and not problems(three))
         three.sh("m1", "faering machine drain m2")
-        assert running(app) == ALL
+        assert machines_running(app) == ALL
         three.sh("m1", "faering machine uncordon m2")
 
 
 def test_a_port_that_is_taken_on_one_machine_is_named(three):
     unit = "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nPort=9100\nMachineName=m2\n"
     with Application(three, "web", {"one": service(ports=["9100:80"], **{"x-faering": {"machines": ["m2"]}})}) as web, \
-            Application(three, "mon", {"agent": agent(1, ports=["9100:80"])}) as app:
+            Application(three, "mon", {"agent": global_agent(1, ports=["9100:80"])}) as app:
         web.deploy()
         assert "on machine m2, web-one@1.service has its port 9100" in refusal(app)
         web.app("remove", "--yes")
@@ -146,7 +133,7 @@ def test_a_port_that_is_taken_on_one_machine_is_named(three):
         three.write("m1", "/root/all.service", unit + "Global=true\n")
         three.sh("m1", "faering fleet start /root/all.service")
         try:
-            app.services["agent"] = agent(1, ports=["9101:80"])
+            app.services["agent"] = global_agent(1, ports=["9101:80"])
             app.deploy()
             three.write("m1", "/root/all.service", unit.replace("9100", "9101") + "Global=true\n")
             three.sh("m1", "faering fleet start --replace /root/all.service")

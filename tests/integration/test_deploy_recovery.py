@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import QUICK_CHECK, Application, prepare, service
 from fleets import wait_for
-from machines import Machines
-from test_deploy_copies import CHECK, needs_root, printed, shop
+from machines import Machines, needs_root
+from shops import printed, shop
 
 pytestmark = pytest.mark.in_order
 GUARDED = ("--copy-every", "1min", "--recover-after", "5min")
@@ -38,8 +38,8 @@ def test_print_shows_the_key_or_the_refusal(tmp_path: Path) -> None:
 @needs_root
 def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: Machines) -> None:
     with shop(three, "shop") as app:
-        app.services["side"] = service(network_mode="service:db", healthcheck=CHECK, cap_add=["NET_ADMIN"])
-        app.services["quiet"] = service(network_mode="none", healthcheck=CHECK, volumes=["rows:/rows"])
+        app.services["side"] = service(network_mode="service:db", healthcheck=QUICK_CHECK, cap_add=["NET_ADMIN"])
+        app.services["quiet"] = service(network_mode="none", healthcheck=QUICK_CHECK, volumes=["rows:/rows"])
         app.deploy()
         assert "side cannot recover by itself: with CAP_NET_ADMIN" in app.try_deploy(*GUARDED).stderr and not guarded(app)
         del app.services["side"]["cap_add"]
@@ -54,7 +54,7 @@ def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: M
             { read line; fleetctl cat $(fleetctl list-unit-files | grep -oE '^shop-db@[0-9]{4,}') || :; echo >/root/hold; }""")
         assert "One-off" in one_off and "RecoverAfter=5min" in one_off and "\nNetwork=" in one_off
 
-        with Application(three, "other", {"reader": service(volumes=["shop_rows:/rows"], healthcheck=CHECK)},
+        with Application(three, "other", {"reader": service(volumes=["shop_rows:/rows"], healthcheck=QUICK_CHECK)},
                          volumes={"shop_rows": {"external": True}}) as other:
             assert other.try_deploy().returncode == 1
             assert "db no longer recovers by itself" in app.deploy("--recover-after", "never") and not guarded(app)

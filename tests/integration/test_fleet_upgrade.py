@@ -3,52 +3,17 @@ import os
 import shutil
 import signal
 import socket
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from fleets import Fleet, Machine, wait_for
 from hosts import Hosts, needs_hosts
-from stores import BUILD, ROOT, Cluster
+from released_build import FLEET_PROGRAMS
+from released_build import released_fleet  # pylint: disable=unused-import
+from stores import BUILD, Cluster
 
 pytestmark = pytest.mark.full
-
-NOW = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
-# Where the build of each release has the two programs.
-RELEASES = {"1e49889": NOW, "8773d4b": {**NOW, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
-
-
-def build_released(commit: str, folder: Path) -> None:
-    """Its two programs, from the repository's history."""
-    source = folder / "source"
-    source.mkdir(parents=True)
-    archive = subprocess.run(["git", "-C", str(ROOT), "archive", commit], capture_output=True, check=False)
-    assert archive.returncode == 0, f"this test needs the repository's history, with commit {commit}: run git fetch --unshallow"
-    subprocess.run(["tar", "-x", "-C", str(source)], input=archive.stdout, check=True)
-    for command in (["meson", "setup", "-Dtests=disabled", "-Dwerror=false", "--buildtype=plain", str(folder / "build"), str(source)],
-                    ["ninja", "-j", "2", "-C", str(folder / "build"), *RELEASES[commit].values()]):
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, (command, done.stdout[-4000:], done.stderr)
-
-
-@pytest.fixture(scope="module", params=["1e49889", "8773d4b"])
-def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with the programs of that version; they are built once for each build folder."""
-    commit = request.param
-    kept = BUILD / f"released-{commit}"
-    if not kept.exists():
-        made = tmp_path_factory.mktemp("released")
-        build_released(commit, made)
-        whole = BUILD / f"released-{commit}.{os.getpid()}"
-        whole.mkdir()
-        for name, path in RELEASES[commit].items():
-            shutil.copy2(made / "build" / path, whole / name)
-        try:
-            whole.rename(kept)
-        except OSError:  # another process has built them meanwhile
-            shutil.rmtree(whole)
-    return kept
 
 
 def install(programs: dict[str, Path], folder: Path) -> None:
@@ -60,9 +25,9 @@ def install(programs: dict[str, Path], folder: Path) -> None:
 
 
 @pytest.fixture
-def machine(tmp_path: Path, released: Path) -> Iterator[Machine]:
+def machine(tmp_path: Path, released_fleet: Path) -> Iterator[Machine]:
     """With the released daemon."""
-    install({name: released / name for name in NOW}, tmp_path / "bin")
+    install({name: released_fleet / name for name in FLEET_PROGRAMS}, tmp_path / "bin")
     with Cluster(tmp_path, 1) as store:
         machine = Machine(tmp_path, 1, store.stores[0].url, 30)
         machine.command[0] = str(tmp_path / "bin/faering-fleet")
@@ -76,9 +41,9 @@ def machine(tmp_path: Path, released: Path) -> Iterator[Machine]:
             machine.end_units()
 
 
-def units_in(folder: Path, released: Path) -> dict[str, str]:
+def units_in(folder: Path, released_fleet: Path) -> dict[str, str]:
     # Options that only 8773d4b takes: what runs with them goes on.
-    confinement = "PrivateTmp=yes\nDynamicUser=yes\n" if released.name.endswith("8773d4b") else ""
+    confinement = "PrivateTmp=yes\nDynamicUser=yes\n" if released_fleet.name.endswith("8773d4b") else ""
     noted = f"echo $$$$ >> {folder}/%p.pids"
     return {
         "plain.service": f"[Service]\nExecStart=/bin/sh -c '{noted}; i=0; while :; do i=$$((i+1)); echo line $$i; sleep 0.05; done'\n",
@@ -103,9 +68,9 @@ def reload(machine: Machine) -> None:
 
 
 @pytest.mark.parametrize("begin_anew", [crash, reload])
-def test_an_upgrade_ends_no_unit(machine: Machine, released: Path, tmp_path: Path, begin_anew) -> None:
-    names = list(units_in(tmp_path, released))
-    for name, text in units_in(tmp_path, released).items():
+def test_an_upgrade_ends_no_unit(machine: Machine, released_fleet: Path, tmp_path: Path, begin_anew) -> None:
+    names = list(units_in(tmp_path, released_fleet))
+    for name, text in units_in(tmp_path, released_fleet).items():
         (tmp_path / name).write_text(text)
     machine.ok("load", *(str(tmp_path / name) for name in ("asked.service", "later.service")))
     machine.ok("start", "--no-lint", *(str(tmp_path / name) for name in names if name not in ("asked.service", "later.service")))
@@ -116,7 +81,7 @@ def test_an_upgrade_ends_no_unit(machine: Machine, released: Path, tmp_path: Pat
                    lambda found: len(found) == 5 and all(found.values()))
     states, shims = machine.units(), sorted(machine.shims())
 
-    install({name: BUILD / path for name, path in NOW.items()}, tmp_path / "bin")
+    install({name: BUILD / path for name, path in FLEET_PROGRAMS.items()}, tmp_path / "bin")
     begin_anew(machine)
     wait_for("the new daemon answers", lambda: machine.api("GET", "/faering/v1/machines")[0] == 200 and
              os.path.samefile(f"/proc/{machine.process.pid}/exe", tmp_path / "bin/faering-fleet"))
@@ -131,7 +96,7 @@ def test_an_upgrade_ends_no_unit(machine: Machine, released: Path, tmp_path: Pat
 
 
 @needs_hosts
-def test_a_restart_by_systemd_ends_no_unit(released: Path, tmp_path: Path) -> None:
+def test_a_restart_by_systemd_ends_no_unit(released_fleet: Path, tmp_path: Path) -> None:
     """As a package does it on a machine with --supervisor embedded: new files, and then systemctl restart."""
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
@@ -150,20 +115,20 @@ def test_a_restart_by_systemd_ends_no_unit(released: Path, tmp_path: Path) -> No
             host.ok("systemctl", "restart", "faering-fleet.service")
             wait_for("it answers", lambda: host.run("fleetctl", "list-machines", "--no-legend").stdout)
 
-        if released.name.endswith("8773d4b"):  # as that version's unit has it
+        if released_fleet.name.endswith("8773d4b"):  # as that version's unit has it
             host.write("/run/systemd/system/faering-fleet.service.d/type.conf", "[Service]\nType=simple\n")
             host.ok("systemctl", "daemon-reload")
-        restart_with({name: released / name for name in NOW})
+        restart_with({name: released_fleet / name for name in FLEET_PROGRAMS})
         host.ok("fleetctl", "start", "/etc/runs.service")
         (pid,) = wait_for("it runs", lambda: host.sh("cat /run/runs.pids || true").split())
-        restart_with({name: BUILD / path for name, path in NOW.items()})
+        restart_with({name: BUILD / path for name, path in FLEET_PROGRAMS.items()})
         active = ["fleetctl", "list-units", "--no-legend", "--fields", "unit,active"]
         wait_for("the new daemon has it", lambda: host.run(*active).stdout.split(), lambda found: found == ["runs.service", "active"])
         assert host.sh("cat /run/runs.pids").split() == [pid] and host.run("test", "-e", f"/proc/{pid}").returncode == 0
 
 
-@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
-def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("released_fleet", ["1e49889"], indirect=True)
+def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released_fleet: Path, tmp_path: Path) -> None:
     fleet = Fleet(tmp_path, 2)
     for one in fleet.machines:
         one.command += ["--config", str(tmp_path / f"{one.id}.conf")]
@@ -173,7 +138,7 @@ def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path
         (tmp_path / f"{name}.service").write_text(f"[Service]\nExecStart=/bin/sh -c 'echo %m >>{tmp_path}/%p.starts; exec sleep 1000'\n{key}")
 
     def boot(one: Machine, old: bool) -> None:
-        one.command[0] = str(released / "faering-fleet" if old else BUILD / NOW["faering-fleet"])
+        one.command[0] = str(released_fleet / "faering-fleet" if old else BUILD / FLEET_PROGRAMS["faering-fleet"])
         (tmp_path / f"{one.id}.conf").write_text("" if old else f"volumes-dir={one.state}/engine\n")
         one.start()
         wait_for("it answers", lambda: one.id in one.ok("list-machines", "--full"))
@@ -212,8 +177,8 @@ def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path
         wait_for("it runs at home again", starts, lambda found: found == [home.id] * 3)
 
 
-@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
-def test_after_a_fall_back_units_of_applications_wait_and_no_job_runs_again(released: Path, tmp_path: Path) -> None:
+@pytest.mark.parametrize("released_fleet", ["1e49889"], indirect=True)
+def test_after_a_fall_back_units_of_applications_wait_and_no_job_runs_again(released_fleet: Path, tmp_path: Path) -> None:
     log = tmp_path / "log"
     texts = {"job": ("Type=oneshot", "true", "Together=shop\nOnce=true"), "plain": ("", "exec sleep 1000", ""),
              "web": ("", "exec sleep 1000", "Together=shop\nNeeds=job.service done"), "late": ("", "true", "Port=80")}
@@ -230,10 +195,10 @@ def test_after_a_fall_back_units_of_applications_wait_and_no_job_runs_again(rele
             fleet.wait_registered(one)
 
         one.ok("start", str(tmp_path / "job.service"), str(tmp_path / "web.service"))
-        boot(released / "faering-fleet")
+        boot(released_fleet / "faering-fleet")
         one.ok("start", str(tmp_path / "plain.service"))
         assert "does not know Port=" in one.fleet("start", str(tmp_path / "late.service")).stderr
         assert log.read_text().split() == ["job", "web", "plain"]
         one.ok("destroy", "plain")
-        boot(BUILD / NOW["faering-fleet"])
+        boot(BUILD / FLEET_PROGRAMS["faering-fleet"])
         wait_for("web runs again", lambda: log.read_text().split(), lambda words: words == ["job", "web", "plain", "web"])

@@ -4,11 +4,10 @@ import re
 from pathlib import Path
 
 import pytest
-from applications import BUSYBOX
+from applications import BUSYBOX, built_app
 from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
 from statuses import image_holders
-from test_deploy_images import built
 
 pytestmark = [needs_hosts, pytest.mark.variant]
 
@@ -21,7 +20,7 @@ def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(
         machines.up(*machines.names)
         machines.sh("m1", "faering cluster init")
         machines.sh("m1", BUSYBOX)
-        app = built(machines, "site")
+        app = built_app(machines, "site")
         app.deploy()
         wait_until("m1 says that it has the image", lambda: image_holders(machines) == [{"m1"}])
 

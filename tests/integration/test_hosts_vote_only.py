@@ -5,12 +5,10 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from applications import BUSYBOX, CHECK, Application, service
+from applications import BUSYBOX, CHECK, Application, edition, machines_running, service
 from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
 from statuses import image_holders, status
-from test_deploy_images import edition
-from test_deploy_placement import running
 
 pytestmark = [needs_hosts, pytest.mark.variant, pytest.mark.in_order]
 
@@ -96,7 +94,7 @@ def test_nothing_lands_on_it_even_if_the_deploy_is_typed_there(machines: HostMac
         machines.write(SMALL, f"{app.folder}/{name}", machines.sh("m1", f"cat {app.folder}/{name}"))
     said = machines.sh(SMALL, f"cd {app.folder}; faering deploy --yes --publish web:80=shop.test --copy-every 1h 2>&1")
     assert re.search("Building web on m[12]", said) and "The first copy of shop_rows is on m2" in said and SMALL not in said, said
-    assert running(app) == sorted(LARGE) and app.home("db") == "m1"
+    assert machines_running(app) == sorted(LARGE) and app.home("db") == "m1"
     wait_until("both large machines have the images", lambda: image_holders(machines) == [LARGE, LARGE])
     wait_green(machines)
     assert SMALL not in machines.sh("m1", "faering entrance show")
@@ -142,7 +140,7 @@ def test_a_service_moves_to_the_other_large_machine(machines: HostMachines, app:
 
 def test_the_line_in_the_settings_decides(machines: HostMachines, app: Application) -> None:
     machines.sh(SMALL, f"sed -i /{LINE}/d {SETTINGS}; systemctl restart faering-fleet")
-    wait_until("it runs the global service", lambda: SMALL in running(app), 120)
+    wait_until("it runs the global service", lambda: SMALL in machines_running(app), 120)
     assert not voting(machines)
     machines.sh("m1", "faering machine cordon m1 m2")
     app.app("scale", "web=2")

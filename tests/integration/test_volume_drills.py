@@ -9,17 +9,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import QUICK_CHECK, Application, prepare, service
 from databases import POSTGRES
 from fleets import wait_for
-from machines import Machines
+from machines import Machines, needs_root
 from sealed_files import SECRET
-from test_deploy_copies import CHECK, needs_root, rows
 from released_build import older_programs, upgrade_programs
+from shops import copy_to, drill, is_clear, rows
 
 pytestmark = [needs_root, pytest.mark.in_order]
-COPIES = "/var/lib/faering/fleet/copies"
-TRACES = f"docker ps -a; docker network ls; docker volume ls; ls -a {COPIES} /run/faering; cat /proc/net/dev; cut -d' ' -f2 /proc/mounts | grep ^/run"
 FLEET = "curl -sf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1"
 
 
@@ -33,10 +31,6 @@ def check(command: str) -> dict:
     return {"test": command, "interval": "200ms", "start_period": "5m", "start_interval": "200ms"}
 
 
-def drill(three: Machines, *arguments: str) -> subprocess.CompletedProcess:
-    return three.run("m1", "faering", "volume", "drill", *arguments)
-
-
 def problems(three: Machines) -> str:
     report = json.loads(three.run("m1", "faering", "status", "-o", "json").stdout)
     return " ".join(one["text"] for one in report["problems"] if one["kind"] == "drill")
@@ -48,16 +42,6 @@ def record(app: Application, **changes: int) -> dict:
     if changes:
         app.machines.sh("m1", f"{ask} -X PUT -d {shlex.quote(json.dumps(value))}")
     return value
-
-
-def is_clear(three: Machines, machine: str) -> bool:
-    return "drill" not in three.sh(machine, TRACES)
-
-
-def copy_to(app: Application, machine: str) -> str:
-    """Returns the folder of the new copy."""
-    app.machines.sh("m1", f"faering volume copy {app.name}_rows --to {machine}")
-    return f"{COPIES}/{rows(app)['copy']['id']}"
 
 
 def held(three: Machines, name: str) -> Application:
@@ -160,7 +144,7 @@ def test_sidecars_bridges_and_all_kinds_of_mounts_are_drilled(three: Machines) -
 def test_what_cannot_be_cut_off_is_refused_by_name(three: Machines) -> None:
     assert "neither a volume nor an application" in drill(three, "nothing").stderr
     assert drill(three, "nothing", "--every", "5").returncode == 2
-    with Application(three, "loud", {"db": service(volumes=["/rows"], network_mode="host", healthcheck=CHECK)}) as app:
+    with Application(three, "loud", {"db": service(volumes=["/rows"], network_mode="host", healthcheck=QUICK_CHECK)}) as app:
         app.deploy()
         assert "db cannot be drilled" in drill(three, "loud").stderr
     three.write("m1", "/root/diary.service", "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/diary\n")
@@ -216,7 +200,7 @@ def test_copies_and_a_recovery_go_on_during_a_drill(three: Machines) -> None:
 @pytest.mark.full
 def test_0_3_0_reads_a_guarded_application_and_lets_its_drills_wait(tmp_path: Path) -> None:
     with Machines(tmp_path, 3, programs=older_programs(tmp_path)) as three:
-        app = Application(prepare(three), "shop", {"db": service(volumes=["rows:/rows"], healthcheck=CHECK)}, volumes={"rows": {}})
+        app = Application(prepare(three), "shop", {"db": service(volumes=["rows:/rows"], healthcheck=QUICK_CHECK)}, volumes={"rows": {}})
         app.deploy("--copy-every", "1h")
         upgrade_programs(three)
         assert "unchanged" in app.deploy()
@@ -228,7 +212,7 @@ def test_0_3_0_reads_a_guarded_application_and_lets_its_drills_wait(tmp_path: Pa
         three.sh("m1", "kill -KILL $(pgrep -f '^faering volume drill --serve')")
         wait_for("the unit waits", lambda: three.run("m1", "pgrep", "-fx", "sleep 60").returncode == 0)
         assert len(json.loads(app.app("versions", "--json"))) == 2 and "db.1" in app.ps()
-        Application(three, "plain", {"web": service(healthcheck=CHECK)}).deploy()
+        Application(three, "plain", {"web": service(healthcheck=QUICK_CHECK)}).deploy()
 
         upgrade_programs(three)
         assert "unchanged" in app.deploy() and record(app)["everySec"] == 86400
