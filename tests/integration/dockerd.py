@@ -10,6 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from engines import Engine
 from hosts import wait_until
 from stock import STOCK
@@ -48,3 +49,6 @@ class Dockerd(Engine):
     def stop(self) -> int:
         self.process.send_signal(signal.SIGTERM)
         return self.process.wait(timeout=START_SECONDS)
+
+
+BOTH_ENGINES = {"params": [Engine, pytest.param(Dockerd, marks=pytest.mark.full)], "ids": ["ours", "dockerd"]}

@@ -12,13 +12,12 @@ from pathlib import Path
 import dns_mock
 import pytest
 from cluster_engines import OUTSIDE, SILENCE_SECONDS, Lab, Member, ask, connect, is_silent, say
+from container_networks import FIREWALLS, INPUT, create_network, execute, nft
 from engines import Engine
 from hosts import wait_until
 from released_build import released_fixture  # pylint: disable=unused-import
 from stock import Docker
 from stores import BUILD
-from test_container_firewall import FIREWALLS, INPUT, nft
-from test_container_networks import create, execute
 
 FRONT, WEB1, BLOG1, VAULT, WEB2, BLOG2, WEB3 = "10.210.1.2", "10.210.1.3", "10.210.1.4", "10.210.1.5", "10.210.2.2", "10.210.2.3", "10.210.3.2"
 WEB, EMPTY, BLOG = "10.210.128.1", "10.210.128.2", "10.210.128.3"
@@ -269,7 +268,7 @@ def test_a_container_in_a_bridge_network_too(lab: Lab, internal: bool):
     engine, network = lab.engines[1], f"side-{internal}"
     lab.members["both"] = Member("10.210.1.9", ["shop"], internal=internal)
     lab.put()
-    create(engine, network)
+    create_network(engine, network)
     both = lab.run("both", publish(8082), NetworkingConfig={"EndpointsConfig": {network: {}}}, **PORT_80)
     assert (ask(both, WEB), ask(both, OUTSIDE)) == ("web2 from 10.210.1.9", "outside from 192.0.2.1")
     assert ask(lab.outside, "192.0.2.1", 8082) == f"both from {OUTSIDE}"
@@ -506,7 +505,7 @@ def test_the_life_of_a_document(tmp_path: Path):
         assert ours().split()[2:] == ["10.210.5.1/32", "10.210.0.0/16", "dev", "faering-wg"] and "lost" not in engine.log.read_text()
         engine.json("PUT", "/faering/network", alone("172.18"))
         assert ours().split()[2:] == ["172.18.1.1/32", "172.18.0.0/16", "dev", "faering-wg"] and address() == "172.18.0.2/32"
-        create(engine, "next")
+        create_network(engine, "next")
         assert engine.json("GET", "/networks/next")["IPAM"]["Config"][0]["Subnet"] == "172.19.0.0/16"
         inside = {"Name": "inside", "IPAM": {"Config": [{"Subnet": "172.18.9.0/24"}]}}
         assert "the cluster network's range" in engine.json("POST", "/networks/create", inside, 400)["message"]

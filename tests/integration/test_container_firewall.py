@@ -4,21 +4,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_networks import FIREWALLS, FORWARD, INPUT, LAN, ask_from_lan, create_network, nft, publish_page, serving_in_lan
 from engines import Engine
 from hosts import wait_until
 from pages import blocks
-from test_container_network import LAN, ask, publish, serving
-from test_container_networks import create
 
-FORWARD, INPUT = (f"type filter hook {hook} priority filter;" for hook in ("forward", "input"))
-# What ufw and Docker, Debian's example of nftables.conf, and firewalld do with what they do not know. RULES is the place for an administrator's rules.
-FIREWALLS = {
-    "ufw": f"table ip filter {{ chain user {{ RULES }}; chain sane {{ ct state != invalid return; drop; }}; "
-           f"chain FORWARD {{ {FORWARD} policy drop; jump sane; jump user; }}; }}",
-    "nftables.conf": f"table inet filter {{ chain forward {{ {FORWARD} policy drop; RULES }}; }}",
-    "firewalld": f"table inet firewalld {{ chain filter_FORWARD {{ {FORWARD} ct state established accept; RULES reject with icmpx admin-prohibited; }}; }}",
-    "a jump": f"table inet mine {{ chain rest {{ RULES counter drop; }}; chain forward {{ {FORWARD} jump rest; }}; }}",
-}
 # Web servers in the place of the store, and at another port.
 STORE = "for port in 2379 4001; do (busybox httpd -p 127.0.0.1:$port -h /run); done; echo store >/run/index.html; busybox httpd -p 7002 -h /run;"
 AT_ONCE = "echo 0 >/proc/sys/net/ipv4/icmp_ratelimit"  # for rejections
@@ -27,10 +17,10 @@ AT_ONCE = "echo 0 >/proc/sys/net/ipv4/icmp_ratelimit"  # for rejections
 @pytest.fixture(name="shared", scope="module")
 def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
     host = LAN.format(n=1) + LAN.format(n=2) + STORE + AT_ONCE
-    with Engine(tmp_path_factory.mktemp("engine"), "--store-at-gateway", host=host) as engine, serving(engine, 1):
-        create(engine, "own", IPAM={"Config": [{"Subnet": "10.98.0.0/24"}]}, Options={"com.docker.network.bridge.name": "own"})
-        create(engine, "inner", IPAM={"Config": [{"Subnet": "10.99.0.0/24"}]}, Options={"com.docker.network.bridge.name": "inner"}, Internal=True)
-        publish(engine, HostPort="8080")
+    with Engine(tmp_path_factory.mktemp("engine"), "--store-at-gateway", host=host) as engine, serving_in_lan(engine, 1):
+        create_network(engine, "own", IPAM={"Config": [{"Subnet": "10.98.0.0/24"}]}, Options={"com.docker.network.bridge.name": "own"})
+        create_network(engine, "inner", IPAM={"Config": [{"Subnet": "10.99.0.0/24"}]}, Options={"com.docker.network.bridge.name": "inner"}, Internal=True)
+        publish_page(engine, HostPort="8080")
         yield engine
 
 
@@ -40,12 +30,6 @@ def without_rules(shared: Engine) -> Engine:
     nft(shared, "flush ruleset")
     wait_until("the engine's tables are back", lambda: nft(shared, "list tables").count("faering") == 3)
     return shared
-
-
-def nft(engine: Engine, commands: str) -> str:
-    done = engine.run("sh", "-c", 'echo "$0" | nft -f -', commands)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 def ours(engine: Engine, where: str = "ruleset") -> list[bool]:
@@ -64,7 +48,7 @@ def test_containers_pass_a_default_but_not_the_administrators_rule(engine: Engin
     nft(engine, FIREWALLS[firewall].replace("RULES", "ip saddr 10.2.0.2 reject;"))
     wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 6)
     assert engine.output("nc", "-w", "2", "10.1.0.2", "7000", host={"NetworkMode": "own"}) == "here I am\n"
-    assert (ask(engine, 1, "10.1.0.1", 8080), ask(engine, 2, "10.2.0.1", 8080)) == ("page\n", "")
+    assert (ask_from_lan(engine, 1, "10.1.0.1", 8080), ask_from_lan(engine, 2, "10.2.0.1", 8080)) == ("page\n", "")
 
 
 def test_our_rules_follow_the_chain(engine: Engine):
@@ -77,8 +61,8 @@ def test_our_rules_follow_the_chain(engine: Engine):
     wait_until("they are last", lambda: ours(engine, f"chain {chain}") == [False] + 6 * [True])
     nft(engine, f"add rule {chain} ip saddr 10.1.0.2 reject")
     wait_until("they are last again", lambda: ours(engine, f"chain {chain}") == 2 * [False] + 6 * [True])
-    assert ask(engine, 1, "10.1.0.1", 8080) == ""
-    create(engine, "brief")
+    assert ask_from_lan(engine, 1, "10.1.0.1", 8080) == ""
+    create_network(engine, "brief")
     assert sum(ours(engine)) == 8
     engine.request("DELETE", "/networks/brief")
     assert sum(ours(engine)) == 6
@@ -103,7 +87,7 @@ def test_iptables_can_still_read_its_table(engine: Engine):
     assert done.returncode == 0, done.stderr
     wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 10)
     assert engine.run("iptables-nft", "-S").stdout.count("faering containers") == 10
-    assert ask(engine, 1, "10.1.0.1", 8080) == "page\n"
+    assert ask_from_lan(engine, 1, "10.1.0.1", 8080) == "page\n"
 
 
 def test_a_chain_without_a_fit_place_is_named_in_the_log(engine: Engine):
@@ -114,7 +98,7 @@ def test_a_chain_without_a_fit_place_is_named_in_the_log(engine: Engine):
 
 def test_nothing_is_left_when_the_engine_ends(tmp_path: Path):
     with Engine(tmp_path, host=f"nft '{FIREWALLS['ufw'].replace('RULES', '')}'") as engine:
-        create(engine, "own")
+        create_network(engine, "own")
         assert sum(ours(engine)) == 4
         engine.stop()
         assert "faering" not in nft(engine, "list ruleset")

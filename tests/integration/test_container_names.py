@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_networks import addresses, create_network, execute, on_network
 from dns_mock import AAAA, MX, PTR, TXT, Server, ask, connect, framed, parse, query, read_frame, serving
 from dockerd import Dockerd
 from engines import Engine
 from hosts import wait_until
 from nameserver import encode_name
-from test_container_networks import addresses, create, execute, on
 
 SERVERS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
 BOTH = pytest.mark.parametrize("tcp", [False, True], ids=["udp", "tcp"])
@@ -26,7 +26,7 @@ def host_with_servers(folder: Path) -> str:
 def make_engine(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
     folder = tmp_path_factory.mktemp("engine")
     with request.param(folder, host=host_with_servers(folder)) as engine:
-        create(engine, "n")
+        create_network(engine, "n")
         yield engine
 
 
@@ -40,7 +40,7 @@ def make_servers(engine: Engine) -> Iterator[list[Server]]:
 def running(engine: Engine, network: str, name: str = "", aliases: tuple[str, ...] = (), **host: object) -> Iterator[int]:
     """The process of a container."""
     id = engine.start_container("sleep", "1000", name=name, host={"NetworkMode": network, **host},
-                                NetworkingConfig=on(network, Aliases=aliases)["NetworkingConfig"])
+                                NetworkingConfig=on_network(network, Aliases=aliases)["NetworkingConfig"])
     try:
         yield engine.inspect(id)["State"]["Pid"]
     finally:
@@ -183,7 +183,7 @@ def test_a_container_ends_while_it_waits_for_answers(engine: Engine, servers: li
 
 
 def test_servers_of_a_container_are_asked_from_its_own_network(engine: Engine):
-    create(engine, "closed", Internal=True)
+    create_network(engine, "closed", Internal=True)
     with running(engine, "closed", "server") as server, serving(server, addresses(engine, "server")["closed"]) as [mock], \
             running(engine, "closed", "asker", Dns=["127.0.0.11", "127.0.0.1", addresses(engine, "server")["closed"]]) as pid:
         assert ask(pid, query("ok.test")).code == 0
@@ -194,7 +194,7 @@ def test_servers_of_a_container_are_asked_from_its_own_network(engine: Engine):
 
 @pytest.mark.usefixtures("servers")
 def test_names_are_forwarded_only_while_there_is_a_way_out(engine: Engine):
-    create(engine, "inner", Internal=True)
+    create_network(engine, "inner", Internal=True)
     with running(engine, "inner", "moving") as pid:
         assert ask(pid, query("ok.test")).code == 2
         for change, code in (("connect", 0), ("disconnect", 2)):
@@ -204,7 +204,7 @@ def test_names_are_forwarded_only_while_there_is_a_way_out(engine: Engine):
 
 def test_one_network_answers_for_a_name_in_several(engine: Engine):
     for name in ("pear", "apple"):
-        create(engine, name)
+        create_network(engine, name)
     with running(engine, "pear", "first", ("db",)), running(engine, "apple", "second", ("db",)), running(engine, "pear", "both") as pid:
         engine.json("POST", "/networks/apple/connect", {"Container": "both"})
         assert ask(pid, query("db")).addresses == [addresses(engine, "second")["apple"]]
@@ -212,7 +212,7 @@ def test_one_network_answers_for_a_name_in_several(engine: Engine):
 
 
 def test_an_ipv6_address_has_a_name(engine: Engine):
-    create(engine, "six", EnableIPv6=True, IPAM={"Config": [{"Subnet": "fd09::/64"}]})
+    create_network(engine, "six", EnableIPv6=True, IPAM={"Config": [{"Subnet": "fd09::/64"}]})
     with running(engine, "six", "web") as pid:
         [address] = ask(pid, query("web", AAAA)).addresses
         assert ask(pid, query(ipaddress.ip_address(address).reverse_pointer, PTR)).records == [encode_name("web.six")]
@@ -226,7 +226,7 @@ def test_options_of_resolv_conf(engine: Engine, given: list[str], line: str):
 
 def test_a_client_keeps_its_socket_over_a_restart_of_the_engine(tmp_path: Path):
     with Engine(tmp_path) as engine:
-        create(engine, "n")
+        create_network(engine, "n")
         with running(engine, "n", "web") as pid, connect(pid) as connection:
             for _ in range(2):
                 connection.send(query("web"))

@@ -1,50 +1,15 @@
 """Containers' network on hosts that have other networks and other rules."""
-import contextlib
-import subprocess
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_networks import LAN, ask_from_lan, publish_page, serving_in_lan
 from engines import Engine
 from stores import BUILD
-
-# A second machine on each of the host's networks: 10.1.0.1 is the host, 10.1.0.2 the machine in namespace lan1.
-LAN = """
-ip netns add lan{n}
-ip link add up{n} type veth peer name eth0 netns lan{n}
-ip addr add 10.{n}.0.1/24 dev up{n}
-ip link set up{n} up
-ip -n lan{n} addr add 10.{n}.0.2/24 dev eth0
-ip -n lan{n} link set eth0 up
-ip -n lan{n} link set lo up
-ip -n lan{n} route add default via 10.{n}.0.1
-"""
-
-
-def ask(engine: Engine, lan: int, address: str, port: int) -> str:
-    """What a machine of that network is answered."""
-    return engine.run("ip", "netns", "exec", f"lan{lan}", "busybox", "nc", "-w", "1", address, str(port)).stdout
-
-
-@contextlib.contextmanager
-def serving(engine: Engine, lan: int) -> Iterator[None]:
-    """The machine of that network answers at port 7000."""
-    namespace = ["ip", "netns", "exec", f"lan{lan}"]
-    with subprocess.Popen(engine.inside(*namespace, "busybox", "nc", "-ll", "-p", "7000", "-e", "echo", "here I am")) as server:
-        try:
-            engine.wait_for_port(7000, *namespace)
-            yield
-        finally:
-            server.kill()
-
-
-def publish(engine: Engine, **binding: str) -> str:
-    return engine.start_page_server(host={"PortBindings": {"80/tcp": [binding]}})
 
 
 def test_a_port_at_127_0_0_1_is_for_the_machine_alone(tmp_path: Path):
     with Engine(tmp_path, host=LAN.format(n=1)) as engine:
-        publish(engine, HostIp="127.0.0.1", HostPort="8080")
+        publish_page(engine, HostIp="127.0.0.1", HostPort="8080")
         assert engine.run("busybox", "nc", "-w", "1", "127.0.0.1", "8080").stdout == "page\n"
         # the neighbour sends what is for 127.0.0.1 to the host
         done = engine.run("ip", "netns", "exec", "lan1", "sh", "-ec", """
@@ -52,9 +17,9 @@ def test_a_port_at_127_0_0_1_is_for_the_machine_alone(tmp_path: Path):
             ip addr del 127.0.0.1/8 dev lo
             ip route add 127.0.0.1 via 10.1.0.1 src 10.1.0.2""")
         assert done.returncode == 0, done.stderr
-        assert ask(engine, 1, "127.0.0.1", 8080) == ""
-        publish(engine, HostPort="8081")
-        assert ask(engine, 1, "10.1.0.1", 8081) == "page\n"
+        assert ask_from_lan(engine, 1, "127.0.0.1", 8080) == ""
+        publish_page(engine, HostPort="8081")
+        assert ask_from_lan(engine, 1, "10.1.0.1", 8081) == "page\n"
 
 
 @pytest.mark.parametrize("router", [False, True])
@@ -62,23 +27,23 @@ def test_a_host_is_a_router_only_if_it_was_one(tmp_path: Path, router: bool):
     host = LAN.format(n=1) + LAN.format(n=2) + f"echo {int(router)} > /proc/sys/net/ipv4/ip_forward"
     with Engine(tmp_path, host=host) as engine:
         answer = "here I am\n" if router else ""
-        with serving(engine, 2):
-            assert ask(engine, 1, "10.2.0.2", 7000) == answer
+        with serving_in_lan(engine, 2):
+            assert ask_from_lan(engine, 1, "10.2.0.2", 7000) == answer
             assert engine.output("nc", "-w", "2", "10.2.0.2", "7000") == "here I am\n"
             engine.stop()
-            assert ask(engine, 1, "10.2.0.2", 7000) == answer
+            assert ask_from_lan(engine, 1, "10.2.0.2", 7000) == answer
             assert engine.run("cat", "/proc/sys/net/ipv4/ip_forward").stdout == f"{int(router)}\n"
             # another program has a bridge when the engine ends: it keeps its forwarding, and the machine stays no router
             engine.start()
             engine.run("ip", "link", "add", "virbr0", "type", "bridge")
             engine.stop()
-            assert ask(engine, 1, "10.2.0.2", 7000) == answer
+            assert ask_from_lan(engine, 1, "10.2.0.2", 7000) == answer
             assert engine.run("cat", "/proc/sys/net/ipv4/ip_forward").stdout == "1\n"
 
 
 def test_a_range_that_is_in_use_is_left_to_its_users(tmp_path: Path):
     docker = "ip link add docker0 type bridge; ip addr add 172.17.0.1/16 dev docker0; ip link set docker0 up;"
-    with Engine(tmp_path, host=LAN.format(n=1) + docker) as engine, serving(engine, 1):
+    with Engine(tmp_path, host=LAN.format(n=1) + docker) as engine, serving_in_lan(engine, 1):
         id = engine.start_container("sleep", "100")
         assert engine.inspect(id)["NetworkSettings"]["IPAddress"] == "172.18.0.2"
         assert engine.output("nc", "-w", "2", "10.1.0.2", "7000") == "here I am\n"

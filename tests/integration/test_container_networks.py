@@ -6,6 +6,7 @@ from pathlib import Path
 
 import nameserver
 import pytest
+from container_networks import addresses, create_network, execute, on_network
 from engines import Engine
 
 
@@ -17,57 +18,40 @@ def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
         yield engine
 
 
-def create(engine: Engine, name: str, **more: object) -> str:
-    return engine.json("POST", "/networks/create", {"Name": name, **more}, 201)["Id"]
-
-
-def on(name: str, **settings: object) -> dict:
-    return {"host": {"NetworkMode": name}, "NetworkingConfig": {"EndpointsConfig": {name: settings}}}
-
-
-def execute(engine: Engine, id: str, *command: str) -> str:
-    exec_id = engine.json("POST", f"/containers/{id}/exec", {"Cmd": command, "AttachStdout": True, "AttachStderr": True}, 201)["Id"]
-    return engine.request("POST", f"/exec/{exec_id}/start", {})[1].decode(errors="replace")
-
-
-def addresses(engine: Engine, id: str) -> dict[str, str]:
-    return {name: one["IPAddress"] for name, one in engine.inspect(id)["NetworkSettings"]["Networks"].items()}
-
-
 def test_containers_find_each_other_by_name_alias_and_address(engine: Engine):
-    create(engine, "n")
-    db = engine.start_container("sleep", "1000", name="db", **on("n", Aliases=["store"]))
-    more = engine.start_container("sleep", "1000", name="more", **on("n", Aliases=["store"]))
+    create_network(engine, "n")
+    db = engine.start_container("sleep", "1000", name="db", **on_network("n", Aliases=["store"]))
+    more = engine.start_container("sleep", "1000", name="more", **on_network("n", Aliases=["store"]))
     found = addresses(engine, db)["n"]
     for name in ("db", "DB", "store", "db.n", db[:12]):
-        assert found in engine.output("busybox", "nslookup", "-type=a", name, **on("n")), name
-    both = engine.output("busybox", "nslookup", "-type=a", "store", **on("n"))
+        assert found in engine.output("busybox", "nslookup", "-type=a", name, **on_network("n")), name
+    both = engine.output("busybox", "nslookup", "-type=a", "store", **on_network("n"))
     assert found in both and addresses(engine, more)["n"] in both
-    assert "db.n" in engine.output("busybox", "nslookup", found, **on("n"))
+    assert "db.n" in engine.output("busybox", "nslookup", found, **on_network("n"))
     engine.request("DELETE", f"/containers/{more}?force=1")
-    assert addresses(engine, db)["n"] in engine.output("busybox", "nslookup", "-type=a", "store", **on("n"))
+    assert addresses(engine, db)["n"] in engine.output("busybox", "nslookup", "-type=a", "store", **on_network("n"))
     with subprocess.Popen(engine.inside("/usr/bin/python3", nameserver.__file__, "{}", "sleep", "50"), stdout=subprocess.DEVNULL) as server:
         try:
             while not engine.run("ss", "-ulnH", "sport = :53").stdout:
                 pass
-            assert "127.0.0.1" in engine.output("busybox", "nslookup", "-type=a", nameserver.HOST, **on("n")).partition("Name:")[2]
-            assert "NXDOMAIN" in engine.output("busybox", "nslookup", "-type=a", "nobody", **on("n"))
+            assert "127.0.0.1" in engine.output("busybox", "nslookup", "-type=a", nameserver.HOST, **on_network("n")).partition("Name:")[2]
+            assert "NXDOMAIN" in engine.output("busybox", "nslookup", "-type=a", "nobody", **on_network("n"))
         finally:
             server.kill()
     engine.request("DELETE", f"/containers/{db}?force=1")
 
 
 def test_networks_are_apart_and_an_internal_one_has_no_way_out(engine: Engine):
-    create(engine, "left")
-    create(engine, "right")
-    create(engine, "inner", Internal=True)
-    web = engine.start_page_server(**on("left"))
+    create_network(engine, "left")
+    create_network(engine, "right")
+    create_network(engine, "inner", Internal=True)
+    web = engine.start_page_server(**on_network("left"))
     address = addresses(engine, web)["left"]
     ask = ("sh", "-c", f"nc -w 1 {address} 80 </dev/null; ip route | grep -c default")
-    assert engine.output(*ask, **on("left")) == "page\n1\n"
-    assert "page" not in engine.output(*ask, **on("right"))
+    assert engine.output(*ask, **on_network("left")) == "page\n1\n"
+    assert "page" not in engine.output(*ask, **on_network("right"))
     assert "page" not in engine.output(*ask, host={})
-    assert engine.output("sh", "-c", "ip route | grep -c default", **on("inner")) == "0\n"
+    assert engine.output("sh", "-c", "ip route | grep -c default", **on_network("inner")) == "0\n"
     status, data = engine.request("DELETE", "/networks/left")
     assert status == 403 and b"has active endpoints" in data
     engine.request("DELETE", f"/containers/{web}?force=1")
@@ -76,8 +60,8 @@ def test_networks_are_apart_and_an_internal_one_has_no_way_out(engine: Engine):
 
 
 def test_addresses_that_are_asked_for(engine: Engine):
-    create(engine, "fixed", IPAM={"Config": [{"Subnet": "172.30.77.0/24", "Gateway": "172.30.77.9"}]})
-    settings = on("fixed", IPAMConfig={"IPv4Address": "172.30.77.55"}, MacAddress="02:42:ac:11:00:99")
+    create_network(engine, "fixed", IPAM={"Config": [{"Subnet": "172.30.77.0/24", "Gateway": "172.30.77.9"}]})
+    settings = on_network("fixed", IPAMConfig={"IPv4Address": "172.30.77.55"}, MacAddress="02:42:ac:11:00:99")
     assert engine.output("sh", "-c", "ip -4 addr show eth0; cat /sys/class/net/eth0/address; ip route", **settings).split("inet ")[1].split() \
         [0] == "172.30.77.55/24"
     first = engine.start_container("sleep", "1000", **settings)
@@ -96,19 +80,19 @@ def test_addresses_that_are_asked_for(engine: Engine):
 
 
 def test_a_network_has_a_range_ipv6_and_links(engine: Engine):
-    create(engine, "six", EnableIPv6=True, IPAM={"Config": [{"Subnet": "10.9.0.0/16", "IPRange": "10.9.7.0/24", "AuxiliaryAddresses": {"host": "10.9.7.0"}},
-                                                            {"Subnet": "fd09::/64"}]})
-    other = engine.start_container("sleep", "1000", name="other", **on("six"))
+    create_network(engine, "six", EnableIPv6=True, IPAM={"Config": [{"Subnet": "10.9.0.0/16", "IPRange": "10.9.7.0/24", "AuxiliaryAddresses": {"host": "10.9.7.0"}},
+                                                                    {"Subnet": "fd09::/64"}]})
+    other = engine.start_container("sleep", "1000", name="other", **on_network("six"))
     settings = engine.inspect(other)["NetworkSettings"]["Networks"]["six"]
     assert (settings["IPAddress"], settings["GlobalIPv6Address"]) == ("10.9.7.1", "fd09::a09:701")
     for target in ("-6 fd09::a09:701", "-6 fd09::1", "db"):
-        assert "1 packets received" in engine.output("sh", "-c", f"busybox ping -c 1 {target}", **on("six", Links=["other:db"])), target
+        assert "1 packets received" in engine.output("sh", "-c", f"busybox ping -c 1 {target}", **on_network("six", Links=["other:db"])), target
     engine.request("DELETE", f"/containers/{other}?force=1")
 
 
 def test_what_runs_joins_and_leaves_networks(engine: Engine):
-    create(engine, "late")
-    other = engine.start_container("sleep", "1000", name="other", **on("late"))
+    create_network(engine, "late")
+    other = engine.start_container("sleep", "1000", name="other", **on_network("late"))
     web = engine.start_page_server(name="web", host={"PortBindings": {"80/tcp": [{"HostPort": "8080"}]}})
 
     def page() -> str:
@@ -137,9 +121,9 @@ def test_a_network_that_is_missing_fails_the_start_by_name(engine: Engine):
 
 def test_networks_names_and_addresses_outlive_the_engine(tmp_path: Path):
     with Engine(tmp_path) as engine:
-        id = create(engine, "kept", Labels={"a": "b"})
-        web = engine.start_page_server(name="web", **on("kept", Aliases=["www"]))
-        other = engine.start_container("sleep", "1000", **on("kept"))
+        id = create_network(engine, "kept", Labels={"a": "b"})
+        web = engine.start_page_server(name="web", **on_network("kept", Aliases=["www"]))
+        other = engine.start_container("sleep", "1000", **on_network("kept"))
         before = addresses(engine, web)
         engine.kill()
         engine.start()
@@ -151,6 +135,6 @@ def test_networks_names_and_addresses_outlive_the_engine(tmp_path: Path):
         assert "br-" not in engine.run("ip", "link").stdout and "faering" not in engine.run("nft", "list", "ruleset").stdout
         engine.start()
         assert engine.json("GET", "/networks/kept")["Labels"] == {"a": "b"}
-        assert "page" not in engine.output("true", **on("kept"))
+        assert "page" not in engine.output("true", **on_network("kept"))
         assert engine.request("DELETE", "/networks/kept")[0] == 204
         assert engine.request("GET", "/networks/kept")[0] == 404

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_networks import BRIDGE, create_network, on_network, subnets
 from dns_mock import SECONDS, socket_in
+from dockerd import BOTH_ENGINES
 from engines import Engine
 from hosts import wait_until
 from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_container_bridges import BOTH_ENGINES, BRIDGE, subnets
-from test_container_networks import create, on
 
 FILES = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 16000)
 
@@ -42,7 +42,7 @@ def arrives(engine: Engine, id: str, port: int, address: str = "127.0.0.1") -> b
 @pytest.mark.variant
 def test_thousands_of_published_ports(engine: Engine):
     """The engine then has descriptors above 1023, at which libnftables aborts."""
-    create(engine, "n")
+    create_network(engine, "n")
     id = engine.start_container("sleep", "1000", **ports(range(10000, 13000), NetworkMode="n"))
     assert arrives(engine, id, 10000) and arrives(engine, id, 12999) and arrives(engine, id, 12998, "::1")
     assert engine.inspect(id)["NetworkSettings"]["Ports"]["12999/udp"] == [{"HostIp": address, "HostPort": "12999"} for address in ("0.0.0.0", "::")]
@@ -103,9 +103,9 @@ def test_what_is_new_waits_during_a_fall_back(engine: Engine, released: Path):
     new = {"apart": {"Options": {BRIDGE + "enable_icc": "false"}}, "private": {"Options": {BRIDGE + "host_binding_ipv4": "127.0.0.1"}},
            "small": subnets("10.20.0.0/30"), "six": subnets("fd01::/112")}
     for name, wish in {**new, "plain": {"Options": {BRIDGE + "enable_icc": "1"}}}.items():
-        create(engine, name, **wish)
+        create_network(engine, name, **wish)
     script = ("sh", "-c", "cat /mine; echo kept >/mine")
-    waiting = {"many": ports(range(10000, 12000)), "exposed": {"ExposedPorts": ports(range(1, 9000))["ExposedPorts"]}, "inside": on("private")}
+    waiting = {"many": ports(range(10000, 12000)), "exposed": {"ExposedPorts": ports(range(1, 9000))["ExposedPorts"]}, "inside": on_network("private")}
     for name, how in {**waiting, "few": ports(range(80, 90), NetworkMode="plain")}.items():
         engine.wait(engine.start_container(*script, name=name, **how))
     engine.create("true", name="large", **ports(range(10000, 29900), AutoRemove=True))
@@ -118,7 +118,7 @@ def test_what_is_new_waits_during_a_fall_back(engine: Engine, released: Path):
     assert engine.request("POST", "/containers/inside/start")[0] == 404
     engine.json("POST", "/containers/few/start", status=204)
     engine.wait("few")
-    second = create(engine, "apart", **subnets(taken))
+    second = create_network(engine, "apart", **subnets(taken))
     engine.run("nft", "table ip filter { chain FORWARD { type filter hook forward priority 0; ip saddr 10.2.0.2 drop; }; }")
     wait_until("the release has put its rules on top", lambda: "faering containers" in engine.run("nft", "list", "ruleset").stdout)
     engine.kill()

@@ -11,12 +11,11 @@ from pathlib import Path
 
 import pytest
 from cluster_engines import SECONDS, Lab, Member, ask, outcome
+from container_networks import create_network, nft
 from dns_mock import enter_network, socket_in
 from engines import Engine
 from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_container_firewall import nft
-from test_container_networks import create
 
 pytestmark = pytest.mark.variant
 
@@ -76,7 +75,7 @@ def make_lab(tmp_path: Path) -> Iterator[Lab]:
         lab.services = {"web.shop": ["web"]}
         lab.put()
         lab.run("front")
-        create(lab.engines[1], "own", EnableIPv6=True)
+        create_network(lab.engines[1], "own", EnableIPv6=True)
         pids = [stack.enter_context(listening(lab.engines[1], network)) for network in PUBLISHED]
         lab.serve("web", pids[0])
         yield lab
@@ -155,7 +154,7 @@ def test_an_upgrade_from_the_last_release(released: Path, tmp_path: Path):
         engine.stop()
         engine.build = released
         engine.start()
-        create(engine, "own")
+        create_network(engine, "own")
         with listening(engine, "bridge"), listening(engine, "own"), busy_client(engine.holder.pid, "127.0.0.1", PUBLISHED["bridge"], PUBLISHED["own"]):
             engine.stop()
             engine.build = BUILD
