@@ -9,7 +9,9 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import tarfile
+from collections.abc import Iterator
 from pathlib import Path
 
 from hosts import wait_until
@@ -38,6 +40,8 @@ for program in /usr/sbin/dockerd /usr/bin/dockerd; do [ ! -f $program ] || mount
 echo ready
 exec sleep 100000
 """
+PLAIN_PORT, PRIVATE_PORT = 5000, 5001
+NO_NETWORK = {"NetworkMode": "none"}
 
 
 class Connection(http.client.HTTPConnection):
@@ -292,3 +296,43 @@ class Engine:
         out, err = self.logs(id)
         self.request("DELETE", f"/containers/{id}")
         return (out + err).decode()
+
+
+def build_context(files: dict[str, str | bytes]) -> bytes:
+    """Names and texts; a text that begins with '->' is a symbolic link."""
+    data = io.BytesIO()
+    with tarfile.open(fileobj=data, mode="w") as tar:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            raw = content if isinstance(content, bytes) else content.encode()
+            if raw.startswith(b"->"):
+                entry.type, entry.linkname = tarfile.SYMTYPE, raw[2:].decode()
+            else:
+                entry.size = len(raw)
+            tar.addfile(entry, io.BytesIO(raw) if entry.isreg() else None)
+    return data.getvalue()
+
+
+class BuildResult:
+    def __init__(self, status: int, data: bytes):
+        self.status = status
+        self.lines = [json.loads(line) for line in data.splitlines() if line.strip()]
+        self.text = "".join(line.get("stream", "") for line in self.lines)
+        self.error = next((line["errorDetail"] for line in self.lines if "errorDetail" in line), None) or self.lines[-1].get("message")
+        self.id = next((line["aux"]["ID"] for line in reversed(self.lines) if "aux" in line), "")
+
+    @property
+    def cached(self) -> int:
+        return self.text.count("Using cache")
+
+
+@contextlib.contextmanager
+def serving_registry(engine: Engine, folder: Path, port: int, *certificate: str) -> Iterator[None]:
+    folder.mkdir(exist_ok=True)
+    command = engine.inside(sys.executable, str(Path(__file__).with_name("registries.py")), str(port), str(folder), *certificate)
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            assert server.stdout.readline() == "ready\n"
+            yield
+        finally:
+            server.kill()

@@ -18,18 +18,29 @@ import struct
 import tarfile
 import threading
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler
+from pathlib import Path
 
+import pytest
 from certificates import Pair
+from dockerd import Dockerd
 from engines import Engine
 
 ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
 OCI = "application/vnd.oci.image."
 BASIC = "Basic " + base64.b64encode(b"me:secret").decode()
 CLONE_NEWNET = 0x40000000
+# Docker Hub's name leads to the engine's own loopback, where nothing listens.
+ENGINE_HOST = """
+    ip link add lan type bridge; ip link set lan up
+    for address in 10.1.0.1 10.2.0.1; do ip addr add $address/24 dev lan; done
+    mkdir -p /run/etc /run/work; mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work overlay /etc
+    rm -rf /etc/docker /etc/hosts /etc/resolv.conf; echo nameserver 127.0.0.2 > /etc/resolv.conf
+    printf '%s\\n' '127.0.0.1 localhost near.test registry-1.docker.io' '10.2.0.1 in-network.test' \\
+        '10.1.0.1 secure.test url.test port.test 127.test far.test a.far.test' > /etc/hosts"""
 
 
 def socket_in(engine: Engine, address: str, port: int, kind: int = socket.SOCK_STREAM) -> socket.socket:
@@ -269,3 +280,22 @@ class ScriptedRegistry(socketserver.ThreadingMixIn, socketserver.BaseServer):
         if "/manifests/" in request.path:
             self.tags[request.path.rsplit("/", 1)[1]] = digest(self.upload)
         return Answer(201, b"", {"Docker-Content-Digest": self.add("", self.upload)["digest"]})
+
+
+@contextlib.contextmanager
+def engine_with(kind: type[Engine], folder: Path, settings: dict, *flags: str, **variables: str) -> Iterator[Engine]:
+    (folder / "dockerd.json").write_text(json.dumps(settings))
+    own = ["--bridge", "none", "--iptables=false"] if kind is Dockerd else ["--no-bridge", "--config-file", str(folder / "dockerd.json")]
+    with contextlib.ExitStack() as stack:
+        with pytest.MonkeyPatch.context() as patch:
+            for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+                patch.delenv(name)
+            for name, value in variables.items():
+                patch.setenv(name, value)
+            engine = stack.enter_context(kind(folder, *own, *flags, host=ENGINE_HOST))
+        yield engine
+
+
+def demand_password(registry: ScriptedRegistry) -> None:
+    challenge = {"WWW-Authenticate": 'Basic realm="mock"'}
+    registry.script = lambda request: None if request.authorization == BASIC else refusal(401, "UNAUTHORIZED", "who are you", **challenge)

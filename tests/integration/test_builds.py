@@ -1,7 +1,6 @@
 """POST /build: every instruction, what is found again, and what an interrupted build leaves."""
 import bz2
 import gzip
-import io
 import json
 import lzma
 import subprocess
@@ -11,7 +10,7 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 import pytest
-from engines import WAIT_SECONDS, Connection, Engine
+from engines import WAIT_SECONDS, BuildResult, Connection, Engine, build_context
 from stores import BUILD
 from waiting import wait_until
 
@@ -22,39 +21,11 @@ def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
         yield engine
 
 
-def context(files: dict[str, str | bytes]) -> bytes:
-    """Names and texts; a text that begins with '->' is a symbolic link."""
-    data = io.BytesIO()
-    with tarfile.open(fileobj=data, mode="w") as tar:
-        for name, content in files.items():
-            entry = tarfile.TarInfo(name)
-            raw = content if isinstance(content, bytes) else content.encode()
-            if raw.startswith(b"->"):
-                entry.type, entry.linkname = tarfile.SYMTYPE, raw[2:].decode()
-            else:
-                entry.size = len(raw)
-            tar.addfile(entry, io.BytesIO(raw) if entry.isreg() else None)
-    return data.getvalue()
-
-
-class Result:
-    def __init__(self, status: int, data: bytes):
-        self.status = status
-        self.lines = [json.loads(line) for line in data.splitlines() if line.strip()]
-        self.text = "".join(line.get("stream", "") for line in self.lines)
-        self.error = next((line["errorDetail"] for line in self.lines if "errorDetail" in line), None) or self.lines[-1].get("message")
-        self.id = next((line["aux"]["ID"] for line in reversed(self.lines) if "aux" in line), "")
-
-    @property
-    def cached(self) -> int:
-        return self.text.count("Using cache")
-
-
 def build(engine: Engine, text: str, files: dict[str, str | bytes] | None = None, pack: Callable[[bytes], bytes] = bytes,
-          **query: object) -> Result:
-    body = pack(context({"Dockerfile": text, **(files or {})}))
+          **query: object) -> BuildResult:
+    body = pack(build_context({"Dockerfile": text, **(files or {})}))
     values = {key: json.dumps(value) if isinstance(value, dict) else value for key, value in query.items()}
-    return Result(*engine.request("POST", f"/build?{urlencode(values)}", body))
+    return BuildResult(*engine.request("POST", f"/build?{urlencode(values)}", body))
 
 
 def run(engine: Engine, image: str, *command: str) -> str:
@@ -113,7 +84,7 @@ cd / && find c d t texts one -type f
 stat -c '%U %G %a' renamed
 cat texts/RAW
 EOF
-""", {"a.txt": "a", "ab": "ab", "b": "b", "sub/x": "x", "sub/link": "->../../../etc/passwd", "t.tar.gz": gzip.compress(context({"in/f": "f"}))},
+""", {"a.txt": "a", "ab": "ab", "b": "b", "sub/x": "x", "sub/link": "->../../../etc/passwd", "t.tar.gz": gzip.compress(build_context({"in/f": "f"}))},
                  bz2.compress, t="files")
     assert done.error is None, done.error
     words = set(done.text.split("Running in")[-1].split())
@@ -170,7 +141,7 @@ def state(engine: Engine) -> tuple[list, set[str]]:
 def begin(engine: Engine, text: str, until: bytes) -> Connection:
     """A build that has said so much."""
     connection = Connection(engine.socket, WAIT_SECONDS)
-    connection.request("POST", "/build?t=half", context({"Dockerfile": text}))
+    connection.request("POST", "/build?t=half", build_context({"Dockerfile": text}))
     answer, seen = connection.getresponse(), b""
     while until not in seen:
         piece = answer.read1(65536)
@@ -238,13 +209,13 @@ def test_a_client_of_buildkit_builds_and_sees_the_steps(engine: Engine, tmp_path
 
 
 def test_a_context_may_end_with_its_last_byte(engine: Engine):
-    unpadded = context({"a": "x" * 600, "Dockerfile": "FROM bb\nCOPY a /abc"}).rstrip(b"\0")
-    assert Result(*engine.request("POST", "/build", unpadded)).error is None
-    assert Result(*engine.request("POST", "/build", unpadded[:-1])).error
+    unpadded = build_context({"a": "x" * 600, "Dockerfile": "FROM bb\nCOPY a /abc"}).rstrip(b"\0")
+    assert BuildResult(*engine.request("POST", "/build", unpadded)).error is None
+    assert BuildResult(*engine.request("POST", "/build", unpadded[:-1])).error
 
 
 def test_a_command_that_changes_nothing_adds_no_layer(engine: Engine):
-    result = Result(*engine.request("POST", "/build", context({"Dockerfile": "FROM bb\nRUN echo nothing\nRUN touch /something"})))
+    result = BuildResult(*engine.request("POST", "/build", build_context({"Dockerfile": "FROM bb\nRUN echo nothing\nRUN touch /something"})))
     assert len(engine.json("GET", f"/images/{result.id}/json")["RootFS"]["Layers"]) == 2
 
 

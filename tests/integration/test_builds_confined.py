@@ -15,9 +15,8 @@ from urllib.parse import urlencode
 
 import pytest
 from certificates import Authority
-from engines import Engine
+from engines import BuildResult, Engine, build_context
 from scripted_registry import ARCHITECTURE, BASIC, OCI, Answer, Request, ScriptedRegistry, digest, refusal
-from test_builds import Result, context
 
 OWN, LAN, LINK_LOCAL = "10.9.0.1", "10.9.0.2", "169.254.7.7"
 REGISTRY = f"{LAN}:5000"
@@ -72,22 +71,22 @@ def site_fixture(shared: Site) -> Site:
     return shared
 
 
-def build(site: Site, text: str, *, route: str = "/faering/confined/build", app: str = "shop", secret: str = "", **query: object) -> Result:
+def build(site: Site, text: str, *, route: str = "/faering/confined/build", app: str = "shop", secret: str = "", **query: object) -> BuildResult:
     values = {"version": 2, "t": f"{TAG}{app}.building", "allowed": "bb", **query}
     headers = {"X-Faering-Secrets": f"token={base64.urlsafe_b64encode(secret.encode()).decode()}"} if secret else {}
-    return Result(*site.engine.request("POST", f"{route}?{urlencode(values, doseq=True)}", context({"Dockerfile": text}), headers=headers))
+    return BuildResult(*site.engine.request("POST", f"{route}?{urlencode(values, doseq=True)}", build_context({"Dockerfile": text}), headers=headers))
 
 
-def ordinary(site: Site, text: str, **query: object) -> Result:
+def ordinary(site: Site, text: str, **query: object) -> BuildResult:
     return build(site, text, route="/build", **query)
 
 
-def built(result: Result) -> Result:
+def built(result: BuildResult) -> BuildResult:
     assert result.error is None, (result.error, result.text)
     return result
 
 
-def why(result: Result) -> str:
+def why(result: BuildResult) -> str:
     assert result.error, result.text
     return result.error if isinstance(result.error, str) else result.error["message"]
 
@@ -216,7 +215,7 @@ def probe(*addresses: str) -> str:
     return "FROM bb\nRUN " + "; ".join(f"wget -qO /dev/null http://{address}/page 2>/dev/null && echo reached {address}" for address in addresses) + "; true"
 
 
-def reached(result: Result) -> list[str]:
+def reached(result: BuildResult) -> list[str]:
     return [line.split()[1] for line in built(result).text.splitlines() if line.startswith("reached ")]
 
 
@@ -329,7 +328,7 @@ def test_a_cache_mount_is_the_application_s_alone(site: Site) -> None:
 
 
 def test_a_cached_step_is_the_application_s_alone(site: Site) -> None:
-    def note(result: Result) -> str:
+    def note(result: BuildResult) -> str:
         return site.engine.output("cat", "/note", Image=built(result).id)
 
     text = "FROM bb AS first\nRUN --mount=type=secret,id=token cat /run/secrets/token >/note\nFROM bb\nCOPY --from=first /note /"

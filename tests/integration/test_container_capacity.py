@@ -5,9 +5,7 @@ import socket
 from collections.abc import Iterator
 
 import pytest
-from engines import WAIT_SECONDS, Engine, Raw
-
-NO_NETWORK = {"NetworkMode": "none"}
+from engines import NO_NETWORK, WAIT_SECONDS, Engine, Raw
 
 
 @pytest.fixture(name="engine", scope="module")

@@ -9,9 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from engines import WAIT_SECONDS, Engine
-from test_images_faults import NO_NETWORK, archive, check_images, kill_at, prepare
-from test_registries import PLAIN, registry
+from engines import NO_NETWORK, PLAIN_PORT, WAIT_SECONDS, Engine, serving_registry
+from image_faults import archive, check_images, kill_at, prepare_request
 
 # Nodes in the test's own /dev. A device that is mounted so is free again when its mount is gone.
 LOOPS = "mknod /dev/loop-control c 10 237; for n in $(seq 0 31); do mknod /dev/loop$n b 7 $n; done; "
@@ -28,7 +27,7 @@ pytestmark = pytest.mark.skipif(not Path("/dev/loop-control").exists(), reason="
 def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
     folder = tmp_path_factory.mktemp("power")
     host = LOOPS + f"cd {folder}; truncate -s 64m /run/disk; mkfs.ext4 -q /run/disk; mkdir state; {MOUNT}"
-    with Engine(folder, "--no-bridge", host=host) as engine, registry(engine, folder / "registry", PLAIN):
+    with Engine(folder, "--no-bridge", host=host) as engine, serving_registry(engine, folder / "registry", PLAIN_PORT):
         yield engine
 
 
@@ -69,7 +68,7 @@ def request_for(engine: Engine, action: str) -> tuple[str, bytes, str]:
     if action == "rmi":
         engine.json("POST", "/images/load", saved_image())
         return "/images/loaded", b"", "DELETE"
-    return *prepare(engine, action), "POST"
+    return *prepare_request(engine, action), "POST"
 
 
 @pytest.mark.parametrize("action", ["build", "commit", "import", "load", "pull", "tag", "rmi", "prune"])

@@ -1,30 +1,14 @@
 """Pulling from registries as they are: busy, broken off, with several ways to log in, with certificates of one's own."""
 import base64
-import contextlib
 import json
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from certificates import Authority
-from engines import Engine
+from engines import PLAIN_PORT, PRIVATE_PORT, Engine, serving_registry
 from stores import BUILD
-
-PLAIN, PRIVATE = 5000, 5001
-
-
-@contextlib.contextmanager
-def registry(engine: Engine, folder: Path, port: int, *certificate: str) -> Iterator[None]:
-    folder.mkdir(exist_ok=True)
-    command = engine.inside(sys.executable, str(Path(__file__).with_name("registries.py")), str(port), str(folder), *certificate)
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            assert server.stdout.readline() == "ready\n"
-            yield
-        finally:
-            server.kill()
 
 
 @pytest.fixture(scope="module", name="place")
@@ -37,10 +21,10 @@ def engine_and_registry(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tu
         ip link add lan type bridge; ip addr add 10.1.0.1/24 dev lan; ip addr add 10.2.0.1/24 dev lan; ip link set lan up
         mkdir -p /run/etc /run/work; mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work overlay /etc
         rm -f /etc/hosts; echo 127.0.0.1 localhost registry-1.docker.io > /etc/hosts
-        mkdir -p /etc/docker/certs.d/10.1.0.1:{PRIVATE}; cp {authority.cert} /etc/docker/certs.d/10.1.0.1:{PRIVATE}/ca.crt
-        echo '{{"insecure-registries": ["10.2.0.0/16"], "registry-mirrors": ["https://10.1.0.1:{PRIVATE}/"]}}' > /etc/docker/daemon.json"""
+        mkdir -p /etc/docker/certs.d/10.1.0.1:{PRIVATE_PORT}; cp {authority.cert} /etc/docker/certs.d/10.1.0.1:{PRIVATE_PORT}/ca.crt
+        echo '{{"insecure-registries": ["10.2.0.0/16"], "registry-mirrors": ["https://10.1.0.1:{PRIVATE_PORT}/"]}}' > /etc/docker/daemon.json"""
     with Engine(folder, "--no-bridge", host=host) as engine:
-        with registry(engine, folder / "plain", PLAIN), registry(engine, folder / "private", PRIVATE, str(pair.cert), str(pair.key)):
+        with serving_registry(engine, folder / "plain", PLAIN_PORT), serving_registry(engine, folder / "private", PRIVATE_PORT, str(pair.cert), str(pair.key)):
             yield engine, folder
 
 
@@ -58,27 +42,27 @@ def name_in(engine: Engine, image: str) -> str:
 @pytest.mark.parametrize("name", ["busy", "broken", "cut", "cut-no-ranges", "plain-login", "no-scope", "two-fields", "one-field"])
 def test_an_image_arrives_from_a_registry_that_is(place: tuple[Engine, Path], name: str):
     engine, folder = place
-    assert pull(engine, f"127.0.0.1:{PLAIN}/{name}").startswith("Status: Downloaded newer image")
-    assert name_in(engine, f"127.0.0.1:{PLAIN}/{name}") == name
+    assert pull(engine, f"127.0.0.1:{PLAIN_PORT}/{name}").startswith("Status: Downloaded newer image")
+    assert name_in(engine, f"127.0.0.1:{PLAIN_PORT}/{name}") == name
     if name == "cut":  # the second half only
         assert " bytes=" in (folder / "plain/log").read_text() and " 206\n" in (folder / "plain/log").read_text()
 
 
 def test_the_variant_that_every_processor_has_is_chosen(place: tuple[Engine, Path]):
-    pull(place[0], f"127.0.0.1:{PLAIN}/variants")
-    assert name_in(place[0], f"127.0.0.1:{PLAIN}/variants") == "plain"
+    pull(place[0], f"127.0.0.1:{PLAIN_PORT}/variants")
+    assert name_in(place[0], f"127.0.0.1:{PLAIN_PORT}/variants") == "plain"
 
 
 def test_tokens_of_docker_login(place: tuple[Engine, Path]):
-    assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN}/identity", username="<token>", identitytoken="secret")
-    assert "answered 401 to the log-in" in pull(place[0], f"127.0.0.1:{PLAIN}/no-scope", identitytoken="wrong")
-    assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN}/registry-token", registrytoken="given")
+    assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN_PORT}/identity", username="<token>", identitytoken="secret")
+    assert "answered 401 to the log-in" in pull(place[0], f"127.0.0.1:{PLAIN_PORT}/no-scope", identitytoken="wrong")
+    assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN_PORT}/registry-token", registrytoken="given")
 
 
 def test_registries_without_tls_and_with_own_authorities_by_configuration(place: tuple[Engine, Path]):
-    assert "Downloaded" in pull(place[0], f"10.1.0.1:{PRIVATE}/own-authority")
-    assert "Downloaded" in pull(place[0], f"10.2.0.1:{PLAIN}/insecure")
-    assert "does not speak TLS" in pull(place[0], f"10.1.0.1:{PLAIN}/insecure")
+    assert "Downloaded" in pull(place[0], f"10.1.0.1:{PRIVATE_PORT}/own-authority")
+    assert "Downloaded" in pull(place[0], f"10.2.0.1:{PLAIN_PORT}/insecure")
+    assert "does not speak TLS" in pull(place[0], f"10.1.0.1:{PLAIN_PORT}/insecure")
 
 
 def test_a_tag_is_the_registry_s_to_decide(tmp_path: Path):
@@ -90,13 +74,13 @@ def test_a_tag_is_the_registry_s_to_decide(tmp_path: Path):
                 assert engine.run("sh", "-c", write).returncode == 0
                 (tmp_path / "peer").mkdir()
                 (tmp_path / "peer/tag").write_text(" of yesterday")
-                with registry(engine, tmp_path / "peer", 5002):
-                    with registry(engine, tmp_path / "own", PLAIN):
-                        assert "Downloaded" in pull(engine, f"127.0.0.1:{PLAIN}/app")
-                        assert name_in(engine, f"127.0.0.1:{PLAIN}/app") == "app"
+                with serving_registry(engine, tmp_path / "peer", 5002):
+                    with serving_registry(engine, tmp_path / "own", PLAIN_PORT):
+                        assert "Downloaded" in pull(engine, f"127.0.0.1:{PLAIN_PORT}/app")
+                        assert name_in(engine, f"127.0.0.1:{PLAIN_PORT}/app") == "app"
                     # with no registry to ask, yesterday's is better than none
-                    assert "Downloaded" in pull(engine, f"127.0.0.1:{PLAIN}/other")
-                    assert name_in(engine, f"127.0.0.1:{PLAIN}/other") == "other of yesterday"
+                    assert "Downloaded" in pull(engine, f"127.0.0.1:{PLAIN_PORT}/other")
+                    assert name_in(engine, f"127.0.0.1:{PLAIN_PORT}/other") == "other of yesterday"
             finally:
                 store.terminate()
 
@@ -109,7 +93,7 @@ def push(engine: Engine, name: str) -> list[dict]:
 
 def test_an_image_goes_to_a_registry_and_comes_back(place: tuple[Engine, Path]):
     engine, folder = place
-    name = f"127.0.0.1:{PLAIN}/pushed"
+    name = f"127.0.0.1:{PLAIN_PORT}/pushed"
     assert engine.request("POST", f"/images/bb/tag?repo={name}&tag=1")[0] == 201
     lines = push(engine, name)
     assert lines[0]["status"] == f"The push refers to repository [{name}]"
@@ -123,12 +107,12 @@ def test_an_image_goes_to_a_registry_and_comes_back(place: tuple[Engine, Path]):
     assert status == 200 and b"Downloaded newer image" in answer, answer
     assert engine.output("echo", "back", Image=f"{name}@{digest}", host={"NetworkMode": "none"}) == "back\n"
     engine.request("POST", f"/images/{name}@{digest}/tag?repo=bb&tag=latest")
-    assert "does not exist locally" in push(engine, f"127.0.0.1:{PLAIN}/nosuch")[-1]["error"]
+    assert "does not exist locally" in push(engine, f"127.0.0.1:{PLAIN_PORT}/nosuch")[-1]["error"]
 
 
 def test_a_log_in_is_checked_at_its_registry(place: tuple[Engine, Path]):
     def login(password: str) -> tuple[int, bytes]:
-        return place[0].request("POST", "/auth", {"username": "me", "password": password, "serveraddress": f"http://127.0.0.1:{PLAIN}/v2/"})
+        return place[0].request("POST", "/auth", {"username": "me", "password": password, "serveraddress": f"http://127.0.0.1:{PLAIN_PORT}/v2/"})
     assert json.loads(login("secret")[1])["Status"] == "Login Succeeded"
     assert login("wrong") == (401, b'{"message":"unauthorized: incorrect username or password"}\n')
 
@@ -140,19 +124,19 @@ def transfer(engine: Engine, target: str) -> list[dict]:
 
 
 def test_layers_come_at_the_same_time(place: tuple[Engine, Path]):
-    assert pull(place[0], f"127.0.0.1:{PLAIN}/parallel").startswith("Status: Downloaded")
-    assert name_in(place[0], f"127.0.0.1:{PLAIN}/parallel").startswith("parallel")
+    assert pull(place[0], f"127.0.0.1:{PLAIN_PORT}/parallel").startswith("Status: Downloaded")
+    assert name_in(place[0], f"127.0.0.1:{PLAIN_PORT}/parallel").startswith("parallel")
 
 
 def test_a_name_without_a_tag_stands_for_all_tags(place: tuple[Engine, Path]):
-    engine, name = place[0], f"127.0.0.1:{PLAIN}/many"
+    engine, name = place[0], f"127.0.0.1:{PLAIN_PORT}/many"
     transfer(engine, f"/images/create?fromImage={name}")
     assert engine.json("GET", f"/images/{name}:one/json")["RepoTags"] == [f"{name}:one", f"{name}:two"]
     assert [line["aux"]["Tag"] for line in transfer(engine, f"/images/{name}/push") if "aux" in line] == ["one", "two"]
 
 
 def test_another_platform_is_pulled_and_known_by_the_digest_of_its_list(place: tuple[Engine, Path]):
-    engine, name = place[0], f"127.0.0.1:{PLAIN}/variants"
+    engine, name = place[0], f"127.0.0.1:{PLAIN_PORT}/variants"
     transfer(engine, f"/images/create?fromImage={name}&tag=foreign&platform=linux/s390x")
     image, listed = engine.json("GET", f"/images/{name}:foreign/json"), engine.json("GET", f"/distribution/{name}:foreign/json")
     assert image["Architecture"] == listed["Platforms"][-1]["architecture"] == "s390x"
@@ -160,7 +144,7 @@ def test_another_platform_is_pulled_and_known_by_the_digest_of_its_list(place: t
 
 
 def test_a_broken_upload_goes_on_where_it_stopped(place: tuple[Engine, Path]):
-    engine, name = place[0], f"127.0.0.1:{PLAIN}/resumed"
+    engine, name = place[0], f"127.0.0.1:{PLAIN_PORT}/resumed"
     transfer(engine, f"/images/create?fromImage={name}&tag=base")
     container = engine.start_container("busybox", "dd", "if=/dev/urandom", "of=/file", "count=400", Image=f"{name}:base",
                                        host={"NetworkMode": "none"})
@@ -171,12 +155,12 @@ def test_a_broken_upload_goes_on_where_it_stopped(place: tuple[Engine, Path]):
 
 
 def test_a_log_in_gives_an_identity_token(place: tuple[Engine, Path]):
-    answer = place[0].json("POST", "/auth", {"username": "me", "password": "secret", "serveraddress": f"127.0.0.1:{PLAIN}"})
+    answer = place[0].json("POST", "/auth", {"username": "me", "password": "secret", "serveraddress": f"127.0.0.1:{PLAIN_PORT}"})
     assert answer["IdentityToken"] == "secret"
 
 
 def test_a_token_cannot_add_a_header(place: tuple[Engine, Path]):
-    assert "has a line end" in pull(place[0], f"127.0.0.1:{PLAIN}/registry-token", registrytoken="given\r\nOther: header")
+    assert "has a line end" in pull(place[0], f"127.0.0.1:{PLAIN_PORT}/registry-token", registrytoken="given\r\nOther: header")
 
 
 def test_images_of_docker_io_come_from_a_mirror(place: tuple[Engine, Path]):

@@ -11,10 +11,9 @@ from pathlib import Path
 
 import pytest
 from engines import Engine
-from scripted_registry import BASIC, ScriptedRegistry
+from scripted_registry import BASIC, ScriptedRegistry, demand_password, engine_with
 from stock import program
 from stores import BUILD
-from test_registry_rules import demand_password, started
 from waiting import wait_until
 
 OURS = pytest.mark.parametrize("docker", ["ours"], indirect=True)
@@ -60,7 +59,7 @@ class Client:
 
 @pytest.fixture(scope="module", name="engine")
 def engine_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
-    with started(Engine, tmp_path_factory.mktemp("logins"), {}) as engine:
+    with engine_with(Engine, tmp_path_factory.mktemp("logins"), {}) as engine:
         yield engine
 
 

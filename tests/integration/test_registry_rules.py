@@ -3,7 +3,6 @@ import base64
 import contextlib
 import io
 import json
-import os
 import re
 import socket
 import ssl
@@ -21,40 +20,18 @@ from certificates import Authority, Pair
 from dockerd import Dockerd
 from engines import Engine
 from hosts import wait_until
-from scripted_registry import BASIC, Answer, Request, ScriptedRegistry, refusal, socket_in
+from scripted_registry import BASIC, Answer, Request, ScriptedRegistry, demand_password, engine_with, refusal, socket_in
 
 KINDS = [Engine, pytest.param(Dockerd, marks=pytest.mark.full)]
 OURS = pytest.mark.parametrize("engine", [Engine], indirect=True)
 ME = {"username": "me", "password": "secret"}
 PROXY, MIRROR = 3128, 5500
-# Docker Hub's name leads to the engine's own loopback, where nothing listens.
-HOST = """
-    ip link add lan type bridge; ip link set lan up
-    for address in 10.1.0.1 10.2.0.1; do ip addr add $address/24 dev lan; done
-    mkdir -p /run/etc /run/work; mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work overlay /etc
-    rm -rf /etc/docker /etc/hosts /etc/resolv.conf; echo nameserver 127.0.0.2 > /etc/resolv.conf
-    printf '%s\\n' '127.0.0.1 localhost near.test registry-1.docker.io' '10.2.0.1 in-network.test' \\
-        '10.1.0.1 secure.test url.test port.test 127.test far.test a.far.test' > /etc/hosts"""
 SETTINGS = {"insecure-registries": ["http://url.test:5000", "port.test:5001", "10.2.0.0/16"], "registry-mirrors": [f"http://127.0.0.1:{MIRROR}/below/"]}
-
-
-@contextlib.contextmanager
-def started(kind: type[Engine], folder: Path, settings: dict, *flags: str, **variables: str) -> Iterator[Engine]:
-    (folder / "dockerd.json").write_text(json.dumps(settings))
-    own = ["--bridge", "none", "--iptables=false"] if kind is Dockerd else ["--no-bridge", "--config-file", str(folder / "dockerd.json")]
-    with contextlib.ExitStack() as stack:
-        with pytest.MonkeyPatch.context() as patch:
-            for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
-                patch.delenv(name)
-            for name, value in variables.items():
-                patch.setenv(name, value)
-            engine = stack.enter_context(kind(folder, *own, *flags, host=HOST))
-        yield engine
 
 
 @pytest.fixture(scope="module", name="engine", params=KINDS)
 def engine_fixture(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
-    with started(request.param, tmp_path_factory.mktemp("rules"), SETTINGS) as engine:
+    with engine_with(request.param, tmp_path_factory.mktemp("rules"), SETTINGS) as engine:
         yield engine
 
 
@@ -118,11 +95,6 @@ def demand_tokens(registry: ScriptedRegistry, scope: str = "", wrong_status: int
             return Answer(401, b"", {"WWW-Authenticate": f'Bearer realm="http://{registry.host}/token",service="mock",scope="{scope}"'})
         return None if request.authorization == "Bearer given" else refusal(wrong_status, "DENIED", "invalid token")
     registry.script = script
-
-
-def demand_password(registry: ScriptedRegistry) -> None:
-    challenge = {"WWW-Authenticate": 'Basic realm="mock"'}
-    registry.script = lambda request: None if request.authorization == BASIC else refusal(401, "UNAUTHORIZED", "who are you", **challenge)
 
 
 def spoil_layer(registry: ScriptedRegistry, *answers: Answer | None) -> None:
@@ -397,7 +369,7 @@ def test_forms_of_proxy_settings(kind: type[Engine], tmp_path: Path, source: str
     variables = {"upper": upper, "lower": {name.lower(): value for name, value in upper.items()},
                  "both": {**upper, **{name.lower(): value for name, value in wrong.items()}}}.get(source, wrong)
     flags = ["--insecure-registry=10.0.0.0/8", *(f"--{name}={value}" for name, value in right.items() if source == "flags")]
-    with started(kind, tmp_path, {"proxies": right} if source == "file" else {}, *flags, **variables) as engine, \
+    with engine_with(kind, tmp_path, {"proxies": right} if source == "file" else {}, *flags, **variables) as engine, \
             ScriptedRegistry(engine, PROXY) as proxy, ScriptedRegistry(engine) as direct:
         proxy.script = lambda request: Answer(502) if request.method == "CONNECT" else None
         arrives(engine, "far.test:5000/app")

@@ -11,9 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from engines import Engine
+from engines import Engine, serving_registry
 from stock import RUN_SECONDS, Docker
-from test_registries import registry
 
 REGISTRY_PORT = 5000
 # httpd goes into the background once it listens.
@@ -267,7 +266,7 @@ def test_the_classic_builder(docker: Docker):
 def test_log_in_push_and_pull(docker: Docker):
     server = f"127.0.0.1:{REGISTRY_PORT}"
     name = f"{server}/pushed:1"
-    with registry(docker.engine, docker.folder / "registry", REGISTRY_PORT):
+    with serving_registry(docker.engine, docker.folder / "registry", REGISTRY_PORT):
         assert docker("run", "--rm", f"{server}/public") == "public"  # pulled because it is missing
         docker("run", "--name", "box", "bb", "sh", "-c", "echo pushed >/note")
         id = docker("commit", "box", name)
