@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 from cloud_init_verdicts import ON_PURPOSE, SILENT, explain, judge
+from machines import BOOT
 from roots import debian_root
-from test_boot_differential import ANSWERS, BOOT, RECORDED_SEEDS, case_of, recorded_names, sum_of
 from two_boots import Case, boot_twice
-from user_datas import generate, read_case
+from user_datas import ANSWERS, RECORDED_SEEDS, case_of, generate, read_case, recorded_names, sum_of
 
 PACKAGES = "cloud-init dbus iproute2 locales netplan.io openssh-server passwd procps sudo systemd systemd-resolved systemd-sysv tzdata udev".split()
 

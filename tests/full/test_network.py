@@ -16,13 +16,13 @@ from pathlib import Path
 import pytest
 from hostimage.common import put, run
 from hostimage.qemu import PROCESSOR
-from network_configs import CARDS, SERVED, Case, cases
+from machines import BOOT
+from network_configs import ANSWERS, CARDS, RECORDED, SERVED, Case, cases, short_sum
 from network_lab import stand_in
 from network_units import card_names, convert, meaning
 from roots import Root, debian_root
 from stock_guest import SMALL_INITRAMFS
 from stores import ROOT
-from test_network_differential import ANSWERS, BOOT, RECORDED, short_sum
 
 # The libraries are those of faering-boot, whether it was built on Debian 12 or 13.
 PACKAGES = ["cloud-init", "netplan.io", "systemd", "udev", "iproute2", "kmod", "linux-image-cloud-amd64", "initramfs-tools", "libcurl4t64",

@@ -17,6 +17,8 @@ WAIT_SECONDS = 30
 # The default. With a shorter one, a busy machine lets daemons expire that no test has touched.
 TTL = 30
 EXPIRY_SECONDS = TTL + WAIT_SECONDS  # for what follows from a machine's expiry
+RECORDED_IDS = [f"{n}" * 8 + "f1ee7" + "0" * 18 + f"{n}" for n in (1, 2, 3)]
+METADATA = ["disk=ssd,region=us-east", "disk=hdd,region=us-west", "disk=hdd,region=us-east"]
 
 
 class Machine:
@@ -198,3 +200,11 @@ class Fleet:
                     machine.kill()
             machine.end_units()
         self.store.__exit__()
+
+
+def for_these(value, machines):
+    """A recorded value, with this cluster's IDs and addresses in place of the recorded ones."""
+    text = json.dumps(value)
+    for number, (recorded, machine) in enumerate(zip(RECORDED_IDS, machines), 1):
+        text = text.replace(recorded, machine.id).replace(f"127.0.0.1{number}", machine.address)
+    return json.loads(text)

@@ -1,7 +1,10 @@
 """Clients that keep a history of a cluster under faults, and what must hold of it."""
 import asyncio
 import json
+import time
 import urllib.parse
+
+from stores import Cluster, Store
 
 REQUEST_SECONDS = 1.5
 PAUSE_SECONDS = 0.01
@@ -174,3 +177,77 @@ class History:
         for seen in self.seen[1:]:
             assert seen[:longest] == self.seen[0][:longest], "two watchers saw different events"
         print(f"{self.moved()} writes acknowledged, {self.unknown} without an answer, {self.reads} quorum reads")
+
+
+async def leader_of(stores: list[Store]) -> Store:
+    while True:
+        for store in stores:
+            try:
+                if (await request(store, "GET", "/v2/stats/self", timeout=1))[1]["state"] == "StateLeader":
+                    return store
+            except UNANSWERED:
+                pass
+        await asyncio.sleep(0.05)
+
+
+class Load:
+    """Writers with one request each on its way, every one under a key of its own."""
+
+    def __init__(self, stores: list[Store]):
+        self.stores = stores
+        self.acknowledged: dict[str, tuple[str, int]] = {}
+        self.in_flight = 0
+        self.stopping = False
+
+    async def one(self, reader, writer, key: str, value: str) -> None:
+        body = f"value={value}"
+        writer.write(f"PUT /v2/keys{key} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\n"
+                     f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+        self.in_flight += 1
+        try:
+            head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), 12)
+            headers = dict(line.lower().split(b": ", 1) for line in head.split(b"\r\n")[1:-2])
+            await reader.readexactly(int(headers[b"content-length"]))
+        finally:
+            self.in_flight -= 1
+        status = int(head.split(b" ", 2)[1])
+        if status == 201:
+            self.acknowledged[key] = (value, int(headers[b"x-etcd-index"]))
+
+    async def worker(self, number: int) -> None:
+        sequence = 0
+        turn = number
+        while not self.stopping:
+            turn += 1
+            writer = None
+            try:
+                reader, writer = await asyncio.open_connection("127.0.0.1", self.stores[turn % len(self.stores)].client)
+                while not self.stopping:
+                    sequence += 1
+                    await self.one(reader, writer, f"/w{number}/{sequence}", f"{number}.{sequence}")
+            except (OSError, EOFError, asyncio.TimeoutError, asyncio.IncompleteReadError):
+                await asyncio.sleep(0.01)
+            finally:
+                if writer:
+                    writer.close()
+
+
+async def wait_for(what, seconds: float, describe) -> None:
+    end = time.monotonic() + seconds
+    while not what():
+        assert time.monotonic() < end, describe()
+        await asyncio.sleep(0.002)
+
+
+def check(cluster: Cluster, load: Load, wanted: int) -> None:
+    cluster.wait_ready()
+    tree = cluster.assert_equal_trees()
+    found = {node["key"]: node for folder in tree["nodes"] for node in folder.get("nodes", [])}
+    lost = [key for key in load.acknowledged if key not in found]
+    assert not lost, f"{len(lost)} acknowledged writes are lost, such as {lost[:5]}"
+    for key, (value, index) in load.acknowledged.items():
+        assert found[key]["value"] == value
+        assert found[key]["createdIndex"] == found[key]["modifiedIndex"] <= index
+    indexes = [node["createdIndex"] for node in found.values()]
+    assert len(set(indexes)) == len(indexes), "two writes have the same index"
+    assert len(load.acknowledged) >= wanted

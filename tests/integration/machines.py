@@ -15,6 +15,7 @@ FAERING = BUILD / "src/cli/faering"
 RUN_SECONDS = 60
 NS_GET_ID = 0x8008B70D
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+BOOT = BUILD / "src/boot/faering-boot"
 
 
 class Machines:

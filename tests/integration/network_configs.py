@@ -2,6 +2,7 @@
 
 They are for a machine with the four CARDS. The first and the last are on networks with a DHCP server and a router.
 """
+import hashlib
 import json
 import random
 from dataclasses import dataclass, field
@@ -13,6 +14,8 @@ SERVED = ["ens3", "ens6"]
 DRIVER = "veth"
 FORMATS = ["version-1", "version-2", "openstack"]
 WRITTEN = Path(__file__).resolve().parents[1] / "network"
+ANSWERS = WRITTEN / "answers.txt"
+RECORDED = range(1, 61)
 
 
 @dataclass
@@ -298,3 +301,7 @@ def generate(form: str, seed: int) -> Case:
 def cases(seeds: range) -> list[Case]:
     written = [Case(file.name, file.read_text()) for file in sorted((WRITTEN / "written").iterdir())]
     return written + [generate(form, seed) for form in FORMATS for seed in seeds]
+
+
+def short_sum(lines: list[str]) -> str:
+    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:16]

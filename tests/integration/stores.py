@@ -24,6 +24,7 @@ START_SECONDS = 20
 
 
 PORT_BLOCKS = range(12000, 31000, 200)  # below the ports that the kernel gives to outgoing connections
+FAST = ["--heartbeat-interval", "20", "--election-timeout", "200"]
 
 
 def unused_ports() -> Iterator[int]:

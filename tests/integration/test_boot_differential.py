@@ -2,36 +2,18 @@
 
 This compares with recorded answers. tests/full/test_cloud_init.py compares with cloud-init itself, and records them.
 """
-import hashlib
 import json
 import os
 from pathlib import Path
 
 import pytest
 from cloud_init_verdicts import SILENT, explain, judge
+from machines import BOOT
 from sanitizers import findings
-from stores import BUILD, ROOT
-from two_boots import Case, boot_twice
-from user_datas import generate, read_case
-
-BOOT = BUILD / "src/boot/faering-boot"
-WRITTEN = ROOT / "tests/user-data/written"
-ANSWERS = ROOT / "tests/user-data/answers.jsonl"
-RECORDED_SEEDS = 30
+from two_boots import boot_twice
+from user_datas import ANSWERS, case_of, recorded_names, sum_of
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes namespaces")
-
-
-def case_of(name: str) -> Case:
-    return generate(int(name)) if name.isdigit() else read_case(WRITTEN / name)
-
-
-def sum_of(case: Case) -> str:
-    return hashlib.sha256(repr(case).encode()).hexdigest()[:16]
-
-
-def recorded_names() -> list[str]:
-    return [*sorted(path.name for path in WRITTEN.iterdir()), *map(str, range(1, RECORDED_SEEDS + 1))]
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.variant if name.isdigit() and int(name) > 2 else []) for name in recorded_names()])

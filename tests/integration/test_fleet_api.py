@@ -8,11 +8,9 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
-from fleets import WAIT_SECONDS, Fleet, wait_for
+from fleets import METADATA, WAIT_SECONDS, Fleet, for_these, wait_for
 
 PROBE = json.loads((Path(__file__).resolve().parent.parent / "fleet-api" / "probe.json").read_text())
-RECORDED_IDS = [f"{n}" * 8 + "f1ee7" + "0" * 18 + f"{n}" for n in (1, 2, 3)]
-METADATA = ["disk=ssd,region=us-east", "disk=hdd,region=us-west", "disk=hdd,region=us-east"]
 OPTIONS = [{"section": "Service", "name": "ExecStart", "value": "/bin/sleep 1000"}]
 
 
@@ -25,14 +23,6 @@ def ask(machine, step: dict) -> tuple[int, object]:
     assert done.returncode == 0, (step, done.stderr)
     text, _, status = done.stdout.rpartition("\n")
     return int(status), json.loads(text) if text.strip() else None
-
-
-def for_these(value, machines):
-    """A recorded value, with this cluster's IDs and addresses in place of the recorded ones."""
-    text = json.dumps(value)
-    for number, (recorded, machine) in enumerate(zip(RECORDED_IDS, machines), 1):
-        text = text.replace(recorded, machine.id).replace(f"127.0.0.1{number}", machine.address)
-    return json.loads(text)
 
 
 def test_recorded_requests_are_answered_as_by_fleet(tmp_path):

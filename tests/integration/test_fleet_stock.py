@@ -5,8 +5,7 @@ import time
 from pathlib import Path
 from urllib.parse import unquote
 
-from fleets import WAIT_SECONDS, Fleet, wait_for
-from test_fleet_api import METADATA, RECORDED_IDS, for_these
+from fleets import METADATA, RECORDED_IDS, WAIT_SECONDS, Fleet, for_these, wait_for
 from waiting import wait_until
 
 COMMANDS = json.loads((Path(__file__).resolve().parent.parent / "fleet-api" / "fleetctl.json").read_text())

@@ -4,39 +4,17 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from stores import BUILD, ROOT, Cluster, Store, free_ports
+from etcd_imports import run_import, start_imported, without_times
+from stores import BUILD, ROOT, Cluster
 
 # What etcd 3.4.23 left behind, without the room that it made beforehand; keys.json is its last answer.
 ETCD = ROOT / "tests/import/etcd-3.4"
-FAERING = BUILD / "src/cli/faering"
-
-
-def run_import(source: str, to: Path, *more: str) -> subprocess.CompletedProcess:
-    command = [str(FAERING), "store", "import", source, "--data-dir", str(to), *more]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
-
-
-def without_times(value: object) -> object:
-    """TTLs count down, and etcd writes digits of an expiration below a microsecond."""
-    if isinstance(value, dict):
-        return {key: entry[:19] if key == "expiration" else without_times(entry) for key, entry in value.items() if key != "ttl"}
-    return [without_times(entry) for entry in value] if isinstance(value, list) else value
-
-
-def start(tmp_path: Path, data: Path) -> Store:
-    client, peer = free_ports(2)
-    store = Store(tmp_path, "new", client, peer, f"new=http://127.0.0.1:{peer}", [], False)
-    store.data = data
-    store.command[store.command.index("--data-dir") + 1] = str(data)
-    store.start()
-    store.wait_ready()
-    return store
 
 
 def test_the_data_directory_of_an_etcd_is_taken_over_with_its_indexes(tmp_path: Path) -> None:
     done = run_import(str(ETCD), tmp_path / "data", "--peer-url", "http://10.0.0.1:2380")
     assert done.returncode == 0 and "faering store member add" in done.stdout, done.stderr
-    store = start(tmp_path, tmp_path / "data")
+    store = start_imported(tmp_path, tmp_path / "data")
     try:
         _, _, keys = store.request("GET", "/v2/keys/?recursive=true&sorted=true")
         assert without_times(keys) == without_times(json.loads((ETCD / "keys.json").read_text()))
@@ -82,7 +60,7 @@ def test_a_running_server_is_copied_as_far_as_its_api_shows(tmp_path: Path) -> N
         before = old.request("GET", "/v2/keys/?recursive=true&sorted=true")[2]
         done = run_import(old.url, tmp_path / "data", "/_mine")
         assert done.returncode == 0 and "Not copied" in done.stdout, done.stderr
-    store = start(tmp_path, tmp_path / "data")
+    store = start_imported(tmp_path, tmp_path / "data")
     try:
         assert without_times(store.request("GET", "/v2/keys/?recursive=true&sorted=true")[2]) == without_times(before)
         assert store.request("GET", "/v2/keys/_mine/x")[2]["node"]["value"] == "3"

@@ -1,63 +1,14 @@
 """Members are killed under load, again and again: what was acknowledged stays, and all members agree in the end."""
 import asyncio
 import random
-import time
 
 import pytest
-from stores import Cluster, Store
+from histories import Load, check, wait_for
+from stores import Cluster
 
 WORKERS = 128
 IN_FLIGHT_MIN = 64
 OPTIONS = ["--heartbeat-interval", "20", "--election-timeout", "200", "--snapshot-count", "1000"]
-
-
-class Load:
-    """Writers with one request each on its way, every one under a key of its own."""
-
-    def __init__(self, stores: list[Store]):
-        self.stores = stores
-        self.acknowledged: dict[str, tuple[str, int]] = {}
-        self.in_flight = 0
-        self.stopping = False
-
-    async def one(self, reader, writer, key: str, value: str) -> None:
-        body = f"value={value}"
-        writer.write(f"PUT /v2/keys{key} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\n"
-                     f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
-        self.in_flight += 1
-        try:
-            head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), 12)
-            headers = dict(line.lower().split(b": ", 1) for line in head.split(b"\r\n")[1:-2])
-            await reader.readexactly(int(headers[b"content-length"]))
-        finally:
-            self.in_flight -= 1
-        status = int(head.split(b" ", 2)[1])
-        if status == 201:
-            self.acknowledged[key] = (value, int(headers[b"x-etcd-index"]))
-
-    async def worker(self, number: int) -> None:
-        sequence = 0
-        turn = number
-        while not self.stopping:
-            turn += 1
-            writer = None
-            try:
-                reader, writer = await asyncio.open_connection("127.0.0.1", self.stores[turn % len(self.stores)].client)
-                while not self.stopping:
-                    sequence += 1
-                    await self.one(reader, writer, f"/w{number}/{sequence}", f"{number}.{sequence}")
-            except (OSError, EOFError, asyncio.TimeoutError, asyncio.IncompleteReadError):
-                await asyncio.sleep(0.01)
-            finally:
-                if writer:
-                    writer.close()
-
-
-async def wait_for(what, seconds: float, describe) -> None:
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end, describe()
-        await asyncio.sleep(0.002)
 
 
 def describe_members(cluster: Cluster) -> str:
@@ -94,20 +45,6 @@ async def kill_under_load(cluster: Cluster, kills: int, wanted: int, seed: int) 
             worker.cancel()
     print(f"seed {seed}: {kills} kills, at least {fewest} writes in flight, {len(load.acknowledged)} acknowledged")
     return load
-
-
-def check(cluster: Cluster, load: Load, wanted: int) -> None:
-    cluster.wait_ready()
-    tree = cluster.assert_equal_trees()
-    found = {node["key"]: node for folder in tree["nodes"] for node in folder.get("nodes", [])}
-    lost = [key for key in load.acknowledged if key not in found]
-    assert not lost, f"{len(lost)} acknowledged writes are lost, such as {lost[:5]}"
-    for key, (value, index) in load.acknowledged.items():
-        assert found[key]["value"] == value
-        assert found[key]["createdIndex"] == found[key]["modifiedIndex"] <= index
-    indexes = [node["createdIndex"] for node in found.values()]
-    assert len(set(indexes)) == len(indexes), "two writes have the same index"
-    assert len(load.acknowledged) >= wanted
 
 
 @pytest.mark.parametrize("forget,kills,wanted,seed", [pytest.param(False, 50, 10000, 1, marks=pytest.mark.variant), (True, 15, 3000, 2)],

@@ -6,9 +6,9 @@ import subprocess
 import threading
 import time
 
+from histories import Load, check, wait_for
 from hosts import wait_until
 from stores import BUILD, Cluster, Store, free_ports
-from test_kill import Load, check, wait_for
 
 WORKERS = 32
 REMOVED = "was removed from its cluster"

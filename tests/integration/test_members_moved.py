@@ -4,9 +4,10 @@ import json
 import subprocess
 from pathlib import Path
 
+from far_stores import FarCluster, FarStore
+from histories import leader_of
 from hosts import wait_until
 from stores import Cluster, Store, free_ports
-from test_faults import FarCluster, FarStore, leader_of
 
 
 def move(store: Store) -> None:

@@ -3,20 +3,11 @@
 This compares with their recorded answers. tests/full/test_network.py asks the programs themselves, shows what differs, runs
 systemd-networkd on the units, and records the answers again if FAERING_RECORD=1 is set.
 """
-import hashlib
 from pathlib import Path
 
-from network_configs import WRITTEN, cases
+from machines import BOOT
+from network_configs import ANSWERS, RECORDED, cases, short_sum
 from network_units import convert, meaning
-from stores import BUILD
-
-ANSWERS = WRITTEN / "answers.txt"
-RECORDED = range(1, 61)
-BOOT = BUILD / "src/boot/faering-boot"
-
-
-def short_sum(lines: list[str]) -> str:
-    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:16]
 
 
 def test_units_mean_what_those_of_cloud_init_and_netplan_meant(tmp_path: Path):

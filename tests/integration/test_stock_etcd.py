@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 from engines import Engine
+from etcd_imports import run_import, start_imported, without_times
 from hosts import wait_until
 from stock import RUN_SECONDS, program, stock_etcd
 from stores import BUILD, Store
-from test_import import run_import, start, without_times
 
 ALL = "/v2/keys/?recursive=true&sorted=true"
 ETCD, IMAGES = "http://127.0.0.1:2379", "http://127.0.0.1:2374"  # in the engine's own network
@@ -46,7 +46,7 @@ def fill(url: str) -> int:
 def imported(source: str, folder: Path, *more: str) -> Iterator[Store]:
     done = run_import(source, folder / "data", *more)
     assert done.returncode == 0, done.stderr
-    store = start(folder, folder / "data")
+    store = start_imported(folder, folder / "data")
     try:
         yield store
     finally:

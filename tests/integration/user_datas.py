@@ -1,12 +1,14 @@
 """User-data for the comparison with cloud-init: generated from a seed, or read from a folder."""
 import base64
 import gzip
+import hashlib
 import json
 import random
 import re
 from pathlib import Path
 from typing import Any
 
+from stores import ROOT
 from two_boots import Case
 
 # The hash is that of "hashed".
@@ -19,6 +21,9 @@ IMAGE = ("useradd -m -s /bin/bash -G sudo debian; cd /home/debian; mkdir -m 700 
          "chmod 600 .ssh/*; chown -R debian: .ssh")
 GZIP_HEADER = b"\x1f\x8b\x08\0\0\0\0\0\0\3"  # Python's own differs between versions
 FEATURES = ("accounts", "files", "commands", "parts", "problems")
+WRITTEN = ROOT / "tests/user-data/written"
+ANSWERS = ROOT / "tests/user-data/answers.jsonl"
+RECORDED_SEEDS = 30
 
 
 def scalar(value: Any, quote: bool) -> str:
@@ -183,3 +188,15 @@ def read_case(path: Path) -> Case:
     else:
         drive = {"meta-data": META_DATA.encode(), "user-data": path.read_bytes()}
     return Case({name: content.decode(errors="surrogateescape") for name, content in drive.items()}, passwords=PASSWORDS)
+
+
+def case_of(name: str) -> Case:
+    return generate(int(name)) if name.isdigit() else read_case(WRITTEN / name)
+
+
+def sum_of(case: Case) -> str:
+    return hashlib.sha256(repr(case).encode()).hexdigest()[:16]
+
+
+def recorded_names() -> list[str]:
+    return [*sorted(path.name for path in WRITTEN.iterdir()), *map(str, range(1, RECORDED_SEEDS + 1))]
