@@ -55,3 +55,9 @@ class DebianHosts(Hosts):
     def add(self, binds: dict[str, Path] | None = None) -> DebianHost:
         self.hosts.append(DebianHost(self, len(self.hosts) + 1, {**self.binds, **(binds or {})}))
         return self.hosts[-1]
+
+
+def installed_versions(host: DebianHost) -> dict[str, str]:
+    listing = host.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package} ${Version}\n", "faering*").stdout
+    rows = [line.split() for line in listing.splitlines()]
+    return {row[1]: row[2] for row in rows if row[0] == "installed"}

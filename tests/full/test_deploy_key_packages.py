@@ -7,7 +7,7 @@ from debs import NAMES, RELEASE_0_3, packages_of, root_for
 from deploy_keys import DROP_IN, Key, archive, read_until
 from host_machines import HostMachines
 from hosts import needs_hosts, wait_until
-from test_packages import install, join, upgrade
+from upgrades import install, join, upgrade
 
 pytestmark = needs_hosts
 

@@ -8,7 +8,7 @@ from applications import CHECK, service
 from debian_hosts import DebianHost, DebianHosts
 from debs import RELEASE_0_3, packages_of, root_for
 from hosts import import_image, needs_hosts, wait_until
-from test_packages import install, upgrade
+from upgrades import install, upgrade
 
 pytestmark = needs_hosts
 

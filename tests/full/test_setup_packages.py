@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from debian_hosts import DebianHost, DebianHosts
+from debian_hosts import DebianHost, DebianHosts, installed_versions
 from debs import RELEASE_0_3, deb, packages_of
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
@@ -44,14 +44,8 @@ def terminal_fixture(hosts: DebianHosts) -> Iterator[Terminal]:
     print(terminal.transcript)
 
 
-def installed(host: DebianHost) -> dict[str, str]:
-    listing = host.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package} ${Version}\n", "faering*").stdout
-    rows = [line.split() for line in listing.splitlines()]
-    return {row[1]: row[2] for row in rows if row[0] == "installed"}
-
-
 def upgraded(hosts: DebianHosts) -> list[bool]:
-    return [installed(host)["faering"] != "0.2.0" for host in hosts.hosts[:3]]
+    return [installed_versions(host)["faering"] != "0.2.0" for host in hosts.hosts[:3]]
 
 
 def test_packages_that_cannot_be_used_change_nothing(hosts: DebianHosts, terminal: Terminal) -> None:
@@ -78,7 +72,7 @@ def test_a_clone_without_git_on_a_drive_of_windows_and_a_build_that_fails(hosts:
     computer.sh("chmod -R 777 /srv/clone")
     said = terminal.ends_with(1, "/srv/clone/setup --yes root@m4")
     assert f"  debian/rules 755\n  debian/faering.install 644\n  {run('git', 'rev-parse', 'HEAD', cwd=ROOT)[:8]}\n" in said and "stopped at root@m4" in said
-    assert installed(hosts[3]) == {}
+    assert installed_versions(hosts[3]) == {}
 
 
 def test_the_upgrade_stops_at_a_new_problem_and_goes_on_when_it_is_mended(hosts: DebianHosts, terminal: Terminal) -> None:
@@ -95,8 +89,8 @@ def test_the_upgrade_stops_at_a_new_problem_and_goes_on_when_it_is_mended(hosts:
 
     two.sh(f"rm {HOOK}; systemctl start faering-containers")
     assert "is all right" in terminal.ok(UPGRADE) and upgraded(hosts) == [True] * 3
-    assert [sorted(installed(host)) for host in (one, two)] == [["faering", "faering-docker", "faering-etcdctl"], ["faering"]]
-    assert len({version for host in (one, two, three) for version in installed(host).values()}) == 1
+    assert [sorted(installed_versions(host)) for host in (one, two)] == [["faering", "faering-docker", "faering-etcdctl"], ["faering"]]
+    assert len({version for host in (one, two, three) for version in installed_versions(host).values()}) == 1
     assert [host.show("everywhere", "InvocationID") for host in (one, two, three)] == before
     assert "Nothing is left to do" in terminal.ok(UPGRADE)
     assert "Take newer ones" in terminal.ends_with(1, f"./setup --yes --packages /old {THREE}")
@@ -119,7 +113,7 @@ def test_a_power_cut_during_the_installation(hosts: DebianHosts, terminal: Termi
     four.write("/srv/go", "")
     four.power_on()
     terminal.ok(command)
-    assert sorted(installed(four)) == ["faering", "faering-docker"] and four.ok("dpkg", "--audit") == ""
+    assert sorted(installed_versions(four)) == ["faering", "faering-docker"] and four.ok("dpkg", "--audit") == ""
     assert four.ok("faering", "store", "get", "/note") == "kept\n" and four.path("/usr/bin/tini").exists()
 
 
@@ -139,7 +133,7 @@ def test_faering_setup_adds_a_machine_with_docker_although_the_connection_is_los
     terminal.begin(command)
     terminal.read_until("An earlier run is still at work on m5")
     five.write("/srv/go", "")
-    assert terminal.finish().returncode == 0 and list(installed(five)) == ["faering"]
+    assert terminal.finish().returncode == 0 and list(installed_versions(five)) == ["faering"]
     assert terminal.ok("faering status --check").count(" voter ") == 4
 
 

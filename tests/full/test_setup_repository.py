@@ -4,14 +4,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from debian_hosts import DebianHosts
+from debian_hosts import DebianHosts, installed_versions
 from debs import RELEASE_0_3, deb, packages_of, release
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from releasing.debs import SYSTEMS
 from servers import new_servers
 from setups import CLONE, Terminal, prepare_computer
-from test_setup_packages import installed
 
 pytestmark = needs_hosts
 SYSTEM = next(name for name, code_name in SYSTEMS.items() if code_name == release())
@@ -70,7 +69,7 @@ def test_a_repository_that_cannot_be_trusted_changes_nothing(hosts: DebianHosts,
     hosts[0].sh("cp /old/faering.asc /etc/apt/trusted.gpg.d/")
     said = Terminal(hosts[2]).ends_with(1, command(hosts, fault))
     assert FAULTS[fault][1] in said and "Nothing was changed" in said, said
-    assert installed(hosts[0]) == {"faering": "0.2.0"} and installed(hosts[1]) == {}
+    assert installed_versions(hosts[0]) == {"faering": "0.2.0"} and installed_versions(hosts[1]) == {}
     assert hosts[0].sh("find /tmp /var/cache -name 'faering*'") == ""
 
 
@@ -86,7 +85,7 @@ def test_packages_that_change_after_the_plan_are_not_installed(hosts: DebianHost
     terminal.send("y\n")
     done = terminal.finish()
     assert done.returncode == 1 and "changed since the plan was made" in done.stdout, done.stdout
-    assert installed(second) == {} and second.sh("find /var/cache/faering -name '*.deb'") == ""
+    assert installed_versions(second) == {} and second.sh("find /var/cache/faering -name '*.deb'") == ""
 
 
 def test_one_machine_is_upgraded_and_another_added(hosts: DebianHosts) -> None:
@@ -97,7 +96,7 @@ def test_one_machine_is_upgraded_and_another_added(hosts: DebianHosts) -> None:
     assert not second.path("/etc/faering/cluster").exists()
     said = terminal.ok(command(hosts, "good"))
     assert "Upgrading m1" in said and "Adding m2" in said and "is all right" in said, said
-    assert installed(first)["faering"] == installed(second)["faering-docker"] != "0.2.0"
+    assert installed_versions(first)["faering"] == installed_versions(second)["faering-docker"] != "0.2.0"
     assert second.path("/var/cache/faering/setup/packages/faering-cli.deb").exists() and not second.path("/usr/bin/gcc").is_symlink()
     assert computer.address not in second.ok("apt-cache", "policy")
     assert "Nothing is left to do" in terminal.ok(command(hosts, "good"))

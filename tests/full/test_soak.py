@@ -1,8 +1,6 @@
 """A few minutes of the soak on each kind of machine, and the proof that its disks forget and its promises can fail. See tests/soak/README.md."""
 import itertools
 import signal
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 
@@ -16,18 +14,12 @@ from driver import Soak
 from hosts import needs_hosts
 from journal import Promise
 from records import Announcement, Receipt, Records
+from soak_runs import passes
 from steps import CHANGES, CHECK, FAULTS, TRANSFERS, Dice, parse_script, step_text
-from stores import ROOT
 from waiting import wait_until
 
 BOTH_KINDS = ["local", pytest.param("hosts", marks=needs_hosts)]
 RECORDS_FILE = "/var/lib/faering/containers/volumes/book_data/_data/records"
-
-
-def passes(program, *arguments):
-    done = subprocess.run([sys.executable, ROOT / "tests/soak" / program, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    print(done.stdout)
-    assert done.returncode == 0, done.stdout
 
 
 @pytest.mark.parametrize(("kind", "seed"), [("local", 1), pytest.param("hosts", 2, marks=needs_hosts)])

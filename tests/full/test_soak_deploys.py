@@ -1,6 +1,6 @@
 """Memory, descriptors, keys and disk use level off over 1,000 deploys. See tests/soak/README.md."""
 from hosts import needs_hosts
-from test_soak import passes
+from soak_runs import passes
 
 
 @needs_hosts

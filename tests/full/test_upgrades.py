@@ -19,7 +19,7 @@ from debs import RELEASE_0_3, RELEASED, packages_of, root_for
 from hosts import import_image, needs_hosts, wait_until
 from pebble import Pebble
 from projects import IMAGE, image_archive
-from test_packages import DAEMONS, UNITS, WRITER, acknowledged, install, join, look, runs_inode, upgrade, wait_for_writes
+from upgrades import DAEMONS, UNITS, WRITER, acknowledged, install, join, look, runs_inode, upgrade, wait_for_writes
 
 pytestmark = needs_hosts
 
