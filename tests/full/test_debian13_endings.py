@@ -1,4 +1,4 @@
-"""The tests of tests/integration/test_hosts_endings.py on Debian 13, whose systemd restarts a service through other states."""
+"""The tests of tests/integration/service_endings.py on Debian 13, whose systemd restarts a service through other states."""
 from collections.abc import Iterator
 
 import pytest

@@ -219,7 +219,7 @@ def acl(user: int) -> bytes:
 
 
 def fill_volume(top: Path) -> None:
-    """One of everything."""
+    """Makes one file of each kind that a copy must keep."""
     for name in ("folder/empty", "shared", "becomes-file"):
         (top / name).mkdir(parents=True)
     for name in ("mode", "owner", "attribute", "acl", "content", "steady", "goes", "becomes-folder", "becomes-link", "gains-link", "loses-link",
@@ -254,6 +254,7 @@ def overwrite_unseen(path: Path) -> None:
 
 
 def change_volume(top: Path) -> None:
+    """Changes the files of fill_volume() in each way that a copy must notice."""
     (top / "mode").chmod(0o600)
     (top / "folder").chmod(0o711)
     (top / "fifo").chmod(0o600)

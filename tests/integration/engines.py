@@ -40,7 +40,7 @@ for program in /usr/sbin/dockerd /usr/bin/dockerd; do [ ! -f $program ] || mount
 echo ready
 exec sleep 100000
 """
-PLAIN_PORT, PRIVATE_PORT = 5000, 5001
+PLAIN_PORT, PRIVATE_PORT = 5000, 5001  # for serving_registry()
 NO_NETWORK = {"NetworkMode": "none"}
 
 

@@ -34,7 +34,7 @@ class Network:
 
     def __exit__(self, *_: object) -> None:
         for name in [*self.names, self.switch]:
-            subprocess.run(["ip", "netns", "del", name], capture_output=True)
+            subprocess.run(["ip", "netns", "del", name], capture_output=True, check=False)
 
     def nft(self, member: int, rules: str) -> None:
         subprocess.run(["ip", "netns", "exec", self.names[member], "nft", "-f", "-"], input=rules, check=True, text=True,
@@ -58,7 +58,7 @@ class Network:
     def slow(self, member: int, words: list[str]) -> bool:
         """False: the kernel has no netem."""
         return subprocess.run(["ip", "netns", "exec", self.names[member], "tc", "qdisc", "replace", "dev", "eth0", "root", *words],
-                              capture_output=True).returncode == 0
+                              capture_output=True, check=False).returncode == 0
 
     def quick(self, member: int) -> None:
         run("ip", "netns", "exec", self.names[member], "tc", "qdisc", "del", "dev", "eth0", "root")

@@ -17,6 +17,7 @@ WAIT_SECONDS = 30
 # The default. With a shorter one, a busy machine lets daemons expire that no test has touched.
 TTL = 30
 EXPIRY_SECONDS = TTL + WAIT_SECONDS  # for what follows from a machine's expiry
+# The machines on which the answers of fleet 1.0 were recorded.
 RECORDED_IDS = [f"{n}" * 8 + "f1ee7" + "0" * 18 + f"{n}" for n in (1, 2, 3)]
 METADATA = ["disk=ssd,region=us-east", "disk=hdd,region=us-west", "disk=hdd,region=us-east"]
 

@@ -12,10 +12,11 @@ from fleets import wait_for
 from stores import BUILD
 
 FAERING = BUILD / "src/cli/faering"
+BOOT = BUILD / "src/boot/faering-boot"
 RUN_SECONDS = 60
 NS_GET_ID = 0x8008B70D
+
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
-BOOT = BUILD / "src/boot/faering-boot"
 
 
 class Machines:

@@ -1,4 +1,5 @@
-"""Earlier releases, built from git's history: the fixture `released` for 0.2.0, and local machines of 0.3.0."""
+"""Earlier releases, built from git's history, and hosts and local machines that run them. The fixture `released` is all of 0.2.0, and
+`released_fleet` only the fleet of that release and of the one before."""
 import fcntl
 import os
 import shutil
@@ -14,7 +15,7 @@ from stores import BUILD, ROOT
 RELEASE = "1e49889"
 LAST_RELEASE = "3c89e9ec"  # 0.4.0, to which a machine must be able to fall back
 FLEET_PROGRAMS = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
-# Where the build of each release has the two programs.
+# Where the build of each release has these two programs.
 FLEET_RELEASES = {"1e49889": FLEET_PROGRAMS, "8773d4b": {**FLEET_PROGRAMS, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
 
 
@@ -69,6 +70,7 @@ def released_fixture() -> Path:
 
 
 def boot_build(host: Host, build: Path) -> None:
+    """Installs that build on the host while it is off, and boots it."""
     if host.leader:
         host.power_off()
     run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))

@@ -24,7 +24,7 @@ def image_holders(machines: Machines, machine: str = "m1") -> list[set[str]]:
 
 
 def problems(machines: Machines) -> list[dict]:
-    return json.loads(machines.sh("m1", "faering status --json"))["problems"]
+    return status(machines)["problems"]
 
 
 def await_problem(machines: Machines, words: str) -> dict:
@@ -48,6 +48,6 @@ def follow_advice(machines: Machines, problem: dict) -> str:
 
 
 def await_status(host: Host, *texts: str) -> None:
-    def status() -> str:
+    def text() -> str:
         return " ".join(host.run("faering", "status").stdout.split())
-    wait_until(status, lambda: all(map(status().__contains__, texts)))
+    wait_until(text, lambda: all(map(text().__contains__, texts)))

@@ -80,8 +80,8 @@ def test_addresses_that_are_asked_for(engine: Engine):
 
 
 def test_a_network_has_a_range_ipv6_and_links(engine: Engine):
-    create_network(engine, "six", EnableIPv6=True, IPAM={"Config": [{"Subnet": "10.9.0.0/16", "IPRange": "10.9.7.0/24", "AuxiliaryAddresses": {"host": "10.9.7.0"}},
-                                                                    {"Subnet": "fd09::/64"}]})
+    create_network(engine, "six", EnableIPv6=True,
+                   IPAM={"Config": [{"Subnet": "10.9.0.0/16", "IPRange": "10.9.7.0/24", "AuxiliaryAddresses": {"host": "10.9.7.0"}}, {"Subnet": "fd09::/64"}]})
     other = engine.start_container("sleep", "1000", name="other", **on_network("six"))
     settings = engine.inspect(other)["NetworkSettings"]["Networks"]["six"]
     assert (settings["IPAddress"], settings["GlobalIPv6Address"]) == ("10.9.7.1", "fd09::a09:701")

@@ -9,8 +9,7 @@ from pathlib import Path
 import pytest
 from fleets import Fleet, Machine, wait_for
 from hosts import Hosts, needs_hosts
-from released_build import FLEET_PROGRAMS
-from released_build import released_fleet  # pylint: disable=unused-import
+from released_build import FLEET_PROGRAMS, released_fleet  # pylint: disable=unused-import
 from stores import BUILD, Cluster
 
 pytestmark = pytest.mark.full

@@ -1,4 +1,4 @@
-"""On a host with systemd, a service has ended exactly when its container has. tests/full/test_debian13_endings.py repeats these on Debian 13."""
+"""The tests of service_endings.py on a host with this machine's systemd."""
 from collections.abc import Iterator
 
 import pytest
