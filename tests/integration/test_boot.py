@@ -7,9 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from stores import BUILD
+from stores import BUILD, ROOT
 
-ROOT = Path(__file__).resolve().parent.parent.parent
 BOOT = BUILD / "src/boot/faering-boot"
 CLI = BUILD / "src/cli/faering"
 WAIT_SECONDS = 60

@@ -4,7 +4,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from stores import ROOT
 
 
 def test_missing_library_is_no_pass(tmp_path: Path):

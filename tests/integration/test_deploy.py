@@ -7,7 +7,6 @@ import os
 import pty
 import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from applications import CHECK, Application, kill_at, prepare, service
@@ -16,6 +15,7 @@ from fleets import wait_for
 from machines import Machines
 from sealed_files import SECRET, grep_for
 from stock import program
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
 
@@ -248,7 +248,7 @@ def test_the_verbs_for_services_that_run(three: Machines) -> None:
 
 def test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images(three: Machines) -> None:
     registry = f"{three.address('m1')}:5000"
-    three.write("m1", "/root/registries.py", Path(__file__).with_name("registries.py").read_text())
+    three.write("m1", "/root/registries.py", (ROOT / "tests/integration/registries.py").read_text())
     three.write("m1", "/root/registry.service", "[Service]\nExecStart=/usr/bin/python3 /root/registries.py 5000 /tmp\n[X-Fleet]\nMachineName=m1\n")
     for name in three.names:
         three.write(name, "/etc/docker/daemon.json", json.dumps({"insecure-registries": [registry]}))

@@ -10,6 +10,7 @@ from applications import Application, service
 from deploy_keys import Key, archive, keyed_machines, link, needs_sshd, read_until
 from host_machines import HostMachines
 from hosts import SWITCH_ADDRESS, wait_until
+from stores import ROOT
 
 pytestmark = [*needs_sshd, pytest.mark.variant]
 
@@ -250,7 +251,7 @@ def test_images_of_others(one):
 def registry_fixture(one: HostMachines, tmp_path: Path) -> Iterator[None]:
     """It is in the LAN. The cluster is logged in there, which the repository "private" needs."""
     switch = ["nsenter", "-n", "-t", str(one.hosts["m1"].hosts.keeper_id)]
-    with subprocess.Popen([*switch, sys.executable, "-B", Path(__file__).with_name("registries.py"), "5000", tmp_path]) as process:
+    with subprocess.Popen([*switch, sys.executable, "-B", ROOT / "tests/integration/registries.py", "5000", tmp_path]) as process:
         try:
             one.write("m1", "/etc/docker/daemon.json", json.dumps({"insecure-registries": [REGISTRY]}))
             wait_until("the registry answers", lambda: one.run("m1", "curl", "-s", f"http://{REGISTRY}/v2/").returncode == 0)

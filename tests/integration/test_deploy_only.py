@@ -3,13 +3,13 @@ import json
 import os
 import shutil
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
 from released_build import build_release
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
 
@@ -110,7 +110,7 @@ def test_no_cache_builds_again_and_the_next_deploy_keeps_that_image(three: Machi
 def registry_fixture(three: Machines) -> str:
     """Its tags move with the file /tmp/tag of m1."""
     registry = f"{three.address('m1')}:5000"
-    three.write("m1", "/root/registries.py", Path(__file__).with_name("registries.py").read_text())
+    three.write("m1", "/root/registries.py", (ROOT / "tests/integration/registries.py").read_text())
     three.write("m1", "/root/registry.service", "[Service]\nExecStart=/usr/bin/python3 /root/registries.py 5000 /tmp\n[X-Fleet]\nMachineName=m1\n")
     for name in three.names:
         three.write(name, "/etc/docker/daemon.json", json.dumps({"insecure-registries": [registry]}))

@@ -80,7 +80,7 @@ def test_applications_meet_what_they_would_behind_caddy(haproxy: str, tmp_path: 
         entrance.wait("https://site.test/")
         entrance.sh("kill $(cat /root/first.pid)")  # the port has accepted a connection, and the cases take it over
         for name in ("proxy_cases.py", "proxy_ends.py"):
-            machines.write("m1", f"/root/{name}", Path(__file__).with_name(name).read_text(encoding="utf-8"))
+            machines.write("m1", f"/root/{name}", (ROOT / "tests/integration" / name).read_text(encoding="utf-8"))
         start_caddy(machines, "m1", 8443, "site.test", f"{address_of('m1')}:8000")
         start_relay(machines, "m1", 1443, ("127.0.0.1", 443), 50)
         start_relay(machines, "m1", 9443, ("127.0.0.1", 8443), 50)

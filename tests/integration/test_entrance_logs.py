@@ -3,17 +3,17 @@ import os
 import re
 import shlex
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from caddy import install_newer_haproxy
 from entrances import SLOW_SECONDS, Entrance, address_of
 from fleets import wait_for
 from machines import Machines
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant, pytest.mark.in_order]
 
-FAILING_TEXT = Path(__file__).with_name("failing_site.py").read_text(encoding="utf-8")
+FAILING_TEXT = (ROOT / "tests/integration/failing_site.py").read_text(encoding="utf-8")
 BOTH = ("m1", "m2")
 ADVICE = "add https or h2c to --publish or Publish="
 on_both = pytest.mark.parametrize("machine", BOTH)

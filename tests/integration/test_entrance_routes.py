@@ -2,13 +2,13 @@
 import json
 import os
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from caddy import install_newer_haproxy
 from entrances import SITE, Entrance, address_of, site_unit
 from fleets import wait_for
 from machines import Machines
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.full, pytest.mark.in_order]
 
@@ -24,7 +24,7 @@ def entrance_fixture(request: pytest.FixtureRequest, tmp_path_factory: pytest.Te
         if request.param == "3.0":
             install_newer_haproxy(machines, "m1")
         for name in machines.names:
-            machines.write(name, PEERS, Path(__file__).with_name("entrance_peers.py").read_text(encoding="utf-8"))
+            machines.write(name, PEERS, (ROOT / "tests/integration/entrance_peers.py").read_text(encoding="utf-8"))
         entrance.start("shop", site_unit("shop", 8000, "shop.test", "own.wild.test", fleet="MachineName=m1"))
         entrance.wait("https://shop.test/")
         entrance.sh("cd /root; faering entrance local-ca >local.pem; "

@@ -15,9 +15,9 @@ from pathlib import Path
 import pytest
 from hosts import wait_until
 from nameserver import run_with_names
-from stores import BUILD, Cluster, Store, free_ports
+from stores import BUILD, ROOT, Cluster, Store, free_ports
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "etcdctl"))
+sys.path.insert(0, str(ROOT / "tests/etcdctl"))
 from sessions import SESSIONS  # noqa: E402
 from transcripts import Player, read, shown  # noqa: E402
 

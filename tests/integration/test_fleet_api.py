@@ -4,13 +4,13 @@ import json
 import struct
 import subprocess
 import time
-from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 from fleets import METADATA, WAIT_SECONDS, Fleet, for_these, wait_for
+from stores import ROOT
 
-PROBE = json.loads((Path(__file__).resolve().parent.parent / "fleet-api" / "probe.json").read_text())
+PROBE = json.loads((ROOT / "tests/fleet-api" / "probe.json").read_text())
 OPTIONS = [{"section": "Service", "name": "ExecStart", "value": "/bin/sleep 1000"}]
 
 

@@ -4,10 +4,9 @@ import subprocess
 
 import pytest
 from fleets import BUILD, Fleet
+from stores import ROOT
 
-from pathlib import Path
-
-UNITS = Path(__file__).resolve().parents[1] / "units"
+UNITS = ROOT / "tests/units"
 GOOD = "[Service]\nExecStart=/bin/sleep 1000\n"
 ACCEPTED = sorted(path.name for path in UNITS.iterdir() if "." in path.name and not path.name.startswith("bad-"))
 

@@ -6,9 +6,10 @@ from pathlib import Path
 from urllib.parse import unquote
 
 from fleets import METADATA, RECORDED_IDS, WAIT_SECONDS, Fleet, for_these, wait_for
+from stores import ROOT
 from waiting import wait_until
 
-COMMANDS = json.loads((Path(__file__).resolve().parent.parent / "fleet-api" / "fleetctl.json").read_text())
+COMMANDS = json.loads((ROOT / "tests/fleet-api" / "fleetctl.json").read_text())
 POLL_SECONDS = 0.05  # fleetctl asks every 0.25 s
 SOMEWHERE = "somewhere"
 

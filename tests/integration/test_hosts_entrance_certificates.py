@@ -5,7 +5,6 @@ import json
 import shutil
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from fleets import wait_for
@@ -14,7 +13,7 @@ from host_units import start_service
 from hosts import Host, Hosts, import_image, needs_hosts
 from pebble import needs_pebble
 from released_build import boot_build, build_release
-from stores import BUILD
+from stores import BUILD, ROOT
 
 pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.full,
               pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("named", "lego")), reason="needs BIND and lego")]
@@ -48,7 +47,7 @@ def serve(host: Host) -> None:
     host.write(f"{CA}/named.conf", NAMED)
     host.write(f"{CA}/zone", ZONE)
     host.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
-    host.write(f"{CA}/front.py", Path(__file__).with_name("acme_front.py").read_text(encoding="utf-8"))
+    host.write(f"{CA}/front.py", (ROOT / "tests/integration/acme_front.py").read_text(encoding="utf-8"))
     run = f"systemd-run -q --working-directory {CA}"
     host.sh(f"""cd {CA}; rm -f zone.jnl; {run} named -g -n 1 -c {CA}/named.conf
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.pem -subj /CN=pebble \

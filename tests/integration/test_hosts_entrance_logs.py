@@ -8,7 +8,7 @@ from fleets import wait_for
 from host_units import start_service
 from hosts import Host, Hosts, needs_hosts
 from released_build import boot_build, build_release
-from stores import BUILD
+from stores import BUILD, ROOT
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -37,7 +37,7 @@ def test_errors_are_logged_after_an_upgrade_and_while_fleet_is_away(tmp_path: Pa
         host = hosts[0]
         boot_build(host, older)
         host.ok("faering", "cluster", "init")
-        host.write("/root/failing.py", Path(__file__).with_name("failing_site.py").read_text(encoding="utf-8"))
+        host.write("/root/failing.py", (ROOT / "tests/integration/failing_site.py").read_text(encoding="utf-8"))
         start_service(host, "shop", "[Service]\nExecStart=/usr/bin/python3 /root/failing.py 8000\n[X-Fleet]\nPublish=shop.test 8000\n")
         wait_for("it is served", lambda: visit(host, "/") == "200", seconds=SECONDS)
         before = host.show(UNIT, "MainPID"), host.sh(f"faering fleet cat {UNIT}")

@@ -6,12 +6,12 @@ import re
 import shutil
 import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 import stock
 from host_units import FLEET, NOWHERE, RUN, fleet_api, runs, unit_state, write_unit
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
+from stores import ROOT
 
 pytestmark = needs_hosts
 STORE_DISK = "/srv/store"
@@ -326,7 +326,7 @@ def read_until(process: subprocess.Popen, words: str) -> None:
 @pytest.mark.variant
 def test_start_shows_what_it_waits_for_until_the_container_runs(host):
     """The registry holds its answers back while it is stopped."""
-    host.write("/opt/registry.py", Path(__file__).with_name("registries.py").read_text())
+    host.write("/opt/registry.py", (ROOT / "tests/integration/registries.py").read_text())
     host.sh("systemd-run -q --unit registry python3 /opt/registry.py 5000 /tmp")
     wait_until("the registry listens", lambda: host.run("curl", "-s", "http://127.0.0.1:5000/v2/").returncode == 0)
     host.sh("systemctl kill --signal STOP registry; systemctl stop faering-containers")

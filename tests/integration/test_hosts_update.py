@@ -3,14 +3,14 @@ import json
 import re
 import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from hosts import NET, Host, needs_hosts, wait_until
+from stores import ROOT
 from updates import BROKEN_KERNEL, BROKEN_NETWORK, BROKEN_STORE, PUBLISH, SETTINGS, SOUND, UNITS, Site, entries, make_key, make_site, status
 
 pytestmark = needs_hosts
-IMAGE_UNITS = Path(__file__).resolve().parents[2] / "image/files/usr/lib/systemd/system"
+IMAGE_UNITS = ROOT / "image/files/usr/lib/systemd/system"
 SEMAPHORE = "/coreos.com/updateengine/rebootlock/semaphore"
 
 

@@ -11,6 +11,7 @@ import pytest
 from fleets import Fleet, wait_for
 from machines import Machines
 from sealed_files import ETCDCTL, FILES, KEYS, RECORD, SECRET, grep_for
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
@@ -181,7 +182,7 @@ def test_a_unit_waits_for_a_bundle_that_is_missing_and_says_why(three: Machines)
 
 
 def test_one_login_serves_all_machines_also_one_that_was_off(three: Machines) -> None:
-    three.write("m1", "/root/registries.py", Path(__file__).with_name("registries.py").read_text())
+    three.write("m1", "/root/registries.py", (ROOT / "tests/integration/registries.py").read_text())
     three.sh("m1", "faering fleet start " + unit(three, "registry.service", "ExecStart=/usr/bin/python3 /root/registries.py 5000 /tmp", "MachineName=m1"))
     for name in three.names:
         three.write(name, "/etc/docker/daemon.json", '{"insecure-registries": ["10.66.0.11:5000"]}')

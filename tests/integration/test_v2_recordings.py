@@ -8,12 +8,11 @@ import socket
 import threading
 import time
 import urllib.parse
-from pathlib import Path
 
 import pytest
-from stores import Cluster, Store
+from stores import ROOT, Cluster, Store
 
-RECORDINGS = Path(__file__).resolve().parents[1] / "v2"
+RECORDINGS = ROOT / "tests/v2"
 HEADERS = ("Content-Type", "X-Etcd-Index", "X-Raft-Index", "X-Raft-Term", "X-Etcd-Cluster-Id")
 LEADER_ONLY = ("GET /v2/stats/leader", "GET /v2/stats/self")  # a follower has rates to tell, and no followers
 INDEX_KEYS = ("createdIndex", "modifiedIndex", "index", "X-Etcd-Index")

@@ -88,7 +88,7 @@ def prepare_pytest(report: Report) -> bool:
 
 
 def files_in(folder: str) -> list[Path]:
-    return sorted((ROOT / "tests" / folder).glob("test_*.py"))
+    return sorted((ROOT / "tests" / folder).rglob("test_*.py"))
 
 
 def compile_tests(report: Report) -> None:
