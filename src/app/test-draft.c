@@ -1,4 +1,4 @@
-/* What the keys of a Compose file become in units and bundles. tests/integration/test_deploy.py runs the result. */
+/* What the keys of a Compose file become in units and bundles. tests/integration/app/test_deploy.py runs the result. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* What the writer makes of routes. tests/integration/test_entrance.py shows what HAProxy does with it. */
+/* What the writer makes of routes. tests/integration/entrance/test_entrance.py shows what HAProxy does with it. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 
 FAERING_SEEDS=1-500       selects other generated inputs
 FAERING_USER_DATA=FOLDER  compares the files in that folder, too; their scripts run, without a network
-FAERING_RECORD=1          records the answers for tests/integration/test_boot_differential.py
+FAERING_RECORD=1          records the answers for tests/integration/host/test_boot_differential.py
 """
 import json
 import os

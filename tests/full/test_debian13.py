@@ -14,10 +14,10 @@ SERVERS = ["src/store/faering-store", "src/containers/faering-containers"]
 UNIT_TESTS = ["test-net-http-parse", "test-net-http-client", "test-net-http-server", "test-net-http-tls", "test-storeclient-http-stream"]
 TARGETS = [*SERVERS, *UNIT_TESTS, "src/containers/shim/faering-shim", "fuzz-http"]
 INTEGRATION_TESTS = {
-    "hostile": "test_hostile.py",
-    "recordings": "test_v2_recordings.py",
-    "proxy": "test_proxy.py -k 'not etcd'",
-    "upgraded-connections": "test_containers.py test_engine_again.py -k 'attached or input_reaches or terminal or is_executed'",
+    "hostile": "store/test_hostile.py",
+    "recordings": "store/test_v2_recordings.py",
+    "proxy": "store/test_proxy.py -k 'not etcd'",
+    "upgraded-connections": "containers/test_containers.py containers/test_engine_again.py -k 'attached or input_reaches or terminal or is_executed'",
 }
 Shell = Callable[[str], str]
 

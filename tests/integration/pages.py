@@ -30,26 +30,26 @@ FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "RELEASING", "performance")
 
 # Sections whose commands no test types from the page: why not, and the test that runs them.
 UNTYPED = {
-    ("README", "Faering"): ("it is a part of the demo's output", "tests/integration/test_demo.py"),
-    ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/test_demo.py"),
+    ("README", "Faering"): ("it is a part of the demo's output", "tests/integration/manual/test_demo.py"),
+    ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/manual/test_demo.py"),
     ("README", "Real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
-    ("boot", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/test_hosts_network.py"),
-    ("boot", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/test_boot_differential.py"),
-    ("host", "Try it"): ("the image is built from downloaded packages", "tests/integration/test_host_image.py"),
-    ("host", "toolbox"): ("it exists only in the host image", "tests/integration/test_host_image.py"),
-    ("host", "Extensions"): ("they need the host image", "tests/integration/test_host_image.py"),
+    ("boot", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/host/test_hosts_network.py"),
+    ("boot", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/host/test_boot_differential.py"),
+    ("host", "Try it"): ("the image is built from downloaded packages", "tests/integration/host/test_host_image.py"),
+    ("host", "toolbox"): ("it exists only in the host image", "tests/integration/host/test_host_image.py"),
+    ("host", "Extensions"): ("they need the host image", "tests/integration/host/test_host_image.py"),
     ("host", "Secure Boot"): ("it needs QEMU", "tests/image/test_updates.py"),
     ("host", "Build the image"): ("the image is built from downloaded packages", "tests/image/test_release.py"),
     ("host", "Proxmox"): ("QEMU with the same devices stands in for Proxmox", "tests/image/test_installer.py"),
     ("host", "USB stick"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("host", "Network boot"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("host", "Without questions"): ("it needs QEMU", "tests/image/test_installer.py"),
-    ("host", "Install it"): ("they erase a disk", "tests/integration/test_host_install.py"),
-    ("monitoring", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/test_hosts_notify_services.py"),
+    ("host", "Install it"): ("they erase a disk", "tests/integration/host/test_host_install.py"),
+    ("monitoring", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/monitoring/test_hosts_notify_services.py"),
     ("install", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("install", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
-    ("host", "Publish a version"): ("it needs a built image", "tests/integration/test_hosts_update.py"),
+    ("host", "Publish a version"): ("it needs a built image", "tests/integration/host/test_hosts_update.py"),
 }
 
 PROMPT = re.compile(r"(m\d|pc)# (.*)")

@@ -1,6 +1,6 @@
 /*
  * What cloud-init's network formats give where it differs from cloud-init and netplan, or where those refuse the file. The rest
- * is compared with them in tests/integration/test_network_differential.py.
+ * is compared with them in tests/integration/host/test_network_differential.py.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* The databases are made here, page by page. tests/integration/test_container_docker_ranges.py reads those of a real dockerd. */
+/* The databases are made here, page by page. tests/integration/containers/test_container_docker_ranges.py reads those of a real dockerd. */
 #include "containers/network/docker-ranges.h"
 
 #include <errno.h>
