@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Requests a second with and without a password: of this store and, if ETCD names one, of an etcd. Needs wrk in the path.
 
     FAERING_BUILD=$PWD/build-release ETCD=/usr/bin/etcd tests/bench/auth.py

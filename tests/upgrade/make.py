@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Lets a build of Faering live through one of everything, and keeps what it wrote. README.md says what that is.
 
 Usage, as root: FAERING_BUILD=BUILD tests/upgrade/make.py FOLDER

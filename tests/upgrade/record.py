@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Records release 0.3.0: the data that it stores, and what its commands print about that data. README.md says what that is.
 
 Usage, as root: FAERING_BUILD=BUILD tests/upgrade/record.py [RECORD…]

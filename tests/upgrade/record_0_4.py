@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Records what release 0.4.0 has added: its stored data, and the forms of its answers. README.md says what that is.
 
 Usage, as root: FAERING_BUILD=BUILD tests/upgrade/record_0_4.py
