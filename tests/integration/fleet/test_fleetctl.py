@@ -6,7 +6,6 @@ import time
 import pytest
 from fleets import WAIT_SECONDS, Fleet, wait_for
 from relay import Relay
-from stores import ROOT
 
 SLEEP = "[Unit]\nDescription=hello lab\n\n[Service]\nExecStart=/bin/sleep 1000\n"
 METADATA = ["disk=ssd,region=us-east", "disk=hdd", "disk=hdd"]
@@ -195,6 +194,7 @@ def test_replace(one, tmp_path):
     assert (code, err) == (0, "") and out.startswith("Unit change.service inactive\nUnit change.service launched on ")
     assert "2000" in one.fleetctl("cat", "change").stdout
     assert said(one.fleetctl("submit", "--replace", path)) == (0, "Found same Unit(change.service) in Registry, nothing to do\n", "")
+
 
 
 def test_restart_makes_another_process(fleet, one, tmp_path):
