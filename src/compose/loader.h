@@ -17,8 +17,8 @@
 
 #include "base/json.h"
 #include "base/map.h"
+#include "base/yaml/tree.h"
 #include "compose/compose.h"
-#include "yaml/tree.h"
 
 enum {
         COMPOSE_YAML_VALUES_MAX = 500000,      /* of one file, aliases counted each time */

@@ -3,7 +3,7 @@
  * YAML as a cloud-config means it: one document, the types of YAML 1.1, and keys with '_' for '-'. Readers mark the keys
  * that they have used, so that the others can be reported (unused.h).
  */
-#include "yaml/tree.h"
+#include "base/yaml/tree.h"
 
 #define CONFIG_TEXT_MAX ((size_t)2 * 1024 * 1024)
 #define CONFIG_NODES_MAX ((size_t)200000)

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "yaml/tree.h"
+#include "base/yaml/tree.h"
 
 enum { NUMBER_MAX = 64 };
 

@@ -11,8 +11,8 @@
 #include "base/array.h"
 #include "base/encode.h"
 #include "base/map.h"
-#include "yaml/tree.h"
-#include "yaml/typography.h"
+#include "base/yaml/tree.h"
+#include "base/yaml/typography.h"
 
 typedef struct Frame {
         ConfigNode *node;

@@ -1,4 +1,4 @@
-#include "yaml/typography.h"
+#include "base/yaml/typography.h"
 
 #include "base/encode.h"
 
