@@ -3,8 +3,8 @@
 #include <sys/socket.h>
 
 #include "base/protobuf.h"
-#include "grpc/connection.h"
-#include "grpc/frame.h"
+#include "net/grpc/connection.h"
+#include "net/grpc/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 
 #include "containers/buildkit/file-packet.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 #include "os/file.h"
 
 enum { FILES_MAX = 256, HEAD_MAX = 4096 };

@@ -6,7 +6,7 @@
 #include "containers/buildkit/cache-calls.h"
 #include "containers/buildkit/internal.h"
 #include "containers/image/manifest.h"
-#include "grpc/frame.h"
+#include "net/grpc/frame.h"
 
 #define CONTROL "/moby.buildkit.v1.Control/"
 #define GATEWAY "/moby.buildkit.v1.frontend.LLBBridge/"

@@ -5,7 +5,7 @@
  */
 #include "containers/engine/engine.h"
 #include "containers/peers/peers.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 #include "net/stream.h"
 
 enum { BUILDKIT_CLIENTS_MAX = 4096 };

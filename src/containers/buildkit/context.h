@@ -5,7 +5,7 @@
  */
 #include "containers/buildkit/solve-request.h"
 #include "containers/image/image-store.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 typedef struct ClientContext ClientContext;
 

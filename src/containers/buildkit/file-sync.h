@@ -1,7 +1,7 @@
 #pragma once
 /* Files of a client: it lists them, and sends the contents of those that it is asked for. They are handed on in the order of the list. */
 #include "containers/buildkit/file-packet.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 enum { FILE_SYNC_FILES_MAX = 1 << 22 };
 

@@ -1,7 +1,7 @@
 #pragma once
 /* Brings the files that a build needs from a client's folder into a mirror. Only those that have changed are sent. */
 #include "containers/build/mirror.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 typedef struct ClientFolder ClientFolder;
 

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/protobuf.h"
-#include "grpc/frame.h"
+#include "net/grpc/frame.h"
 
 enum { KEPT_MAX = 1024 * 1024, OUTPUT_PIECE = 256 * 1024 };
 

@@ -1,7 +1,7 @@
 #pragma once
 /* How a build goes on, as BuildKit's clients show it: one step after the other, with what its command writes. */
 #include "containers/image/digest.h"
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 typedef struct Progress {
         GrpcCall *client; /* who hears it; NULL: nobody yet, and it is kept */

@@ -1,5 +1,5 @@
 /* Both sides of a connection on one loop. */
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "grpc/frame.h"
+#include "net/grpc/frame.h"
 
 #include <errno.h>
 

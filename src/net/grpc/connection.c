@@ -1,11 +1,11 @@
-#include "grpc/connection.h"
+#include "net/grpc/connection.h"
 
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
 
 #include "base/encode.h"
-#include "grpc/frame.h"
+#include "net/grpc/frame.h"
 #include "net/http-server.h"
 
 enum { WINDOW = 1024 * 1024, STATUS_MAX = 16 };
