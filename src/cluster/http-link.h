@@ -1,5 +1,5 @@
 #pragma once
-/* One faering-join or fleet, and requests to it that the caller waits for. A store is asked through storeclient/store-link.h. */
+/* One faering-join or fleet, and requests to it that the caller waits for. A store is asked through store/client/store-link.h. */
 #include <jansson.h>
 #include <uv.h>
 

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system-internal.h"
-#include "storeclient/store-link.h"
+#include "store/client/store-link.h"
 
 #define PAUSE_AWAY USEC_PER_SEC          /* the store does not run, or has ended the watch */
 #define PAUSE_FAILED (60 * USEC_PER_SEC) /* its roles do not allow the request, or `changed` has failed */

@@ -7,8 +7,8 @@
 #include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system-internal.h"
-#include "storeclient/node-walk.h"
-#include "storeclient/store-link.h"
+#include "store/client/node-walk.h"
+#include "store/client/store-link.h"
 
 #define LOCAL_PATIENCE (5 * USEC_PER_SEC) /* for answers that need no majority */
 

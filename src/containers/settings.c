@@ -6,7 +6,7 @@
 #include "base/volume-files.h"
 #include "containers/daemon-file.h"
 #include "os/file.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 #define LISTEN_DEFAULT "unix:///run/faering/containers.sock"
 #define LISTEN_DOCKER "unix:///run/docker.sock"

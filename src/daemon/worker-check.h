@@ -4,7 +4,7 @@
  * request waits until it has said so. So does a change that a client asks for, since the file of revoked keys follows the store a moment later.
  */
 #include "net/http-server.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 typedef struct WorkerCheck {
         StoreClient *client; /* borrowed */

@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "net/worker.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 #define PAUSE (500 * USEC_PER_MSEC)
 #define ANSWER_TIME (5 * USEC_PER_SEC)

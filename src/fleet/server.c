@@ -29,7 +29,7 @@
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/roles.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 enum {
         LEAVE_MSEC = 60000,   /* longest wait for units to end, as fleet's */

@@ -16,7 +16,7 @@
 #include "net/address.h"
 #include "net/own-address.h"
 #include "os/file.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 #define CONFIG_DEFAULT "/etc/fleet/fleet.conf"
 

@@ -3,7 +3,7 @@
  * This machine as a System. A Host is opened for one piece of work and closed after it, so that changed settings,
  * renewed certificates and a cluster that was joined meanwhile need no restart.
  */
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 #include "update/settings.h"
 
 typedef struct Host {

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "storeclient/http-storeclient.h"
-#include "storeclient/store-link.h"
+#include "store/client/http-storeclient.h"
+#include "store/client/store-link.h"
 
 typedef struct View {
         json_t *members; /* NULL: no store runs here */

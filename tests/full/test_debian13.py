@@ -11,7 +11,7 @@ from stores import ROOT
 
 FOR_TESTS = ["python3-pytest", "busybox-static", "crun", "curl", "iproute2", "nftables", "openssl"]
 SERVERS = ["src/store/faering-store", "src/containers/faering-containers"]
-UNIT_TESTS = ["test-net-http-parse", "test-net-http-client", "test-net-http-server", "test-net-http-tls", "test-storeclient-http-stream"]
+UNIT_TESTS = ["test-net-http-parse", "test-net-http-client", "test-net-http-server", "test-net-http-tls", "test-store-client-http-stream"]
 TARGETS = [*SERVERS, *UNIT_TESTS, "src/containers/shim/faering-shim", "fuzz-http"]
 INTEGRATION_TESTS = {
     "hostile": "store/test_hostile.py",

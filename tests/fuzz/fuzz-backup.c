@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "backup/contents.h"
-#include "backup/sealed.h"
+#include "store/backup/contents.h"
+#include "store/backup/sealed.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

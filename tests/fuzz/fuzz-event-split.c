@@ -1,7 +1,7 @@
 /* A stream of events, cut at places that the first byte decides: what is found does not depend on the cuts. */
 #include <stdlib.h>
 
-#include "storeclient/event-split.h"
+#include "store/client/event-split.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

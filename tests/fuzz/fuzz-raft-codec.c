@@ -2,8 +2,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "raft/codec.h"
-#include "raft/confchange.h"
+#include "store/raft/codec.h"
+#include "store/raft/confchange.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

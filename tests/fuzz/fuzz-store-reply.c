@@ -1,5 +1,5 @@
 /* Any body of an answer is a reply or an error, whatever its status. */
-#include "storeclient/reply.h"
+#include "store/client/reply.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

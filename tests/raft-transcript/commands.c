@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "print.h"
-#include "raft/internal.h"
+#include "store/raft/internal.h"
 
 /* A command returns 0, or 1 with the text in environment->failure. */
 typedef int (*Command)(Environment *environment, const Directive *directive, Buffer *out);

@@ -5,8 +5,8 @@
  * which the output ends.
  */
 #include "base/buffer.h"
-#include "raft/memory-storage.h"
-#include "raft/raft.h"
+#include "store/raft/memory-storage.h"
+#include "store/raft/raft.h"
 
 #define ENVIRONMENT_NODES_MAX 64
 #define ENVIRONMENT_ROUNDS_MAX 10000 /* of one stabilize */

@@ -1,7 +1,7 @@
 #pragma once
 /* The texts of transcripts: entries, messages, readies, configurations. Everything is appended to a buffer. */
 #include "base/buffer.h"
-#include "raft/raft.h"
+#include "store/raft/raft.h"
 
 void print_go_string(Buffer *out, Slice text);
 void print_ids(Buffer *out, const RaftIds *ids); /* separated by blanks */

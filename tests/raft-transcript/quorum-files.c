@@ -1,7 +1,7 @@
 /* The quorum files: commit indexes and vote results of majority and joint configurations. */
 #include "commands.h"
 #include "print.h"
-#include "raft/quorum.h"
+#include "store/raft/quorum.h"
 
 enum { VOTE_UNKNOWN = 0, VOTE_NO = 1, VOTE_YES = 2 };
 

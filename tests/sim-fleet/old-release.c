@@ -1,5 +1,5 @@
 /* A daemon of a release that knows neither volumes nor pulses is today's, with the words that it would not know spoiled. */
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 #include "volumes.h"
 
 /* Each pair has one length. */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/fleet-keys.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 #include "volumes.h"
 
 const char *const volume_names[VOLUMES] = {"v0", "/srv/v1", "v2"};

@@ -14,7 +14,7 @@
 #include "fleet/engine.h"
 #include "fleet/presence.h"
 #include "fleet/volume/fake-disk.h"
-#include "storeclient/fake/fake-storeclient.h"
+#include "store/client/fake/fake-storeclient.h"
 #include "supervisor/fake/fake-supervisor.h"
 
 enum {

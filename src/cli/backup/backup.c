@@ -2,8 +2,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "backup/contents.h"
-#include "backup/sealed.h"
 #include "base/json.h"
 #include "cli/backup/backup.h"
 #include "cli/backup/target.h"
@@ -15,6 +13,8 @@
 #include "context/saved.h"
 #include "fleet/secrets/seal.h"
 #include "status/backup-record.h"
+#include "store/backup/contents.h"
+#include "store/backup/sealed.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 

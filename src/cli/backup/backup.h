@@ -1,8 +1,8 @@
 #pragma once
 /* `faering backup` and `faering restore`: the whole cluster in one file. */
-#include "backup/contents.h"
 #include "base/buffer.h"
 #include "cli/verb.h"
+#include "store/backup/contents.h"
 
 int backup_main(const char *program, int argc, char **argv);
 

@@ -9,7 +9,7 @@
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
 #include "net/member-list.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 #define ASK_TIMEOUT (3 * USEC_PER_SEC)
 

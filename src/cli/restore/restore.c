@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "backup/contents.h"
-#include "backup/sealed.h"
 #include "base/random.h"
 #include "base/time-text.h"
 #include "cli/backup/backup.h"
@@ -18,6 +16,8 @@
 #include "fleet/secrets/store.h"
 #include "os/file.h"
 #include "os/user-file.h"
+#include "store/backup/contents.h"
+#include "store/backup/sealed.h"
 #include "store/log/data-directory.h"
 #include "store/log/disk-directory.h"
 

@@ -7,7 +7,7 @@
 #include "base/encode.h"
 #include "cli/store/flags.h"
 #include "net/member-list.h"
-#include "storeclient/plain-words.h"
+#include "store/client/plain-words.h"
 
 /* Bytes of one answer. */
 #define ANSWER_MAX ((size_t)256 << 20)

@@ -1,6 +1,6 @@
 /* ls: the keys of a directory, one a line. */
 #include "cli/store/store.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 
 static void print_below(const StoreNode *top, bool slash) {
         StoreNodeWalk walk;

@@ -4,8 +4,8 @@
 #include "cli/store/store.h"
 #include "cli/store/target.h"
 #include "cluster/absence.h"
-#include "storeclient/plain-words.h"
-#include "storeclient/reply.h"
+#include "store/client/plain-words.h"
+#include "store/client/reply.h"
 
 /* ---- complaints ---- */
 

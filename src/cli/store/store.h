@@ -11,7 +11,7 @@
 #include "cli/store/verbs.h"
 #include "cli/verb.h"
 #include "cluster/tls-files.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 /* etcdctl's exit codes. */
 enum {

@@ -1,6 +1,6 @@
 #pragma once
 /* Paths, queries and forms of the v2 API, byte for byte as etcd's own client sends them: --debug shows them. Pure. */
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 /* "/v2/keys/…?…": the key's path is cleaned ("//", ".", ".."), but a '/' at its end stays. The caller frees; NULL: no memory. */
 char *store_target_keys(const StoreRequest *request);

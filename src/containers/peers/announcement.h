@@ -2,7 +2,7 @@
 /* A key in the store that lives as long as this engine does: it is renewed, and runs out when the machine dies. */
 #include <uv.h>
 
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 typedef struct Announcement {
         StoreClient *client;

@@ -2,7 +2,7 @@
 /* Reads a directory of the store with all below it, as a majority has it, and again after each change. */
 #include <uv.h>
 
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 typedef struct Follower Follower;
 

@@ -3,7 +3,7 @@
 #include <jansson.h>
 
 #include "base/map.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 /* The image of a service in a kept or pending version. */
 typedef struct KeptImage {

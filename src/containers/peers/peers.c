@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "containers/peers/announcement.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 #define FIND_TIMEOUT USEC_PER_SEC
 #define LEAVE_TIMEOUT (USEC_PER_SEC / 2)

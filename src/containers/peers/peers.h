@@ -9,7 +9,7 @@
 #include "base/str.h"
 #include "net/tls.h"
 #include "net/url.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 #define PEERS_MAX 64
 #define PEERS_KEY "/_faering/containers/images"

@@ -2,7 +2,7 @@
 /* The body of the API's errors: {"error":{"code":N,"message":…}}, and where callers tell them apart, a cause. */
 #include "base/buffer.h"
 #include "base/fleet-causes.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 typedef struct FleetApiFailure {
         unsigned status;

@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "base/metrics-text.h"
 #include "fleet/api/metrics.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 
 #define BACKUP_KEY "/_faering/backup"
 #define OFFSITE_KEYS "/_faering/offsite"

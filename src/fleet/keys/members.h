@@ -1,7 +1,7 @@
 #pragma once
 /* Finds out which members of the store work. It does nothing until it is woken, and rests again when it has no users. */
 #include "fleet/keys/probe.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 enum { KEY_MEMBERS_MAX = 32 };
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Events that come while everything is read: they are carried over into the mirror after that. */
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 /* Events; with more, all is read once more, later. */
 #define BACKLOG_MAX 200000

@@ -9,7 +9,7 @@
 
 #include "base/fleet-keys.h"
 #include "fleet/registry/internal.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 
 enum {
         RETRY_MSEC_MIN = 100,

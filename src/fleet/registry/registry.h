@@ -28,7 +28,7 @@
 #include "base/map.h"
 #include "fleet/registry/records.h"
 #include "fleet/unit/path-findings.h"
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 #define REGISTRY_PREFIX_DEFAULT "/_coreos.com/fleet/"
 

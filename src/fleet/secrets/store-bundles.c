@@ -10,7 +10,7 @@
 #include "base/wire.h"
 #include "fleet/secrets/bundle.h"
 #include "fleet/secrets/store.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 
 /* The @ keeps names such as "_a" and ".." from meaning something to the store. */
 #define INDEX_FOLDER SECRET_STORE_FOLDER "/index"

@@ -4,7 +4,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "fleet/secrets/store.h"
-#include "storeclient/node-walk.h"
+#include "store/client/node-walk.h"
 
 enum { FORMAT = 1, RECORD_BYTES_MAX = 512 << 10 };
 

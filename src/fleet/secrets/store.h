@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "fleet/secrets/seal.h"
-#include "storeclient/store-link.h"
+#include "store/client/store-link.h"
 
 #define SECRET_STORE_FOLDER "/_faering/files"
 #define SECRET_STORE_SHARED SECRET_STORE_FOLDER "/shared" /* what machines follow */

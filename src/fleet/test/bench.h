@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "fleet/registry/registry.h"
-#include "storeclient/fake/fake-storeclient.h"
+#include "store/client/fake/fake-storeclient.h"
 
 #define BENCH_HASH "0123456789012345678901234567890123456789"
 

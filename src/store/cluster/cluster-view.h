@@ -1,9 +1,9 @@
 #pragma once
 /* What a running member says of its cluster to one that begins: who takes part, and who was removed. Pure. The bytes are in
  * docs/formats/store-members.md. */
-#include "raft/types.h"
 #include "store/cluster/bootstrap.h"
 #include "store/cluster/members.h"
+#include "store/raft/types.h"
 
 /* Members and removed ids that an answer may name. */
 enum { CLUSTER_VIEW_MEMBERS_MAX = 64, CLUSTER_VIEW_REMOVED_MAX = 100000 };

@@ -4,7 +4,7 @@
  * many they shall be (_config/size), writes its name and URLs under its id, and waits until so many have come; the first by
  * createdIndex are the cluster. Pure: says what to ask next and is told the answer; store/cluster/find-founders.c carries it to the server.
  */
-#include "storeclient/storeclient.h"
+#include "store/client/storeclient.h"
 
 /* The largest size that a token may ask for. */
 #define DISCOVERY_SIZE_MAX 64

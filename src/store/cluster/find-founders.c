@@ -8,9 +8,9 @@
 
 #include "base/log.h"
 #include "net/http-client.h"
+#include "store/client/reply.h"
 #include "store/cluster/discovery.h"
 #include "store/cluster/srv.h"
-#include "storeclient/reply.h"
 
 #define FOUND_ANSWER (10 * USEC_PER_SEC)
 #define FOUND_WAIT (300 * USEC_PER_SEC) /* of a watch; a silent one is made anew */

@@ -4,8 +4,8 @@
  * each: the member that dials sends, the other only reads. Where members share a key, a seal is the last part of the bytes.
  */
 #include "net/stream.h"
-#include "raft/types.h"
 #include "store/cluster/peer-seal.h"
+#include "store/raft/types.h"
 
 enum { PEER_FRAME_PREFIX = 8 };
 

@@ -11,8 +11,8 @@
  */
 #include "base/buffer.h"
 #include "base/random.h"
-#include "raft/types.h"
 #include "store/log/disk.h"
+#include "store/raft/types.h"
 
 #define LOG_SEGMENT_SIZE ((uint64_t)16 << 20)
 #define LOG_SEGMENT_SIZE_MIN ((uint64_t)512 << 10)

@@ -4,8 +4,8 @@
  * is whole and safe. docs/formats/store-snapshot-file.md has the bytes. What the payload means is the owner's affair.
  */
 #include "base/buffer.h"
-#include "raft/types.h"
 #include "store/log/disk.h"
+#include "store/raft/types.h"
 
 #define SNAPSHOT_NAME_MAX 64
 

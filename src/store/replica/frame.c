@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "base/wire.h"
-#include "raft/codec.h"
+#include "store/raft/codec.h"
 
 int frame_encode_raft(const RaftMessage *message, Buffer *buffer) {
         wire_put_u8(buffer, FRAME_RAFT);

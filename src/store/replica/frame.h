@@ -2,7 +2,7 @@
 /* What members send each other: raft's messages, and snapshots in pieces. docs/formats/peer-frames.md has the bytes. */
 #include "base/buffer.h"
 #include "base/clock.h"
-#include "raft/types.h"
+#include "store/raft/types.h"
 #include "base/str.h"
 
 typedef enum FrameKind {

@@ -4,7 +4,7 @@
  * makes of the members and change.c their way there, proposals.c proposals and reads, make-snapshot.c snapshots made here, transfer.c those sent and received. */
 #include "base/list.h"
 #include "base/map.h"
-#include "raft/memory-storage.h"
+#include "store/raft/memory-storage.h"
 #include "store/replica/cluster-time.h"
 #include "store/replica/frame.h"
 #include "store/replica/replica.h"

@@ -15,9 +15,9 @@
 #include "base/histogram.h"
 #include "base/random.h"
 #include "base/rate.h"
-#include "raft/raft.h"
 #include "store/log/log.h"
 #include "store/log/snapshot-file.h"
+#include "store/raft/raft.h"
 #include "store/tree/outcome.h"
 #include "store/tree/tree.h"
 

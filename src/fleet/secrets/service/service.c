@@ -5,7 +5,7 @@
 #include "base/secret.h"
 #include "fleet/secrets/service/internal.h"
 #include "net/worker.h"
-#include "storeclient/http-storeclient.h"
+#include "store/client/http-storeclient.h"
 
 enum {
         THREADS = 2, /* of the four that the whole daemon has */
