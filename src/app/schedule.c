@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "app/internal.h"
-#include "unitfile/calendar.h"
+#include "units/file/calendar.h"
 
 enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS };
 

@@ -14,7 +14,7 @@
 #include "boot/config/parts.h"
 #include "boot/include.h"
 #include "os/user-file.h"
-#include "unitfile/environment-file.h"
+#include "units/file/environment-file.h"
 
 #define ENVIRONMENT_PATH "/etc/environment"
 #define UNITS_NOTED_MAX (BOOT_STATE_MAX / 2) /* what the first of them are told in; the log has all */

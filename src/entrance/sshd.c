@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "unitfile/environment-file.h"
-#include "unitfile/exec-line.h"
-#include "unitfile/word.h"
+#include "units/file/environment-file.h"
+#include "units/file/exec-line.h"
+#include "units/file/word.h"
 
 #define FOLDER "/etc/ssh/"
 #define OPTIONS_WITH_VALUE "CEbcfghkopu"

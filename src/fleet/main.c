@@ -18,10 +18,10 @@
 #include "fleet/entrance/task.h"
 #include "fleet/server.h"
 #include "os/file.h"
-#include "supervisor/embedded/embedded-supervisor.h"
-#include "supervisor/fake/fake-supervisor-loop.h"
-#include "supervisor/systemd/own-job.h"
-#include "supervisor/systemd/systemd-supervisor.h"
+#include "units/supervisor/embedded/embedded-supervisor.h"
+#include "units/supervisor/fake/fake-supervisor-loop.h"
+#include "units/supervisor/systemd/own-job.h"
+#include "units/supervisor/systemd/systemd-supervisor.h"
 
 /* Exit codes, documented in the manual page. */
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
@@ -136,7 +136,7 @@ static void signals_close(Program *program) {
 
 /* Beside this program, or as the build has it: a tree that is not installed works as well. NULL: nowhere. */
 static char *find_shim(void) {
-        static const char *const places[] = {"faering-unit-shim", "../supervisor/embedded/shim/faering-unit-shim", "../libexec/faering/faering-unit-shim"};
+        static const char *const places[] = {"faering-unit-shim", "../units/supervisor/embedded/shim/faering-unit-shim", "../libexec/faering/faering-unit-shim"};
         char *path = file_beside_program(places, ARRAY_SIZE(places));
 
         if (!path)

@@ -3,7 +3,7 @@
 #include <uv.h>
 
 #include "fleet/settings.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 typedef struct FleetServer FleetServer;
 

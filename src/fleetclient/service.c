@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "context/context.h"
-#include "unitfile/value.h"
+#include "units/file/value.h"
 
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
         Usec span;

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "supervisor/embedded/embedded-supervisor.h"
+#include "units/supervisor/embedded/embedded-supervisor.h"
 
 enum {
         STOP_MSEC = 20000,

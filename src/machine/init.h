@@ -7,8 +7,8 @@
 
 #include "machine/system-units.h"
 #include "net/http-server.h"
-#include "supervisor/supervisor.h"
-#include "unitfile/name.h"
+#include "units/file/name.h"
+#include "units/supervisor/supervisor.h"
 
 #define INIT_SOCKET "/run/faering/init.sock"
 #define INIT_STATE_DIRECTORY "/run/faering/init"

@@ -4,7 +4,7 @@
 
 #include "base/array.h"
 #include "os/file.h"
-#include "unitfile/name.h"
+#include "units/file/name.h"
 
 #define DEFAULT_TARGET "multi-user.target"
 

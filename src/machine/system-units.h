@@ -4,7 +4,7 @@
  * its aliases, with what it is ordered after. Owns everything in it.
  */
 #include "machine/unit-search.h"
-#include "unitfile/unitfile.h"
+#include "units/file/unitfile.h"
 
 #define SYSTEM_UNITS_MAX 1024
 

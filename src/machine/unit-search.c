@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/path.h"
-#include "unitfile/name.h"
+#include "units/file/name.h"
 
 const char *const unit_folders_system[] = {"/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system",
                                            NULL};

@@ -7,7 +7,7 @@
 
 #include "os/file.h"
 #include "os/folder.h"
-#include "unitfile/environment-file.h"
+#include "units/file/environment-file.h"
 
 #define ENTRIES "/boot/EFI/Linux"
 #define HISTORY DISK_STATE "/history.json"

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/options.h"
 #include "os/file.h"
-#include "unitfile/environment-file.h"
+#include "units/file/environment-file.h"
 #include "update/units.h"
 
 #define POLL_MIN (10 * USEC_PER_MSEC)

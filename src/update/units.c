@@ -6,7 +6,7 @@
 
 #include "os/file.h"
 #include "os/run-program.h"
-#include "unitfile/word.h"
+#include "units/file/word.h"
 
 #define FLEET_UNITS "/run/fleet/units/"
 

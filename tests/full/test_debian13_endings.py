@@ -25,5 +25,5 @@ def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
 
 
 def test_programs_end_through_the_states_that_the_fake_has(host: Host) -> None:
-    said = host.sh(f"FAERING_TEST_SYSTEMD=1 FAERING_TEST_ONLY='*recorded_states' {BUILD}/test-supervisor-systemd-systemd-supervisor 2>&1")
+    said = host.sh(f"FAERING_TEST_SYSTEMD=1 FAERING_TEST_ONLY='*recorded_states' {BUILD}/test-units-supervisor-systemd-systemd-supervisor 2>&1")
     assert "auto-restart-queued" in said, said

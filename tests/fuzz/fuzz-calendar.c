@@ -1,7 +1,7 @@
 /* Any text is either refused or gives events that go forward, each of which is again the first one after the time before it. */
 #include <assert.h>
 
-#include "unitfile/calendar.h"
+#include "units/file/calendar.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,8 +1,8 @@
 /* Environment files: any bytes are refused or give entries that name a variable. */
 #include <assert.h>
 
-#include "unitfile/environment-file.h"
-#include "unitfile/exec-line.h"
+#include "units/file/environment-file.h"
+#include "units/file/exec-line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

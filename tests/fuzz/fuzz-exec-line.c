@@ -1,7 +1,7 @@
 /* Any value is either refused or gives commands whose arguments can be expanded. */
 #include <assert.h>
 
-#include "unitfile/exec-line.h"
+#include "units/file/exec-line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

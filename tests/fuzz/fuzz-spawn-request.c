@@ -2,7 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "supervisor/embedded/spawn-request.h"
+#include "units/supervisor/embedded/spawn-request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

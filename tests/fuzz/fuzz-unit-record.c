@@ -2,8 +2,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "supervisor/embedded/unit-record.h"
-#include "supervisor/embedded/unit-shim.h"
+#include "units/supervisor/embedded/unit-record.h"
+#include "units/supervisor/embedded/unit-shim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,8 +1,8 @@
 /* Any text is either refused or written back to a text that reads the same; options of each type, with specifiers, are read without harm. */
 #include <assert.h>
 
-#include "unitfile/service-options.h"
-#include "unitfile/trigger-options.h"
+#include "units/file/service-options.h"
+#include "units/file/trigger-options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -14,9 +14,10 @@ from stores import BUILD, ROOT
 
 RELEASE = "1e49889"
 LAST_RELEASE = "3c89e9ec"  # 0.4.0, to which a machine must be able to fall back
-FLEET_PROGRAMS = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
+FLEET_PROGRAMS = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/units/supervisor/embedded/shim/faering-unit-shim"}
 # Where the build of each release has these two programs.
-FLEET_RELEASES = {"1e49889": FLEET_PROGRAMS, "8773d4b": {**FLEET_PROGRAMS, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
+FLEET_RELEASES = {"1e49889": {**FLEET_PROGRAMS, "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"},
+                  "8773d4b": {**FLEET_PROGRAMS, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
 
 
 def build_release(commit: str) -> Path:

@@ -15,7 +15,7 @@
 #include "fleet/presence.h"
 #include "fleet/volume/fake-disk.h"
 #include "store/client/fake/fake-storeclient.h"
-#include "supervisor/fake/fake-supervisor.h"
+#include "units/supervisor/fake/fake-supervisor.h"
 
 enum {
         MACHINES_MAX = 7,

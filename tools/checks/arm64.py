@@ -17,10 +17,10 @@ NOT_EMULATED = {
     "cloud-config": EXECUTES,
     "os-socket-owner": "qemu-user lacks sock_diag",
     "os-start-program": "qemu-user makes a fork() of vfork(), so posix_spawn() does not learn that a program is missing",
-    "supervisor-embedded-adoption": EXECUTES,
-    "supervisor-embedded-refusals": EXECUTES,
-    "supervisor-embedded-triggers": EXECUTES,
-    **{f"supervisor-embedded-embedded-supervisor-{part}": EXECUTES for part in range(4)},
+    "units-supervisor-embedded-adoption": EXECUTES,
+    "units-supervisor-embedded-refusals": EXECUTES,
+    "units-supervisor-embedded-triggers": EXECUTES,
+    **{f"units-supervisor-embedded-embedded-supervisor-{part}": EXECUTES for part in range(4)},
 }
 
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "boot/apply/needs.h"
-#include "unitfile/name.h"
+#include "units/file/name.h"
 
 enum { BOOT_OWNER_COMES = 1 };
 

@@ -3,8 +3,8 @@
 #include <fcntl.h>
 
 #include "boot/apply/root-files.h"
-#include "unitfile/name.h"
-#include "unitfile/unitfile.h"
+#include "units/file/name.h"
+#include "units/file/unitfile.h"
 
 static const char *const unit_folders[] = {
         "/etc/systemd/system",     "/run/systemd/system", "/usr/local/lib/systemd/system",

@@ -7,7 +7,7 @@
 #include "boot/config/content.h"
 #include "boot/config/keys.h"
 #include "boot/config/planner.h"
-#include "unitfile/name.h"
+#include "units/file/name.h"
 
 #define DROP_IN_NAME "20-cloudinit.conf"
 #define NETWORK_SERVICE "systemd-networkd.service"

@@ -18,7 +18,7 @@
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/volumes.h"
 #include "fleetclient/names.h"
-#include "unitfile/value.h"
+#include "units/file/value.h"
 
 #define WAIT_MAX (7 * 24 * 3600 * USEC_PER_SEC)
 

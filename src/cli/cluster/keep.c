@@ -16,7 +16,7 @@
 #include "net/client.h"
 #include "net/worker.h"
 #include "os/file.h"
-#include "unitfile/environment-file.h"
+#include "units/file/environment-file.h"
 
 #define SETTINGS_COPIES "/run/faering/settings"
 

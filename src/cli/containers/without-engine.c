@@ -12,7 +12,7 @@
 #include "base/json.h"
 #include "containers/shim/engine-files.h"
 #include "containers/shim/protocol.h"
-#include "unitfile/value.h"
+#include "units/file/value.h"
 
 enum {
         PING_SEC = 3,

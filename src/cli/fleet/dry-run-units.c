@@ -6,7 +6,7 @@
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/validate.h"
-#include "unitfile/specifier.h"
+#include "units/file/specifier.h"
 
 typedef enum Tie {
         TIE_STARTS,   /* a start of the one unit starts the other */

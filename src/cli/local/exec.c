@@ -13,7 +13,7 @@
 #include "machine/enter.h"
 #include "machine/hierarchy.h"
 #include "os/file.h"
-#include "unitfile/environment-file.h"
+#include "units/file/environment-file.h"
 
 typedef struct Exec {
         const MachineGroup *group;

@@ -15,7 +15,7 @@
 #include "fleet/unit/text-files.h"
 #include "os/file.h"
 #include "os/folder.h"
-#include "unitfile/specifier.h"
+#include "units/file/specifier.h"
 
 /* A voter may be a moment behind, so the first failures are not worth a word. */
 enum { QUIET_FAILURES = 2 };

@@ -4,7 +4,7 @@
 #include "fleet/agent/crashes.h"
 #include "fleet/agent/failures.h"
 #include "fleet/agent/touched.h"
-#include "supervisor/kept-state.h"
+#include "units/supervisor/kept-state.h"
 
 typedef struct Attempt Attempt; /* attempt.h */
 typedef struct UnitFiles UnitFiles; /* agent-files.c */

@@ -10,7 +10,7 @@
 #include "base/unit-clients.h"
 #include "fleet/agent/agent-files.h"
 #include "fleet/registry/recorder.h"
-#include "unitfile/value.h"
+#include "units/file/value.h"
 
 #define ROUND (2 * USEC_PER_SEC)
 #define SLOW (STATE_SLOW_SEC * USEC_PER_SEC)

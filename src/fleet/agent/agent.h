@@ -14,7 +14,7 @@
 #include "fleet/registry/cluster.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/disk.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 typedef struct Agent Agent;
 typedef struct SecretService SecretService; /* fleet/secrets/service/service.h */

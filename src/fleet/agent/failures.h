@@ -1,6 +1,6 @@
 #pragma once
 /* Failures of a unit on this machine, and when. Pure. */
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 /* Zeroed: none. The oldest first; those that are older than `within` are dropped. */
 typedef struct Failures {

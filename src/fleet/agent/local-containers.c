@@ -16,7 +16,7 @@
 #include "fleet/unit/docker-call.h"
 #include "os/file.h"
 #include "os/unix-socket.h"
-#include "unitfile/exec-line.h"
+#include "units/file/exec-line.h"
 
 enum { PROCESSES_MAX = 64, QUESTIONS_MAX = 48, ANSWER_SEC = 2 };
 

@@ -4,7 +4,7 @@
  * attempt. It knows the words of Faering's docker command and of Docker's. Pure.
  */
 #include "fleet/unit/container-use.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 typedef enum TransientKind {
         TRANSIENT_NONE,

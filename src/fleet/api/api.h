@@ -10,7 +10,7 @@
 #include "fleet/schedule/schedule.h"
 #include "net/http-client.h"
 #include "net/http-server.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 /* Entries of one page, as fleet's token_limit. */
 #define FLEET_PAGE_LIMIT 100

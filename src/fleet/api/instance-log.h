@@ -5,7 +5,7 @@
  * one piece of a local file.
  */
 #include "containers/log/log-read.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 typedef struct InstanceSource InstanceSource;
 

@@ -1,7 +1,7 @@
 #pragma once
 /* How the service does that a timer, a socket or a path starts. fleet has only loaded it, so it has no condition of its own. */
 #include "fleet/api/conditions.h"
-#include "unitfile/trigger-options.h"
+#include "units/file/trigger-options.h"
 
 /* Judges the service with that text and state. If it is in trouble, *ret gets the condition and the reason. Pure. -ENOMEM. */
 int triggered_judge(const TriggerOptions *options, const char *text, const StateRecord *state, WallUsec now,

@@ -6,7 +6,7 @@
 #include "fleet/api/handlers.h"
 #include "fleet/api/readiness.h"
 #include "net/url.h"
-#include "supervisor/unit-usage.h"
+#include "units/supervisor/unit-usage.h"
 
 typedef struct Survey Survey;
 

@@ -4,7 +4,7 @@
  */
 
 #include "fleet/api/handlers.h"
-#include "supervisor/unit-verify.h"
+#include "units/supervisor/unit-verify.h"
 
 enum { LINES_MAX = 100 };
 

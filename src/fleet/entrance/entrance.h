@@ -6,7 +6,7 @@
  */
 #include "fleet/secrets/service/service.h"
 #include "fleet/unit/port.h"
-#include "supervisor/supervisor.h"
+#include "units/supervisor/supervisor.h"
 
 typedef struct Entrance Entrance;
 

@@ -6,7 +6,7 @@
 #include "fleet/agent/agent.h"
 #include "fleet/registry/roll.h"
 #include "fleet/test/bench.h"
-#include "supervisor/fake/fake-supervisor.h"
+#include "units/supervisor/fake/fake-supervisor.h"
 
 typedef struct Seat {
         Bench bench;

@@ -4,7 +4,7 @@
 #include "fleet/api/conditions.h"
 #include "fleet/registry/cluster.h"
 #include "fleet/test/bench.h"
-#include "supervisor/fake/fake-supervisor.h"
+#include "units/supervisor/fake/fake-supervisor.h"
 
 #define TICK (100 * USEC_PER_MSEC)
 

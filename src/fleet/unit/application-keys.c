@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "fleet/unit/validate.h"
-#include "unitfile/value.h"
+#include "units/file/value.h"
 
 #define BLANKS " \t\n\v\f\r"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"

@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "fleet/unit/docker-call.h"
-#include "unitfile/specifier.h"
-#include "unitfile/word.h"
+#include "units/file/specifier.h"
+#include "units/file/word.h"
 
 #define IMAGE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-/:@[]"
 

@@ -1,6 +1,6 @@
 #pragma once
 /* What a unit file asks of its machine's container engine. Pure. */
-#include "unitfile/unitfile.h"
+#include "units/file/unitfile.h"
 
 enum { CONTAINER_NAMES_MAX = 16 };
 

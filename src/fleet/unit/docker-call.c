@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "unitfile/word.h"
+#include "units/file/word.h"
 
 #define VARIABLE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Finds the calls of docker and its relatives in a command line, or in the commands that start a unit. Pure. */
-#include "unitfile/unitfile.h"
+#include "units/file/unitfile.h"
 
 /* Borrows its strings from the words that it was read from. */
 typedef struct DockerCall {

@@ -4,7 +4,7 @@
 #include "fleet/unit/network-keys.h"
 #include "fleet/unit/port.h"
 #include "fleet/unit/volume-name.h"
-#include "unitfile/unitfile.h"
+#include "units/file/unitfile.h"
 
 /* One key of MachineMetadata=: any of the values will do. */
 typedef struct MetadataRule {

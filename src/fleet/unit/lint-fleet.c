@@ -7,7 +7,7 @@
 #include "fleet/unit/health-check.h"
 #include "fleet/unit/lint-internal.h"
 #include "fleet/unit/resources.h"
-#include "unitfile/word.h"
+#include "units/file/word.h"
 
 typedef int (*ValueCheck)(const UnitOption *option, LintReport *report);
 

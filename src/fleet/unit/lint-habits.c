@@ -3,8 +3,8 @@
 
 #include "fleet/unit/docker-call.h"
 #include "fleet/unit/lint-internal.h"
-#include "unitfile/name.h"
-#include "unitfile/word.h"
+#include "units/file/name.h"
+#include "units/file/word.h"
 
 static bool is_listed(const char *list, Slice word) {
         return slice_find_word(slice_from(list), ' ', word) >= 0;

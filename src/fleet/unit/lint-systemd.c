@@ -4,9 +4,9 @@
 
 #include "base/suggest.h"
 #include "fleet/unit/lint-internal.h"
-#include "unitfile/exec-line.h"
-#include "unitfile/known-options.h"
-#include "unitfile/known-values.h"
+#include "units/file/exec-line.h"
+#include "units/file/known-options.h"
+#include "units/file/known-values.h"
 
 static int check_word(const UnitOption *option, const char *const *words, LintReport *report) {
         const char *near;

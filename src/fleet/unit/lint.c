@@ -9,7 +9,7 @@
 #include "base/suggest.h"
 #include "fleet/unit/lint-internal.h"
 #include "fleet/unit/validate.h"
-#include "unitfile/known-options.h"
+#include "units/file/known-options.h"
 
 /* ---- the report ---- */
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "fleet/unit/docker-call.h"
-#include "unitfile/exec-line.h"
+#include "units/file/exec-line.h"
 
 typedef struct Walk {
         UnitPrograms *programs;

@@ -1,6 +1,6 @@
 #pragma once
 /* The programs that a machine must have before a unit starts there. Pure. */
-#include "unitfile/unitfile.h"
+#include "units/file/unitfile.h"
 
 enum { UNIT_PROGRAMS_MAX = 16 };
 

@@ -1,8 +1,8 @@
 #pragma once
 /* A unit as fleet knows it: its hash, its state, its name. */
 #include "fleet/unit/fleet-options.h"
-#include "unitfile/name.h"
-#include "unitfile/unitfile.h"
+#include "units/file/name.h"
+#include "units/file/unitfile.h"
 
 #define UNIT_HASH_SIZE 20
 #define UNIT_HASH_HEX_SIZE (2 * UNIT_HASH_SIZE + 1)

@@ -2,7 +2,7 @@
  * Reads a unit's state as its agent has written it. The order of the questions matters, because systemd's own words are
  * not enough. A unit is "active" as soon as the client of its container runs. It is "inactive" with the result
  * "success" both after its program has finished, and after a server that ends cleanly was told to stop.
- * supervisor/test-sequences.c has the states that systemd really passes through.
+ * units/supervisor/test-sequences.c has the states that systemd really passes through.
  */
 #include "fleet/unit/verdict.h"
 

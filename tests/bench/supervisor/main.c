@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "os/file.h"
-#include "supervisor/embedded/embedded-supervisor.h"
+#include "units/supervisor/embedded/embedded-supervisor.h"
 
 enum { UNITS_DEFAULT = 1000, UNITS_MAX = EMBEDDED_UNITS_MAX, NAME_ROOM = 48 };
 
@@ -106,7 +106,7 @@ static int run(Bench *bench) {
 }
 
 int main(int argc, char **argv) {
-        static const char *const places[] = {"../../../src/supervisor/embedded/shim/faering-unit-shim", "src/supervisor/embedded/shim/faering-unit-shim"};
+        static const char *const places[] = {"../../../src/units/supervisor/embedded/shim/faering-unit-shim", "src/units/supervisor/embedded/shim/faering-unit-shim"};
         Bench bench = {.n = argc > 1 ? strtoul(argv[1], NULL, 10) : UNITS_DEFAULT};
         _cleanup_free_ char *state = str_printf("%s/faering-bench-XXXXXX", argc > 2 ? argv[2] : "/tmp");
         _cleanup_free_ char *shim = file_beside_program(places, ARRAY_SIZE(places));
