@@ -38,7 +38,7 @@ subdir('status')
 subdir('store')
 subdir('volume')
 cli_dependencies = [installer_dep, dashboard_dep, notify_service_dep, console_dep, status_dep, assemble_dep, offsite_dep, app_runner_dep, app_deploy_dep, app_rollout_dep, dockerclient_dep, app_dep, entrance_dep, notify_dep, dockerfile_dep, shim_dep, engine_files_dep, store_import_dep, store_cluster_dep, storeclient_dep, store_replica_dep, fleet_unit_dep, fleet_secrets_dep, boot_dep, machine_dep, cluster_dep, backup_dep, update_dep, libcrypt]
-# "boot/boot.h" is src/boot's, not the one of this folder
+# The folders here have the names of top folders, and must not hide their headers.
 libcli = static_library('cli', cli_sources, include_directories: source_root, implicit_include_directories: false,
                         dependencies: cli_dependencies)
 cli_dep = declare_dependency(link_with: libcli, dependencies: cli_dependencies)

@@ -1,9 +1,9 @@
 /* The record of what was done for an instance, apt's sources, and what firmware says of a machine: any bytes are refused, or give what is whole. */
 #include <assert.h>
 
-#include "boot/config/identify.h"
-#include "boot/config/plan.h"
-#include "boot/instance.h"
+#include "host/boot/config/identify.h"
+#include "host/boot/config/plan.h"
+#include "host/boot/instance.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,9 +1,9 @@
 /* User-data: any bytes give a report, and are refused or give a plan whose steps are whole and lie below the root. */
 #include <assert.h>
 
-#include "boot/config/content.h"
-#include "boot/config/plan.h"
-#include "boot/config/report.h"
+#include "host/boot/config/content.h"
+#include "host/boot/config/plan.h"
+#include "host/boot/config/report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,10 +1,10 @@
 /* Decoders of contents and of user-data; the first byte says which. What is too long is refused, and never grows beyond its limit. */
 #include <assert.h>
 
-#include "boot/config/content.h"
-#include "boot/config/multipart.h"
-#include "boot/config/plan.h"
-#include "boot/config/user-data.h"
+#include "host/boot/config/content.h"
+#include "host/boot/config/multipart.h"
+#include "host/boot/config/plan.h"
+#include "host/boot/config/user-data.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

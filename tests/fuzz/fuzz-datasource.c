@@ -4,7 +4,7 @@
  */
 #include <assert.h>
 
-#include "boot/sources/datasource.h"
+#include "host/boot/sources/datasource.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

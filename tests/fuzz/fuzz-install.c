@@ -2,11 +2,11 @@
 #include <assert.h>
 
 #include "base/encode.h"
-#include "boot/config/report.h"
-#include "installer/answers.h"
-#include "installer/disks.h"
-#include "installer/firmware.h"
-#include "installer/keys.h"
+#include "host/boot/config/report.h"
+#include "host/installer/answers.h"
+#include "host/installer/disks.h"
+#include "host/installer/firmware.h"
+#include "host/installer/keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

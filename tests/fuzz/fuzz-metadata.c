@@ -1,7 +1,7 @@
 /* The documents of datasources: the first byte says which. Any bytes are refused with a reason, or give what is whole. */
 #include <assert.h>
 
-#include "boot/config/metadata.h"
+#include "host/boot/config/metadata.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,7 +1,7 @@
 /* Configurations of networks: the first byte says which format. What is taken gives units, whose lines are whole. */
 #include <assert.h>
 
-#include "boot/config/plan.h"
+#include "host/boot/config/plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,9 +1,9 @@
 /* A semaphore that anybody may have written, and the body of a FleetLock request. */
 #include <assert.h>
 
-#include "update/rules/fake-system.h"
-#include "update/rules/fleetlock.h"
-#include "update/rules/semaphore.h"
+#include "host/update/rules/fake-system.h"
+#include "host/update/rules/fleetlock.h"
+#include "host/update/rules/semaphore.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -1,8 +1,8 @@
 /* A manifest from the server: none passes without the key, and what is read names only files of its own version. */
 #include <assert.h>
 
-#include "update/rules/entries.h"
-#include "update/rules/manifest.h"
+#include "host/update/rules/entries.h"
+#include "host/update/rules/manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

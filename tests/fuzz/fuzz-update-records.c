@@ -1,9 +1,9 @@
 /* History, names of boot entries and reboot windows: what is accepted can be written and read again. */
 #include <assert.h>
 
-#include "update/rules/entries.h"
-#include "update/rules/history.h"
-#include "update/rules/window.h"
+#include "host/update/rules/entries.h"
+#include "host/update/rules/history.h"
+#include "host/update/rules/window.h"
 
 static void check_history(const UpdateHistory *history) {
         json_auto_t *first = update_history_to_json(history), *second = NULL;

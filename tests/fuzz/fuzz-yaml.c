@@ -1,7 +1,7 @@
 /* YAML: any bytes are refused with a reason, or give a tree that keeps to the limits which whoever walks it relies on. */
 #include <assert.h>
 
-#include "boot/config/node.h"
+#include "host/boot/config/node.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

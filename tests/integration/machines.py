@@ -12,7 +12,7 @@ from fleets import wait_for
 from stores import BUILD
 
 FAERING = BUILD / "src/cli/faering"
-BOOT = BUILD / "src/boot/faering-boot"
+BOOT = BUILD / "src/host/boot/faering-boot"
 RUN_SECONDS = 60
 NS_GET_ID = 0x8008B70D
 

@@ -10,7 +10,7 @@
 #include "cli/app/change.h"
 #include "cli/app/key-voters.h"
 #include "cli/app/verbs.h"
-#include "installer/keys.h"
+#include "host/installer/keys.h"
 #include "os/user-file.h"
 
 #define NOT_GIVEN UINT64_MAX

@@ -1,7 +1,7 @@
 #include "cli/boot/boot.h"
 
-#include "boot/boot.h"
 #include "cli/group.h"
+#include "host/boot/boot.h"
 
 const Verb boot_verbs[] = {
         {"validate", "FILE", "check a cloud-config and report errors by line", boot_verb_validate,

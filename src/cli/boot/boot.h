@@ -1,7 +1,7 @@
 #pragma once
 /* `faering boot`: a machine's cloud-config, seen and applied by hand. As coreos-cloudinit it is faering-boot itself. */
-#include "boot/session.h"
 #include "cli/verb.h"
+#include "host/boot/session.h"
 
 typedef struct BootGroup {
         const char *program;

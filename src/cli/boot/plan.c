@@ -1,8 +1,8 @@
 /* `faering boot plan`: what applying would change here, files as diffs. What is so already is left out. */
 #include <errno.h>
 
-#include "boot/apply/text-diff.h"
 #include "cli/boot/boot.h"
+#include "host/boot/apply/text-diff.h"
 
 enum { FILE_SHOWN_MAX = 1024 * 1024 };
 

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <jansson.h>
 
-#include "boot/config/late.h"
 #include "cli/boot/boot.h"
 #include "cli/listing.h"
+#include "host/boot/config/late.h"
 
 static void print_units(const json_t *units) {
         json_t *unit;

@@ -2,10 +2,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "boot/config/plan.h"
 #include "cli/host/host.h"
 #include "cluster/rules/machine.h"
 #include "cluster/system.h"
+#include "host/boot/config/plan.h"
 #include "os/run-program.h"
 
 #define STORE "faering-store.service"

@@ -5,7 +5,7 @@
 
 #include "base/utf16.h"
 #include "cli/boot/boot.h"
-#include "installer/keys.h"
+#include "host/installer/keys.h"
 #include "os/user-file.h"
 
 #define OEM_CONFIG "/usr/share/oem/cloud-config.yml"

@@ -9,10 +9,10 @@
 #include "base/text.h"
 #include "cli/table.h"
 #include "cli/verb.h"
-#include "installer/device.h"
-#include "installer/invitation.h"
-#include "installer/keys.h"
-#include "installer/printable.h"
+#include "host/installer/device.h"
+#include "host/installer/invitation.h"
+#include "host/installer/keys.h"
+#include "host/installer/printable.h"
 
 enum { ANSWER_MAX = 4097 }; /* a terminal's longest line, and NUL */
 

@@ -1,7 +1,7 @@
 #pragma once
 /* The installer's dialogue on a terminal. A wrong answer is explained and asked for again. -ECANCELED: the input ended. */
-#include "installer/answers.h"
-#include "installer/disks.h"
+#include "host/installer/answers.h"
+#include "host/installer/disks.h"
 
 /* Lists the disks and asks for one. */
 int questions_ask_disk(const Disks *disks, const Disk **ret, Error *error);

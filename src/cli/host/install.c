@@ -10,9 +10,9 @@
 #include "base/text.h"
 #include "cli/host/install-config.h"
 #include "cli/host/install-questions.h"
-#include "installer/device.h"
-#include "installer/firmware.h"
-#include "installer/printable.h"
+#include "host/installer/device.h"
+#include "host/installer/firmware.h"
+#include "host/installer/printable.h"
 #include "os/run-program.h"
 
 typedef struct Install {

@@ -5,10 +5,10 @@
 #include "base/json.h"
 #include "cli/host/host.h"
 #include "cli/listing.h"
-#include "update/disk.h"
-#include "update/holders.h"
-#include "update/rules/versions.h"
-#include "update/units.h"
+#include "host/update/disk.h"
+#include "host/update/holders.h"
+#include "host/update/rules/versions.h"
+#include "host/update/units.h"
 
 /* Takes `value`; NULL becomes null. */
 static void set(json_t *status, const char *name, json_t *value) {

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "cli/host/host.h"
-#include "update/holders.h"
+#include "host/update/holders.h"
 
 /* By its name, or else by the start of its ID. */
 static int find_holder(json_t *holders, const char *wanted, const char **ret_id, Error *error) {

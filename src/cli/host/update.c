@@ -3,9 +3,9 @@
 #include <inttypes.h>
 
 #include "cli/host/host.h"
-#include "update/disk.h"
-#include "update/install.h"
-#include "update/rules/versions.h"
+#include "host/update/disk.h"
+#include "host/update/install.h"
+#include "host/update/rules/versions.h"
 
 static int open_for_change(Host *host, Error *error) {
         if (disk_read_version() == 0)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from stores import BUILD, ROOT
 
-BOOT = BUILD / "src/boot/faering-boot"
+BOOT = BUILD / "src/host/boot/faering-boot"
 CLI = BUILD / "src/cli/faering"
 WAIT_SECONDS = 60
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from stores import BUILD
 
-BOOT = BUILD / "src/boot/faering-boot"
+BOOT = BUILD / "src/host/boot/faering-boot"
 CLI = BUILD / "src/cli/faering"
 WAIT_SECONDS = 60
 needs_root = pytest.mark.skipif(os.getuid() != 0, reason="needs root: mounts, in a namespace of its own")

@@ -20,7 +20,7 @@ from certificates import Authority, Pair
 from stores import BUILD
 from waiting import wait_until
 
-BOOT = BUILD / "src/boot/faering-boot"
+BOOT = BUILD / "src/host/boot/faering-boot"
 WAIT_SECONDS = 60
 
 

@@ -282,7 +282,7 @@ coreos:
         assert host.read("/var/from-runcmd") == "by-config\n"  # once for each instance
 
 
-@pytest.mark.parametrize("program", ["test-boot-apply-unit-manager-systemd", "test-units-supervisor-systemd-systemd-supervisor"])
+@pytest.mark.parametrize("program", ["test-host-boot-apply-unit-manager-systemd", "test-units-supervisor-systemd-systemd-supervisor"])
 def test_unit_tests_that_need_systemd(tmp_path: Path, program: str) -> None:
     """Those of meson's suite "hosts"; a host sees this machine's files below its own, and so the build."""
     with Hosts(tmp_path, 1, binds={str(BUILD): BUILD}) as hosts:

@@ -283,7 +283,7 @@ def served(port: int, *command: str | Path) -> Iterator[int]:
 
 def test_lock_server_of_updates() -> None:
     port = free_ports(1)[0]
-    with served(port, BUILD / "src/update/faering-update", "fleetlock", "--listen", f"http://127.0.0.1:{port}") as pid, \
+    with served(port, BUILD / "src/host/update/faering-update", "fleetlock", "--listen", f"http://127.0.0.1:{port}") as pid, \
             capped(Daemon(pid, port)) as daemon:
         for route in each_method(["/v1/pre-reboot", "/v1/steady-state"]):
             daemon.check_limit(route, 4 * KIB)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from stores import BUILD, ROOT
 
-DAEMONS = ("store/faering-store", "fleet/faering-fleet", "containers/faering-containers", "boot/faering-boot")
+DAEMONS = ("store/faering-store", "fleet/faering-fleet", "containers/faering-containers", "host/boot/faering-boot")
 
 
 PROGRAM = str(BUILD / "src/cli/faering")
