@@ -5,7 +5,7 @@
 #include "base/files-paths.h"
 #include "base/log.h"
 #include "daemon/worker-check.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/settings.h"
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"

@@ -1,7 +1,7 @@
 /* Names the holder of each address of the entrance, and reports none, several, and what the machines complain of. */
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/address.h"
+#include "fleet/entrance/rules/address.h"
 #include "status/judge.h"
 
 #define SEE_JOURNAL "\"faering fleet journal " ADDRESS_UNIT "\" shows what keepalived does."

@@ -1,4 +1,4 @@
-/* Reports the names for which a machine's entrance keeps giving errors. entrance/faults.c has decided that there. */
+/* Reports the names for which a machine's entrance keeps giving errors. fleet/entrance/rules/faults.c has decided that there. */
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "status/judge.h"

@@ -3,8 +3,8 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "base/time-text.h"
-#include "entrance/host.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/settings.h"
 #include "status/amounts.h"
 #include "status/judge.h"
 

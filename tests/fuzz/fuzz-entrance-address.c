@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/address.h"
+#include "fleet/entrance/rules/address.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -3,8 +3,8 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/acme-failure.h"
-#include "entrance/domain.h"
+#include "fleet/entrance/rules/acme-failure.h"
+#include "fleet/entrance/rules/domain.h"
 
 #define SECRET "open-sesame"
 

@@ -2,7 +2,7 @@
 #include <assert.h>
 
 #include "base/text.h"
-#include "entrance/log.h"
+#include "fleet/entrance/rules/log.h"
 
 enum { LINE_BYTES_MAX = 8192 };
 

@@ -1,8 +1,8 @@
 /* Whatever systemd and sshd's files say, the result is a set of valid ports. The input stands for all of them. */
 #include <assert.h>
 
-#include "entrance/host.h"
-#include "entrance/sshd.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/sshd.h"
 
 enum { READS_MAX = 8 };
 

@@ -4,10 +4,10 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/acme-failure.h"
-#include "entrance/haproxy.h"
-#include "entrance/plan.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/acme-failure.h"
+#include "fleet/entrance/rules/haproxy.h"
+#include "fleet/entrance/rules/plan.h"
+#include "fleet/entrance/rules/settings.h"
 
 enum { NOW = 1800000000 };
 

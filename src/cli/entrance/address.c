@@ -1,5 +1,5 @@
 /* "faering entrance address": add, list and remove. An address is first stored as a trial, which no machine takes. */
-#include "entrance/address.h"
+#include "fleet/entrance/rules/address.h"
 
 #include "base/encode.h"
 #include "base/json.h"

@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "cli/confirm.h"
 #include "cli/entrance/verbs.h"
-#include "entrance/host.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/settings.h"
 #include "os/user-file.h"
 
 enum { PEM_MAX = 28 << 10, RENEW_SECONDS = 600, POLL_USEC = 250000 }; /* two such files fit into a request */

@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "cli/containers/login.h"
 #include "cli/entrance/verbs.h"
-#include "entrance/host.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/settings.h"
 
 static int fail(const FleetGroup *group, const Error *error) {
         return fleet_fail(group, "%s", error->text);

@@ -6,7 +6,7 @@
 #include "cli/confirm.h"
 #include "cli/entrance/verbs.h"
 #include "dockerclient/env-file.h"
-#include "entrance/domain.h"
+#include "fleet/entrance/rules/domain.h"
 #include "os/user-file.h"
 
 enum { ENV_FILE_MAX = 28 << 10 }; /* so that it fits into a request */

@@ -3,8 +3,8 @@
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/fleet/journal.h"
-#include "entrance/host.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/settings.h"
 #include "fleetclient/names.h"
 
 #define NOT_GIVEN UINT64_MAX

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/listing.h"
-#include "entrance/host.h"
+#include "fleet/entrance/rules/host.h"
 
 int entrance_request_state(FleetGroup *group, JsonAnswer *ret) {
         return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);

@@ -3,7 +3,7 @@
 #include "cli/confirm.h"
 #include "cli/entrance/entrance.h"
 #include "cli/files-request.h"
-#include "entrance/host.h"
+#include "fleet/entrance/rules/host.h"
 
 static bool has_public_host(const StringList *hosts) {
         for (size_t i = 0; i < hosts->length; i++) {

@@ -6,8 +6,8 @@
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
-#include "entrance/address.h"
-#include "entrance/settings.h"
+#include "fleet/entrance/rules/address.h"
+#include "fleet/entrance/rules/settings.h"
 #include "fleetclient/batch.h"
 
 typedef struct ChangeVerb {

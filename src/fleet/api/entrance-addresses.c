@@ -4,9 +4,9 @@
 #include "base/json.h"
 #include "base/random.h"
 #include "base/text.h"
-#include "entrance/address.h"
 #include "fleet/api/sealed.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/entrance/rules/address.h"
 
 static int put(json_t *record, void *address, Error *error) {
         return entrance_address_put(record, address, error);

@@ -3,9 +3,9 @@
 
 #include "base/json.h"
 #include "base/random.h"
-#include "entrance/domain.h"
 #include "fleet/api/sealed.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/entrance/rules/domain.h"
 
 static bool differs(const json_t *record, const json_t *setting) {
         json_auto_t *before = json_deep_copy(record);

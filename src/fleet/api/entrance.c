@@ -4,13 +4,13 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "entrance/address.h"
-#include "entrance/domain.h"
-#include "entrance/plan.h"
-#include "entrance/settings.h"
 #include "fleet/api/sealed.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/entrance/certificates.h"
+#include "fleet/entrance/rules/address.h"
+#include "fleet/entrance/rules/domain.h"
+#include "fleet/entrance/rules/plan.h"
+#include "fleet/entrance/rules/settings.h"
 
 static json_t *read_body(SecretJob *job) {
         return json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), JSON_REJECT_DUPLICATES, NULL);

@@ -14,10 +14,10 @@
 #include <inttypes.h>
 
 #include "base/app-labels.h"
-#include "entrance/log.h"
-#include "entrance/settings.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/instance-log.h"
+#include "fleet/entrance/rules/log.h"
+#include "fleet/entrance/rules/settings.h"
 
 enum {
         WAITING_MAX = 16 << 20, /* bytes of the supervisor's lines; beyond, the oldest are dropped and counted */

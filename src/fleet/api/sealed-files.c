@@ -2,8 +2,8 @@
 #include <errno.h>
 
 #include "base/secret.h"
-#include "entrance/settings.h"
 #include "fleet/api/sealed.h"
+#include "fleet/entrance/rules/settings.h"
 #include "fleet/registry/roll.h"
 #include "fleet/secrets/bundle.h"
 #include "fleet/unit/text-files.h"

@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "base/secret.h"
 #include "cluster/pem.h"
-#include "entrance/host.h"
+#include "fleet/entrance/rules/host.h"
 
 CLEANUP_DEFINE(BIGNUM, BN_free)
 CLEANUP_DEFINE(GENERAL_NAMES, GENERAL_NAMES_free)

@@ -6,9 +6,9 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "entrance/host.h"
-#include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
+#include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/settings.h"
 #include "os/file.h"
 
 enum {

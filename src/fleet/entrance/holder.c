@@ -1,4 +1,4 @@
-/* Keeps keepalived's files, runs the claims, and reports on both; see holder.h. entrance/tenure.c has the rules. */
+/* Keeps keepalived's files, runs the claims, and reports on both; see holder.h. fleet/entrance/rules/tenure.c has the rules. */
 #include "fleet/entrance/holder.h"
 
 #include <errno.h>

@@ -6,8 +6,8 @@
  */
 #include <net/if.h>
 
-#include "entrance/address.h"
 #include "fleet/entrance/entrance.h"
+#include "fleet/entrance/rules/address.h"
 #include "net/own-address.h"
 
 #define HOLDER_HOME OWN_ADDRESS_SHARED_FOLDER

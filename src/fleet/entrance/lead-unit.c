@@ -7,9 +7,9 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/haproxy.h"
-#include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
+#include "fleet/entrance/rules/haproxy.h"
+#include "fleet/entrance/rules/settings.h"
 #include "fleet/secrets/bundle.h"
 
 #define CONFIGURATION ENTRANCE_HOME "/current/" HAPROXY_MAIN_FILE

@@ -6,9 +6,9 @@
 
 #include "base/json.h"
 #include "base/log.h"
-#include "entrance/settings.h"
 #include "fleet/entrance/certificates.h"
 #include "fleet/entrance/internal.h"
+#include "fleet/entrance/rules/settings.h"
 
 enum {
         CHANGES_MAX = 250, /* of one job, so that other jobs get their turn */

@@ -7,9 +7,9 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/text.h"
-#include "entrance/acme-failure.h"
-#include "entrance/domain.h"
 #include "fleet/entrance/certificates.h"
+#include "fleet/entrance/rules/acme-failure.h"
+#include "fleet/entrance/rules/domain.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

@@ -11,8 +11,8 @@
 #include "base/text.h"
 #include "containers/shim/log-file.h"
 #include "containers/shim/protocol.h"
-#include "entrance/faults.h"
-#include "entrance/haproxy.h"
+#include "fleet/entrance/rules/faults.h"
+#include "fleet/entrance/rules/haproxy.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"
 

@@ -4,7 +4,7 @@
 #include <netdb.h>
 
 #include "base/text.h"
-#include "entrance/sshd.h"
+#include "fleet/entrance/rules/sshd.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"
 #include "os/run-program.h"

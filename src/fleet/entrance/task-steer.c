@@ -7,7 +7,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/haproxy.h"
+#include "fleet/entrance/rules/haproxy.h"
 #include "fleet/entrance/task.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <jansson.h>
 
 #include "base/buffer.h"
-#include "entrance/haproxy.h"
+#include "fleet/entrance/rules/haproxy.h"
 #include "os/process.h"
 
 /* argv[0] of such a process; argv[1] is the task's name. */
@@ -37,7 +37,7 @@ int entrance_task_main(const char *name);
  * It begins with all that "sshd" does, and ends HAProxy's master "pid" if sshd wants port 80 or 443. */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
 
-/* "sshd" gives "sshdPorts", as entrance/sshd.h has them. It gets the last ones, which hold while systemd does not answer. */
+/* "sshd" gives "sshdPorts", as fleet/entrance/rules/sshd.h has them. It gets the last ones, which hold while systemd does not answer. */
 int entrance_task_sshd(const json_t *input, json_t *result);
 
 /* For a task that has given a port up: starts that unit of sshd if it has failed. Debian's does not try again. */

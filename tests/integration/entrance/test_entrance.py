@@ -1,4 +1,4 @@
-"""The entrance on three local machines, with hand-written units and Pebble. src/entrance has the tests of its decisions."""
+"""The entrance on three local machines, with hand-written units and Pebble. src/fleet/entrance/rules has the tests of its decisions."""
 import functools
 import itertools
 import json

@@ -1,0 +1,50 @@
+#pragma once
+/* What haproxy.c, haproxy-frontend.c and haproxy-backend.c share. A failed Buffer is noticed when it becomes a file. */
+#include "base/buffer.h"
+#include "base/json.h"
+#include "fleet/entrance/rules/haproxy.h"
+
+#define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
+
+/* For HTTP and for TCP ports. The kernel ends idle connections to a dead machine, and task-steer.c the others. Cutting
+ * them when a check fails would also cut requests that are about to try another instance. */
+#define SHARED_DEFAULTS                                                                                                \
+        "  balance roundrobin\n"                                                                                       \
+        "  retries 3\n"                                                                                                \
+        "  option redispatch 1\n"                                                                                      \
+        "  option srvtcpka\n"                                                                                          \
+        "  srvtcpka-idle 20s\n"                                                                                        \
+        "  srvtcpka-intvl 10s\n"                                                                                       \
+        "  srvtcpka-cnt 4\n"                                                                                           \
+        "  timeout connect 1s\n"                                                                                       \
+        "  timeout check 1s\n"
+
+typedef struct Writer {
+        const HaproxySite *site;
+        const json_t *settings;
+        json_t *files;
+        json_t *hosts;  /* those that are served → true if requests are routed by their paths */
+        json_t *chains; /* the text of a certificate → the number of its file */
+        Buffer main, backends, ports, host_map, wildcard_map, path_map, certificates, proxies;
+} Writer;
+
+/* The expression for the visitor's address. */
+const char *haproxy_visitor(const Writer *writer);
+
+/* These append to `main`. The first writes all that comes before the frontend. */
+void haproxy_write_general(Writer *writer);
+void haproxy_write_frontend(Writer *writer, const char *thumbprint);
+
+/* The first appends a section to `main`, and the second some lines of a frontend or of a TCP port to `to`. */
+void haproxy_write_ring(Writer *writer);
+void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to);
+
+/* Appends rules to `main`. They need the route, and the request's headers as they came. */
+void haproxy_write_probing(Writer *writer);
+
+/* These append to `backends`. -ENOMEM. */
+void haproxy_write_users(Writer *writer);
+int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);
+
+/* Appends to `ports`. -ENOMEM. */
+int haproxy_write_port(Writer *writer, const json_t *route);

@@ -1,0 +1,28 @@
+entrance_sources = files(
+  'acme-failure.c',
+  'address-summary.c',
+  'address.c',
+  'domain.c',
+  'faults.c',
+  'haproxy-backend.c',
+  'haproxy-frontend.c',
+  'haproxy-log.c',
+  'haproxy.c',
+  'host.c',
+  'keepalived.c',
+  'log.c',
+  'plan.c',
+  'settings.c',
+  'sshd.c',
+  'steer.c',
+  'tenure.c',
+)
+entrance_dependencies = [base_dep, unitfile_dep, jansson]
+libentrance = static_library('entrance', entrance_sources, include_directories: source_root,
+                             dependencies: entrance_dependencies)
+entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
+
+unit_tests += [{'folder': 'fleet/entrance/rules', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'address', 'faults', 'haproxy', 'log', 'orders', 'plan', 'settings', 'sshd']}]
+fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}, {'name': 'entrance-orders', 'dependencies': [entrance_dep]},
+            {'name': 'entrance-address', 'dependencies': [entrance_dep]}, {'name': 'entrance-record', 'dependencies': [entrance_dep]},
+            {'name': 'entrance-sshd', 'dependencies': [entrance_dep]}]
