@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "cli/refuse-context.h"
-#include "context/saved.h"
+#include "client/context/saved.h"
 
 int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **argv) {
         Error error = ERROR_NONE;

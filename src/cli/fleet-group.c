@@ -6,7 +6,7 @@
 #include "base/version.h"
 #include "cli/fleet-context.h"
 #include "cli/fleet-ssh.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 /* Verbs that do not talk to the API. */
 static bool is_local(const Verb *verb) {

@@ -2,7 +2,7 @@
 /* What all commands that talk to fleet share: the endpoint, their options, and requests that are waited for. */
 #include "base/json-write.h"
 #include "cli/verb.h"
-#include "fleetclient/units.h"
+#include "client/fleet/units.h"
 
 /* How machines are reached; for the system's ssh. */
 typedef struct FleetSsh {

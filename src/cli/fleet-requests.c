@@ -1,7 +1,7 @@
 /* The requests of fleetclient as verbs want them: a failure is printed, and becomes the exit code. */
 #include "base/json.h"
 #include "cli/fleet-group.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 int fleet_check(FleetGroup *group, int r) {
         const int code = ui_check(&group->ui, r, &group->error);

@@ -1,7 +1,7 @@
 /* Keeps the commands about this machine from running while a context is selected. */
 #include "cli/refuse-context.h"
 
-#include "context/context-internal.h"
+#include "client/context/context-internal.h"
 
 bool context_asks_for_help(int argc, char *const *argv) {
         for (int i = 1; i < argc && !str_equals(argv[i], "--"); i++)

@@ -1,7 +1,7 @@
 #pragma once
 /* What commands about this machine need to know of the selected context. */
 #include "cli/verb.h"
-#include "context/context.h"
+#include "client/context/context.h"
 
 /* For a command about this machine, such as "faering host". 0 if no context is selected, or if the arguments ask for
  * help. Otherwise it says what to do, and returns the exit code. */

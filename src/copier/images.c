@@ -2,9 +2,9 @@
 #include "copier/images.h"
 
 #include "base/standby-files.h"
+#include "client/docker/client.h"
 #include "copier/pause-internal.h"
 #include "copier/shelf.h"
-#include "dockerclient/client.h"
 #include "os/file.h"
 
 enum { LOOK_SEC = 30 };

@@ -1,7 +1,7 @@
 /* Samples the machines for their graphs. Each is asked by itself, so one that is off does not hold up the others. */
 #include "base/json.h"
+#include "client/fleet/client.h"
 #include "dashboard/feed.h"
-#include "fleetclient/client.h"
 
 #define ANSWER_TIMEOUT (5 * USEC_PER_SEC)
 

@@ -9,10 +9,10 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "context/context.h"
+#include "client/context/context.h"
+#include "client/fleet/client.h"
 #include "dashboard/child.h"
 #include "dashboard/view.h"
-#include "fleetclient/client.h"
 #include "status/daemons.h"
 #include "status/facts.h"
 #include "status/model/fact.h"

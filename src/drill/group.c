@@ -2,8 +2,8 @@
 #include "app/diff.h"
 #include "app/guard.h"
 #include "base/array.h"
+#include "client/fleet/volumes.h"
 #include "drill/drill.h"
-#include "fleetclient/volumes.h"
 
 void drill_group_deinit(DrillGroup *group) {
         app_deinit(&group->app);

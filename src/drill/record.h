@@ -1,8 +1,8 @@
 #pragma once
 /* What the store has about the drills of one group: its schedule, a request, and the last result (docs/formats/drills.md). */
 #include "app/model/names.h"
+#include "client/fleet/client.h"
 #include "fleet/unit/volume-name.h"
-#include "fleetclient/client.h"
 
 #define DRILL_RECORDS "/faering/v1/drills"
 #define DRILL_UNIT "faering-drill.service"

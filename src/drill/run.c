@@ -3,7 +3,7 @@
 
 #include "app/runner/container.h"
 #include "base/text.h"
-#include "dockerclient/tunnel.h"
+#include "client/docker/tunnel.h"
 #include "drill/drill.h"
 #include "os/run-program.h"
 

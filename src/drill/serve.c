@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "client/fleet/volumes.h"
 #include "drill/drill.h"
-#include "fleetclient/volumes.h"
 
 /* On a machine with a release that has no drills, the unit waits instead of failing. "all" only fills the verb's NAME. */
 #define UNIT_TEXT                                                                                                      \

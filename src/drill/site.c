@@ -8,12 +8,12 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "client/docker/tunnel.h"
+#include "client/fleet/copies.h"
 #include "copier/shelf.h"
-#include "dockerclient/tunnel.h"
 #include "drill/drill.h"
 #include "fleet/secrets/bundle.h"
 #include "fleet/secrets/unpack.h"
-#include "fleetclient/copies.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

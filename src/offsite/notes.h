@@ -14,9 +14,9 @@
  */
 #include <jansson.h>
 
+#include "client/fleet/client.h"
+#include "client/fleet/copies.h"
 #include "cluster/rules/system.h"
-#include "fleetclient/client.h"
-#include "fleetclient/copies.h"
 
 #define OFFSITE_KEYS "/_faering/offsite"
 #define OFFSITE_SETTINGS_KEY OFFSITE_KEYS "/settings"

@@ -5,9 +5,9 @@
  */
 #include "app/model/names.h"
 #include "base/ui.h"
+#include "client/fleet/service.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
-#include "fleetclient/service.h"
 #include "offsite/notes.h"
 #include "offsite/restic.h"
 

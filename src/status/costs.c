@@ -1,5 +1,5 @@
 /* Lists what the loss of one machine would cost each application. Machines with the same cost share a row. */
-#include "fleetclient/costs.h"
+#include "client/fleet/costs.h"
 
 #include "base/json.h"
 #include "status/judge.h"

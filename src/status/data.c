@@ -2,8 +2,8 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"
-#include "fleetclient/copies.h"
-#include "fleetclient/volumes.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/volumes.h"
 #include "status/judge.h"
 
 enum { NAMED_MAX = 5 };

@@ -1,8 +1,8 @@
 /* What the report says of drills: those that have failed or are overdue, and the last one of each schedule. */
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "client/fleet/copies.h"
 #include "drill/record.h"
-#include "fleetclient/copies.h"
 #include "status/judge.h"
 
 static void judge_drill(Judge *judge, const DrillRecord *record) {

@@ -2,10 +2,10 @@
  * What the report says of the images of applications. An engine announces a new image a moment after its deploy, so
  * too few holders are a problem only once another engine has failed to fetch it.
  */
-#include "fleetclient/images.h"
+#include "client/fleet/images.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "fleetclient/copies.h"
+#include "client/fleet/copies.h"
 #include "status/judge.h"
 
 enum { NAMED_MAX = 5 };

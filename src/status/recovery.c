@@ -1,7 +1,7 @@
 /* What the report says of recovery by itself: what it waits for, why it is held back, and that one has happened. */
 #include "base/json.h"
 #include "base/shell-word.h"
-#include "fleetclient/copies.h"
+#include "client/fleet/copies.h"
 #include "status/judge.h"
 
 static bool has_state(const json_t *volume, const char *state) {

@@ -1,7 +1,7 @@
 /* What the report says of the disks and the memory of machines, and of the store's quota. */
 #include "base/json.h"
 #include "base/text.h"
-#include "fleetclient/memory-limits.h"
+#include "client/fleet/memory-limits.h"
 #include "status/amounts.h"
 #include "status/judge.h"
 

@@ -1,7 +1,7 @@
 /* The entries of Docker's config.json. */
 #include <assert.h>
 
-#include "dockerclient/docker-config.h"
+#include "client/docker/docker-config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

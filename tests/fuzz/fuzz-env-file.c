@@ -2,7 +2,7 @@
 #include <assert.h>
 #include <jansson.h>
 
-#include "dockerclient/env-file.h"
+#include "client/docker/env-file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

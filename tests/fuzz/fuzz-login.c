@@ -1,7 +1,7 @@
 /* The login of a context: whatever is taken can be written again, and means nothing to a shell or to ssh's options. */
 #include <assert.h>
 
-#include "context/login.h"
+#include "client/context/login.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,8 +6,8 @@
 #include "app/draft.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
-#include "dockerclient/client.h"
-#include "fleetclient/units.h"
+#include "client/docker/client.h"
+#include "client/fleet/units.h"
 
 typedef struct AppLock {
         const char *name;

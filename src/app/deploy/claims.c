@@ -9,7 +9,7 @@
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "base/shell-word.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 static bool is_named_after(const char *name, const char *app) {
         return str_starts_with(name, app) && name[strlen(app)] == '_';

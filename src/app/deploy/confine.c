@@ -11,7 +11,7 @@
 #include "base/json.h"
 #include "base/release.h"
 #include "base/text.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 void confinement_deinit(Confinement *confinement) {
         (void)version_unref(confinement->granted);

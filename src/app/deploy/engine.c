@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 #define ANNOUNCING ((APPLICATION_ANNOUNCE_SEC + 5) * USEC_PER_SEC)
 #define SILENCE_MAX (4 * APPLICATION_ANNOUNCE_SEC * USEC_PER_SEC) /* an announcement has run out by then */

@@ -1,8 +1,8 @@
 #pragma once
 /* The container engines that a deploy works with. Functions return 0, or UI_FAILED after they have said why. */
 #include "app/deploy/app.h"
-#include "dockerclient/tunnel.h"
-#include "fleetclient/volumes.h"
+#include "client/docker/tunnel.h"
+#include "client/fleet/volumes.h"
 
 /* `machine` is an ID; NULL means the machine of fleet's daemon. */
 int app_engine_open(const App *app, const char *machine, DockerClient **ret);

@@ -4,10 +4,10 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/images.h"
 #include "base/json.h"
-#include "fleetclient/images.h"
-#include "fleetclient/machines.h"
-#include "fleetclient/memory-limits.h"
-#include "fleetclient/names.h"
+#include "client/fleet/images.h"
+#include "client/fleet/machines.h"
+#include "client/fleet/memory-limits.h"
+#include "client/fleet/names.h"
 
 /* The answers of /faering/v1/usage, by the machine's ID. */
 static json_t *ask_machines(App *app) {

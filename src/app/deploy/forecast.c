@@ -7,7 +7,7 @@
 #include "app/publish.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 typedef struct Forecast {
         App *app;

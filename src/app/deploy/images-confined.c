@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "dockerclient/lines.h"
-#include "fleetclient/names.h"
+#include "client/docker/lines.h"
+#include "client/fleet/names.h"
 
 static void begin_target(const ConfinedImages *images, const char *route, const char *name, Buffer *target) {
         (void)buffer_printf(target, "/faering/confined/%s?", route);

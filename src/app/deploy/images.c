@@ -12,7 +12,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/images-confined.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 #include "os/file.h"
 
 #define RULES_VARIABLE "DOCKER_BUILDKIT"

@@ -3,7 +3,7 @@
 #include "app/deploy/app.h"
 #include "app/draft.h"
 #include "base/app-labels.h"
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 /* Each image of an application has the tag "APP.ID" in this repository. */
 #define APP_REPOSITORY APPLICATION_REGISTRY "/app"

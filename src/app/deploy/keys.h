@@ -1,7 +1,7 @@
 #pragma once
 /* The deploy keys in the store. Each read needs a majority. Functions return a negative errno or a code of fleetclient, with `error`. */
 #include "app/model/deploy-key.h"
-#include "fleetclient/client.h"
+#include "client/fleet/client.h"
 
 /* Zeroed is empty. */
 typedef struct DeployKeys {

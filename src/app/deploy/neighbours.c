@@ -7,7 +7,7 @@
 #include "app/deploy/namesakes.h"
 #include "base/app-labels.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 static int note(json_t *networks, const char *network, const char *kind, const char *name) {
         if (json_object_get(networks, network))

@@ -4,7 +4,7 @@
 #include "app/model/writes.h"
 #include "base/app-labels.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { LEFT_SEC = 120 }; /* a one-off unit that is younger may belong to a command that has just begun */
 

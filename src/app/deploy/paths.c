@@ -6,8 +6,8 @@
 #include "app/deploy/engine.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/path-findings.h"
-#include "fleetclient/names.h"
 
 enum { ASK_SEC = 8, AGAIN_MSEC = 200 }; /* a machine says after five seconds that a path hangs */
 

@@ -5,7 +5,7 @@
 #include "app/deploy/project.h"
 #include "app/deploy/upload.h"
 #include "base/json.h"
-#include "fleetclient/gather.h"
+#include "client/fleet/gather.h"
 
 /*
  * Owners and modes differ from one checkout to the next, and must not restart a service. What every user may read

@@ -3,7 +3,7 @@
 
 #include "app/deploy/engine.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 /* `machine` NULL: that of the daemon, or another if that only votes. */
 static int open_engine(const App *app, const char *machine, DockerClient **ret) {

@@ -8,7 +8,7 @@
 #include "app/deploy/engine.h"
 #include "base/app-labels.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 #define DOCKER_FILES "/var/lib/docker"
 

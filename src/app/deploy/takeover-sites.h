@@ -13,7 +13,7 @@
  * Functions return 0 or UI_FAILED.
  */
 #include "app/deploy/app.h"
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 #define FORMER_DOCKER "docker"
 #define FORMER_LABEL "com.docker.compose."

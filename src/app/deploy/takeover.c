@@ -14,8 +14,8 @@
 #include "base/human.h"
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/volume-name.h"
-#include "fleetclient/names.h"
 
 void takeover_deinit(Takeover *takeover) {
         free(takeover->from);

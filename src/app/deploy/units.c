@@ -5,7 +5,7 @@
 #include "app/deploy/app.h"
 #include "app/model/units.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
 

@@ -13,7 +13,7 @@
 #include "app/deploy/images.h"
 #include "base/app-labels.h"
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 /* So many bytes are told apart by their content. For the rest, size and time must do. */
 #define CONTENT_MAX ((uint64_t)256 << 20)

@@ -1,7 +1,7 @@
 #pragma once
 /* Sends files that are too large for a bundle to a service's machine, into a volume from which seed.c takes them. */
 #include "app/deploy/app.h"
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 /* Sets "incoming" of an entry of "uploads" to the name of that volume, which changes when the files do. */
 int app_name_upload(const char *app, json_t *upload, Error *error);

@@ -8,7 +8,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "fleetclient/secrets.h"
+#include "client/fleet/secrets.h"
 
 /* No application's name begins with an underscore, so this is not the bundle of a service. */
 #define BUNDLE "_variables.%s"

@@ -3,7 +3,7 @@
  * The variables that the cluster keeps sealed for an application's deploys (docs/formats/deploy-keys.md). Functions return a
  * negative errno or a code of fleetclient, with `error`.
  */
-#include "fleetclient/client.h"
+#include "client/fleet/client.h"
 
 /* Zeroed is empty. */
 typedef struct AppVariables {

@@ -1,6 +1,6 @@
 #pragma once
 /* "run --from FILE": makes the container of an application's instance as its container.json describes it. */
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 /*
  * Provides the image, volumes, networks and files, and creates the container `name`, which ends with the instance's

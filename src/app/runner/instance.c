@@ -14,7 +14,7 @@
 
 #include "base/text.h"
 #include "base/unit-clients.h"
-#include "dockerclient/events.h"
+#include "client/docker/events.h"
 #include "os/file.h"
 #include "os/unix-socket.h"
 

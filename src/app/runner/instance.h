@@ -1,7 +1,7 @@
 #pragma once
 /* What "run --from" does in a unit once its container exists: it stays until the container has ended by itself. */
 #include "app/runner/waiter.h"
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 /*
  * Both return the unit's exit code, unless they execute faering-waiter or end by SIGTERM. `path` is that of container.json.

@@ -6,8 +6,8 @@
 #include "cli/app/change.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/application-keys.h"
-#include "fleetclient/names.h"
 
 enum { FIRST_COPY_SEC = 15, LOOK_MSEC = 1250 };
 

@@ -3,7 +3,7 @@
 #include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 typedef struct Copying {
         App app;

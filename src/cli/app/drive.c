@@ -17,7 +17,7 @@
 #include "cli/confirm.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 #include "units/file/value.h"
 
 #define WAIT_MAX (7 * 24 * 3600 * USEC_PER_SEC)

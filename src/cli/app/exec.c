@@ -9,7 +9,7 @@
 #include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { OWN_OPTIONS_MAX = 4 };
 

@@ -4,10 +4,10 @@
 #include "base/deploy-keys.h"
 #include "base/release.h"
 #include "cli/verb.h"
+#include "client/fleet/service.h"
 #include "cluster/gate.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
-#include "fleetclient/service.h"
 
 #define PATIENCE (20 * USEC_PER_SEC)
 #define PAUSE (100 * USEC_PER_MSEC)

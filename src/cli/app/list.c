@@ -12,7 +12,7 @@
 #include "cli/app/naming.h"
 #include "cli/app/verbs.h"
 #include "cli/listing.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 const char *app_state_name(ShownState state) {
         static const char *const names[] = {"done", "stopped", "running", "waiting", "failed"};

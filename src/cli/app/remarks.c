@@ -6,7 +6,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { NAMED_MAX = 5 };
 

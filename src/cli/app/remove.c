@@ -9,7 +9,7 @@
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 static bool is_used(const Version *version, const char *volume) {
         version_foreach (version, service)

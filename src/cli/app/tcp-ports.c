@@ -3,7 +3,7 @@
 
 #include "app/publish.h"
 #include "base/json.h"
-#include "fleetclient/entrance.h"
+#include "client/fleet/entrance.h"
 
 enum { OPENING_SEC = 20, LOOK_MSEC = 200 };
 

@@ -9,9 +9,9 @@
 #include "cli/app/change.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/live.h"
+#include "client/fleet/machines.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/resources.h"
-#include "fleetclient/machines.h"
-#include "fleetclient/names.h"
 
 enum {
         FIRST_MSEC = 500, /* the processor's share is known only after two looks */

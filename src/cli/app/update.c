@@ -9,7 +9,7 @@
 #include "cli/app/outdated.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
-#include "fleetclient/gather.h"
+#include "client/fleet/gather.h"
 
 typedef struct Update {
         App app;

@@ -1,8 +1,8 @@
 #pragma once
 /* `faering cluster`: what concerns all machines at once. */
 #include "cli/group.h"
+#include "client/context/context.h"
 #include "cluster/rules/commands.h"
-#include "context/context.h"
 #include "net/json-call.h"
 
 typedef struct ClusterGroup {

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "client/docker/client.h"
 #include "containers/dockerfile/dockerfile.h"
 #include "containers/dockerfile/ignore.h"
-#include "dockerclient/client.h"
 #include "os/confined.h"
 #include "os/file.h"
 #include "os/start-program.h"

@@ -4,9 +4,9 @@
 #include "cli/containers/build-context.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/spec.h"
-#include "dockerclient/credentials.h"
-#include "dockerclient/docker-config.h"
-#include "dockerclient/lines.h"
+#include "client/docker/credentials.h"
+#include "client/docker/docker-config.h"
+#include "client/docker/lines.h"
 #include "os/file.h"
 #include "os/user-file.h"
 

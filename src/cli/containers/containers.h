@@ -2,7 +2,7 @@
 /* What the verbs of `faering containers` (and docker) share: the engine's address, requests, how things are shown. */
 #include "cli/table.h"
 #include "cli/verb.h"
-#include "dockerclient/client.h"
+#include "client/docker/client.h"
 
 /* docker's exit codes of run, exec and start; else a container's own. */
 enum {

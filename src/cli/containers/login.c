@@ -8,8 +8,8 @@
 #include "base/secret.h"
 #include "base/text-file.h"
 #include "cli/containers/containers.h"
-#include "dockerclient/credentials.h"
-#include "dockerclient/docker-config.h"
+#include "client/docker/credentials.h"
+#include "client/docker/docker-config.h"
 #include "os/hidden-input.h"
 
 enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */

@@ -11,8 +11,8 @@
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 #include "cli/containers/without-engine.h"
-#include "dockerclient/docker-config.h"
-#include "dockerclient/events.h"
+#include "client/docker/docker-config.h"
+#include "client/docker/events.h"
 
 /* POST …/wait, which tells the exit status when there is one. */
 typedef struct ExitWait {

@@ -8,7 +8,7 @@
 
 #include "base/json.h"
 #include "base/text-file.h"
-#include "dockerclient/env-file.h"
+#include "client/docker/env-file.h"
 #include "os/user-file.h"
 
 enum { ENVIRONMENT_FILE_MAX = 16 << 20 };

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "cli/containers/containers.h"
-#include "dockerclient/lines.h"
+#include "client/docker/lines.h"
 #include "os/user-file.h"
 
 enum { LINE_MAX_BYTES = 65536 };

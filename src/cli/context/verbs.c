@@ -9,7 +9,7 @@
 #include "cli/context/verbs.h"
 #include "cli/group.h"
 #include "cli/listing.h"
-#include "context/context-internal.h"
+#include "client/context/context-internal.h"
 #include "os/file.h"
 
 /* ---- add ---- */

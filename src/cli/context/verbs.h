@@ -1,7 +1,7 @@
 #pragma once
 /* "faering context": the clusters that this computer can manage. */
 #include "cli/verb.h"
-#include "context/context.h"
+#include "client/context/context.h"
 
 extern const Verb context_verbs[];
 

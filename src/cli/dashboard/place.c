@@ -6,7 +6,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/local/local.h"
-#include "context/context.h"
+#include "client/context/context.h"
 #include "status/daemons.h"
 
 static bool has_tunnel(const Place *place) {

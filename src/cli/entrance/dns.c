@@ -5,7 +5,7 @@
 #include "base/secret.h"
 #include "cli/confirm.h"
 #include "cli/entrance/verbs.h"
-#include "dockerclient/env-file.h"
+#include "client/docker/env-file.h"
 #include "fleet/entrance/rules/domain.h"
 #include "os/user-file.h"
 

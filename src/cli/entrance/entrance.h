@@ -1,7 +1,7 @@
 #pragma once
 /* `faering entrance`, and what "deploy" needs of the entrance. All of it talks to fleet. */
 #include "cli/fleet-group.h"
-#include "fleetclient/entrance.h"
+#include "client/fleet/entrance.h"
 
 /* ---- verbs.c ---- */
 

@@ -3,9 +3,9 @@
 #include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/fleet/journal.h"
+#include "client/fleet/names.h"
 #include "fleet/entrance/rules/host.h"
 #include "fleet/entrance/rules/settings.h"
-#include "fleetclient/names.h"
 
 #define NOT_GIVEN UINT64_MAX
 

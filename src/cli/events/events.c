@@ -12,7 +12,7 @@
 #include "cli/event-line.h"
 #include "cli/fleet-group.h"
 #include "cli/listing.h"
-#include "context/context.h"
+#include "client/context/context.h"
 
 #define NOT_GIVEN UINT64_MAX
 

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "cli/listing.h"
-#include "fleetclient/gather.h"
+#include "client/fleet/gather.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
 static int gather_argument(FilesGathered *gathered, const char *argument, Error *error) {

@@ -6,9 +6,9 @@
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
+#include "client/fleet/batch.h"
 #include "fleet/entrance/rules/address.h"
 #include "fleet/entrance/rules/settings.h"
-#include "fleetclient/batch.h"
 
 typedef struct ChangeVerb {
         const char *name;

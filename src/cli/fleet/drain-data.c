@@ -6,10 +6,10 @@
 #include "cli/fleet/drain-order.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "client/context/context.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/names.h"
 #include "cluster/rules/roster.h"
-#include "context/context.h"
-#include "fleetclient/copies.h"
-#include "fleetclient/names.h"
 
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC)
 

@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 void dry_run_say(DryRun *run, const char *format, ...) {
         _cleanup_free_ char *named = NULL;

@@ -5,9 +5,9 @@
 #include "cli/fleet/majority.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
-#include "fleetclient/costs.h"
-#include "fleetclient/images.h"
-#include "fleetclient/names.h"
+#include "client/fleet/costs.h"
+#include "client/fleet/images.h"
+#include "client/fleet/names.h"
 
 static void write_machine(const Cell *cell) {
         cell_put(cell, *json_as_text(cell->value) ? fleet_machine_label(json_as_text(cell->value)).text : "-");

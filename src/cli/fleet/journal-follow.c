@@ -4,7 +4,7 @@
  */
 #include "base/json.h"
 #include "cli/fleet/journal.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum {
         WAIT_SEC = 20,

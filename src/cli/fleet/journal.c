@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "base/time-text.h"
 #include "cli/fleet/journal.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum {
         LINES_DEFAULT = 10,

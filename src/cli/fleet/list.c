@@ -8,8 +8,8 @@
 #include "cli/fleet/live.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/unit.h"
-#include "fleetclient/names.h"
 
 typedef struct ListOptions {
         bool full, no_legend;

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 #include "status/daemons.h"
 #include "status/facts.h"
 #include "status/report.h"

@@ -9,7 +9,7 @@
 #include "cli/fleet/drain-outage.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { LOOK_MSEC = 100, TELL_LOOKS = 30 };
 

@@ -3,10 +3,10 @@
 #include "base/json.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/listing.h"
+#include "client/fleet/memory-limits.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/resources.h"
 #include "fleet/unit/unit.h"
-#include "fleetclient/memory-limits.h"
-#include "fleetclient/names.h"
 
 void fleet_complain_no_unit(const FleetGroup *group, const char *name, const char *complaint) {
         if (group->old)

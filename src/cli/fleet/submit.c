@@ -5,8 +5,8 @@
 #include "base/json.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/volumes.h"
+#include "client/fleet/batch.h"
 #include "fleet/unit/unit.h"
-#include "fleetclient/batch.h"
 #include "os/user-file.h"
 
 enum { UNIT_FILE_MAX = 1 << 20 };

@@ -3,8 +3,8 @@
 
 #include "base/json.h"
 #include "cli/fleet/live.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/resources.h"
-#include "fleetclient/names.h"
 #include "net/json-request.h"
 
 enum {

@@ -9,8 +9,8 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/copies.h"
-#include "fleetclient/names.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/names.h"
 
 #define TRANSFERS "/faering/v1/transfers"
 #define CLEAR_LINE "\r\033[K"

@@ -4,7 +4,7 @@
  * nothing. Functions return 0, or the exit code after saying why. What they put into `ret` is the caller's.
  */
 #include "cli/fleet/fleet.h"
-#include "fleetclient/volumes.h"
+#include "client/fleet/volumes.h"
 
 /* Sends an order such as {"kind":"copy","name":"records"}, and repeats it while machines have yet to answer. */
 int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer);

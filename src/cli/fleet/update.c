@@ -6,7 +6,7 @@
 #include "base/json.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 
 enum { EXIT_INTERRUPTED = 3, TIMEOUT_SEC = 60, AT_ONCE_MAX = 1000 };
 

@@ -7,9 +7,9 @@
 #include "base/shell-word.h"
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
+#include "client/fleet/names.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/run-mounts.h"
-#include "fleetclient/names.h"
 
 enum {
         LOOK_MSEC = 100,

@@ -1,7 +1,7 @@
 #pragma once
 /* What the verbs of fleet and of `faering volume` share about volumes. Functions return 0 or the exit code, told. */
 #include "cli/fleet/fleet.h"
-#include "fleetclient/volumes.h"
+#include "client/fleet/volumes.h"
 
 /* The answer of /faering/v1/volumes, which is the caller's. Fails if the daemon's release does not know volumes. */
 int fleet_get_volumes(FleetGroup *group, json_t **ret);

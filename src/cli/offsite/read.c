@@ -8,7 +8,7 @@
 #include "cli/listing.h"
 #include "cli/offsite/verbs.h"
 #include "cli/refuse-context.h"
-#include "fleetclient/copies.h"
+#include "client/fleet/copies.h"
 #include "offsite/settings.h"
 #include "offsite/snapshots.h"
 

@@ -8,9 +8,9 @@
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
 #include "cli/offsite/verbs.h"
+#include "client/context/saved.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
-#include "context/saved.h"
 #include "offsite/settings.h"
 #include "os/user-file.h"
 

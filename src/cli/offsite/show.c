@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "cli/listing.h"
 #include "cli/offsite/verbs.h"
-#include "fleetclient/copies.h"
+#include "client/fleet/copies.h"
 #include "offsite/settings.h"
 
 /* Prints what needs attention, and returns how much that is. */

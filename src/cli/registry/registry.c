@@ -3,7 +3,7 @@
 #include "cli/containers/login.h"
 #include "cli/files-request.h"
 #include "cli/listing.h"
-#include "dockerclient/docker-config.h"
+#include "client/docker/docker-config.h"
 
 /* The name by which images refer to the registry. The caller frees it. */
 static char *find_host(const StringList *arguments) {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cli/verb.h"
-#include "context/context.h"
+#include "client/context/context.h"
 #include "os/file.h"
 
 /* main() has taken --context away. Here it names the context that is added. */

@@ -6,7 +6,7 @@
 #include "cli/event-line.h"
 #include "cli/listing.h"
 #include "cli/status/print.h"
-#include "fleetclient/copies.h"
+#include "client/fleet/copies.h"
 #include "status/amounts.h"
 
 enum { SHOWN_OF_A_KIND = 3 };

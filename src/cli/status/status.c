@@ -9,7 +9,7 @@
 #include "cli/listing.h"
 #include "cli/local/local.h"
 #include "cli/status/print.h"
-#include "context/context.h"
+#include "client/context/context.h"
 #include "status/daemons.h"
 #include "status/facts.h"
 

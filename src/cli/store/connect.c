@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "cli/store/store.h"
-#include "context/context.h"
+#include "client/context/context.h"
 #include "store/cluster/srv.h"
 
 #define DEFAULT_ENDPOINTS "http://127.0.0.1:2379,http://127.0.0.1:4001"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "fleetclient/names.h"
+#include "client/fleet/names.h"
 #include "net/stream.h"
 
 enum { HEAD_SEC = 20, LINE_MAX_BYTES = 16384, BLOCK = 128 * 1024, QUEUE_MAX = 256 * 1024, LOOK_MSEC = 100 };

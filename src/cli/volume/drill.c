@@ -5,7 +5,7 @@
 
 #include "app/deploy/engine.h"
 #include "cli/volume/volume.h"
-#include "fleetclient/service.h"
+#include "client/fleet/service.h"
 
 enum { EVERY_MIN_SEC = 600, EVERY_MAX_SEC = 366 * 86400, BEGIN_SEC = 60, LOOK_MSEC = 500 };
 

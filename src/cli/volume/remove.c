@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/volume/volume.h"
-#include "dockerclient/tunnel.h"
+#include "client/docker/tunnel.h"
 
 static int open_engine(FleetGroup *group, const char *machine, DockerClient **ret) {
         *ret = docker_open_machine(&group->client, &group->ui, machine, &group->error);

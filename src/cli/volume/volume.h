@@ -3,8 +3,8 @@
 #include "cli/confirm.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
-#include "fleetclient/copies.h"
-#include "fleetclient/names.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/names.h"
 
 extern const Verb volume_verbs[];
 

@@ -1,8 +1,8 @@
 #pragma once
 /* The service that sends a message when the cluster needs somebody (docs/monitoring.md), and its records in the store. */
 #include "base/ui.h"
+#include "client/fleet/service.h"
 #include "cluster/rules/keys.h"
-#include "fleetclient/service.h"
 #include "notify/fields.h"
 #include "notify/records.h"
 

@@ -10,8 +10,8 @@
 #include <sys/file.h>
 
 #include "base/json.h"
+#include "client/context/context.h"
 #include "cluster/rules/self.h"
-#include "context/context.h"
 #include "notify/service/receiver.h"
 #include "notify/service/wake.h"
 #include "notify/sight.h"

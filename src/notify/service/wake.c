@@ -8,7 +8,7 @@
 #include <sys/eventfd.h>
 
 #include "base/json.h"
-#include "fleetclient/client.h"
+#include "client/fleet/client.h"
 #include "notify/service/notify.h"
 
 #define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */

@@ -1,0 +1,120 @@
+/* Times as people write them, and the copy that each of them means. */
+#include "client/fleet/copies.h"
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#include "base/json.h"
+#include "base/moment.h"
+
+enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
+
+#define MIDNIGHT ((time_t)1798326000) /* 2026-12-27 00:00 in the zone of main() */
+#define NOON (MIDNIGHT + (time_t)12 * HOUR)
+
+static void test_times(void **state) {
+        static const struct {
+                const char *text;
+                int after_midnight;
+        } rows[] = {
+                {"2026-12-26 14:00", -10 * HOUR},
+                {"2026-12-26T14:00:05", -10 * HOUR + 5},
+                {"2026-12-26T14:00:05.123Z", -9 * HOUR + 5},
+                {"2026-12-26t14:00:00-02:30", -7 * HOUR + 30 * MINUTE},
+                {"2026-12-26 14:00 UTC", -9 * HOUR},
+                {"2026-12-26", -1},
+                {"2026-12-27", 12 * HOUR},
+                {"2026-7-1 00:00", -179 * DAY - HOUR}, /* summer time */
+                {"yesterday", -1},
+                {"Yesterday 9:30", -15 * HOUR + 30 * MINUTE},
+                {"today", 12 * HOUR},
+                {"9:00", 9 * HOUR},
+                {"12:00", 12 * HOUR},
+                {"14:00", -10 * HOUR},
+                {"11:30Z", -12 * HOUR + 30 * MINUTE},
+                {"2h", 10 * HOUR},
+                {"2h ago", 10 * HOUR},
+                {"1h30m", 10 * HOUR + 30 * MINUTE},
+                {"3 days ago", 12 * HOUR - 3 * DAY},
+                {"1000s", 12 * HOUR - 1000},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                time_t when = 0;
+
+                if (moment_parse(rows[i].text, NOON, &when, NULL) < 0 || when - MIDNIGHT != rows[i].after_midnight)
+                        fail_msg("%s: %lld", rows[i].text, (long long)(when - MIDNIGHT));
+        }
+}
+
+static void test_refused_times(void **state) {
+        static const char *const bad[] = {"",         "2",          "ago",        "2 months", "24:00", "14:0",
+                                          "14:00 pm", "2026-02-30", "2026-00-01", "12-26",    "-2h",   "2h ago!"},
+                                 *const future[] = {"2026-12-28", "today 12:01", "2026-12-27T11:30:00Z"};
+        Error error = ERROR_NONE;
+        time_t when;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
+                if (moment_parse(bad[i], NOON, &when, &error) != -EINVAL || !strstr(error.text, "neither a time"))
+                        fail_msg("%s", bad[i]);
+        for (size_t i = 0; i < ARRAY_SIZE(future); i++)
+                if (moment_parse(future[i], NOON, &when, &error) != -EINVAL || !strstr(error.text, "in the future"))
+                        fail_msg("%s", future[i]);
+}
+
+static json_t *copy_at(const char *id, const char *reason, int after_midnight) {
+        return json_pack("{s:s, s:s, s:I}", "id", id, "reason", reason, "at",
+                         (json_int_t)(MIDNIGHT + after_midnight) * 1000 + 700);
+}
+
+static void test_choice(void **state) {
+        static const struct {
+                const char *when, *result;
+        } rows[] = {
+                {"latest", "ahead"},
+                {"11:30", "ten"},
+                {"2026-12-27 10:00:00", "ten"}, /* as the list shows it, without the milliseconds */
+                {"9:59:59", "old"},
+                {"yesterday", "old"},
+                {"undo", "undo"},
+                {"3d",
+                 "volume db has no copy from 2026-12-24 12:00:00 or earlier. Its oldest is from 2026-12-26 23:00:00"},
+                {"20261227T003800Z-3fa2c1", "volume db has no copy 20261227T003800Z-3fa2c1"},
+        };
+        json_auto_t *volume =
+                json_pack("{s:s, s:[oooo]}", "name", "db", "copies", copy_at("ahead", "request", 12 * HOUR + 2),
+                          copy_at("undo", "replaced", 11 * HOUR), copy_at("ten", "schedule", 10 * HOUR),
+                          copy_at("old", "deploy", -HOUR));
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                Error error = ERROR_NONE;
+                json_t *copy = NULL;
+                int r = copies_choose(volume, rows[i].when, NOON * (WallUsec)USEC_PER_SEC, &copy, &error);
+
+                if (!str_starts_with(r < 0 ? error.text : json_text(copy, "id"), rows[i].result))
+                        fail_msg("%s: %s%s", rows[i].when, error.text, json_text(copy, "id"));
+        }
+}
+
+static void test_spans(void **state) {
+        (void)state;
+        assert_string_equal(copies_span(59).text, "59 s");
+        assert_string_equal(copies_span(7199).text, "119 min");
+        assert_string_equal(copies_span(7200).text, "2 h");
+        assert_string_equal(copies_span(172800).text, "2 days");
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {cmocka_unit_test(test_times), cmocka_unit_test(test_refused_times),
+                                           cmocka_unit_test(test_choice), cmocka_unit_test(test_spans)};
+
+        (void)setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+        tzset();
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

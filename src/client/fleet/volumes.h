@@ -1,0 +1,42 @@
+#pragma once
+/* Volumes and their transfers as fleet's API has them. copies.h has their copies. */
+#include "base/machine-names.h"
+#include "client/fleet/client.h"
+
+enum { FLEET_STATUS_TOO_EARLY = 425 }; /* machines have yet to say what they have */
+
+/* The answer of /faering/v1/volumes, which is the caller's. */
+int fleet_client_get_volumes(FleetClient *client, json_t **ret, Error *error);
+
+/* Borrowed from that answer; NULL: there is none. */
+json_t *fleet_find_volume(json_t *all, const char *name);
+
+/* Posts an order, and repeats it for some seconds while machines have yet to answer. A refusal is no failure here. */
+int fleet_client_post_order(FleetClient *client, const char *target, const json_t *order, unsigned seconds,
+                            JsonAnswer *ret, Error *error);
+
+/* Sends an order of /faering/v1/volume-orders. `volume` is an entry of the volumes, or NULL. */
+int fleet_client_order_volume(FleetClient *client, const char *order, const json_t *volume, const char *machine,
+                              Error *error);
+
+/* Whether the transfer is at one of these steps, which have blanks between them. */
+bool fleet_transfer_is_at(const json_t *transfer, const char *steps);
+bool fleet_transfer_has_failed(const json_t *transfer);
+
+/* Whether all that remains is the tidying up, which may wait for a machine that never returns. */
+bool fleet_transfer_is_finished(const json_t *transfer);
+
+/* The volume's first transfer of that kind (NULL: any) that is not finished, or NULL. Borrowed. */
+json_t *fleet_transfer_of(const json_t *volume, const char *kind);
+
+/* Appends "the move of records, logs to m2". */
+void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to);
+
+/* What it does or waits for. Borrowed. */
+const char *fleet_transfer_why(const json_t *transfer);
+
+/* Whether that repeats the transfer's "problem". */
+bool fleet_transfer_why_has_problem(const json_t *transfer);
+
+/* Appends what it does or waits for, with the amount that was sent. */
+void fleet_transfer_progress(const json_t *transfer, Buffer *to);
