@@ -1,6 +1,6 @@
 /* Finds the instances that a recovery of a volume would start, and refuses those that cannot be cut off. */
-#include "app/diff.h"
-#include "app/guard.h"
+#include "app/draft/diff.h"
+#include "app/draft/guard.h"
 #include "base/array.h"
 #include "client/fleet/volumes.h"
 #include "drill/drill.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "app/test-project.h"
+#include "app/draft/test-project.h"
 #include "drill/drill.h"
 
 static void test_a_drill_is_due_by_request_or_schedule_whatever_the_clocks_did(void **state) {

@@ -1,8 +1,8 @@
 /* Applications: any project is refused with a reason, or gives units that fleet takes, with no command but our two. */
 #include <assert.h>
 
-#include "app/publish.h"
-#include "app/test-project.h"
+#include "app/draft/publish.h"
+#include "app/draft/test-project.h"
 #include "base/json.h"
 #include "fleet/unit/validate.h"
 

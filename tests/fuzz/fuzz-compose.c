@@ -1,8 +1,8 @@
 /* Compose: any files are refused with a reason, or give a model that is valid JSON, and requests or a reason. */
 #include <assert.h>
 
-#include "compose/test-disk.h"
-#include "compose/test-requests.h"
+#include "app/compose/test-disk.h"
+#include "app/compose/test-requests.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

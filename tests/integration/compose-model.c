@@ -1,9 +1,9 @@
-/* Prints what src/compose makes of the project in the working directory, for comparing it with Docker Compose: the model,
+/* Prints what src/app/compose makes of the project in the working directory, for comparing it with Docker Compose: the model,
  * the requests to the engine or the reason why there are none, and the warnings. Takes -f, -p, --env-file and --profile. */
 #include <limits.h>
 #include <stdio.h>
 
-#include "compose/test-requests.h"
+#include "app/compose/test-requests.h"
 #include "os/file.h"
 
 static int read_file(void *userdata, const char *path, Buffer *content) {

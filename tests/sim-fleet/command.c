@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "app/draft/test-project.h"
 #include "app/model/units.h"
-#include "app/test-project.h"
 #include "base/text.h"
 #include "fleet/api/handlers.h"
 #include "fleet/registry/roll.h"

@@ -3,7 +3,7 @@
  * An application as the cluster has it: its records, its lock and its units. docs/formats/applications.md describes the
  * records. Unless a comment says otherwise, functions return 0, or UI_FAILED after they have told the Ui why.
  */
-#include "app/draft.h"
+#include "app/draft/draft.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
 #include "client/docker/client.h"

@@ -5,7 +5,7 @@
 
 #include "app/deploy/keys.h"
 #include "app/deploy/neighbours.h"
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "app/reach/reach.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"

@@ -3,8 +3,8 @@
 
 #include "app/deploy/app.h"
 #include "app/deploy/paths.h"
+#include "app/draft/publish.h"
 #include "app/model/units.h"
-#include "app/publish.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "client/fleet/names.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* Builds the images of a draft, and fixes what each tag means. Functions return 0 or UI_FAILED. */
 #include "app/deploy/app.h"
-#include "app/draft.h"
+#include "app/draft/draft.h"
 #include "base/app-labels.h"
 #include "client/docker/client.h"
 

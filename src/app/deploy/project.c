@@ -6,10 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "app/copying.h"
 #include "app/deploy/app.h"
-#include "app/guard.h"
-#include "app/publish.h"
+#include "app/draft/copying.h"
+#include "app/draft/guard.h"
+#include "app/draft/publish.h"
 #include "base/json.h"
 #include "os/user-file.h"
 

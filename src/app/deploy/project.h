@@ -1,6 +1,6 @@
 #pragma once
 /* A Compose project on this computer: reading it, and the files that travel with it. Functions return 0 or UI_FAILED. */
-#include "app/copying.h"
+#include "app/draft/copying.h"
 #include "base/ui.h"
 
 typedef struct Project {

@@ -1,7 +1,7 @@
 /* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
 #include "app/deploy/engine.h"
 #include "app/deploy/images.h"
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "base/json.h"
 
 enum { VERSIONS_KEPT = 10 };

@@ -9,7 +9,7 @@
 
 #include "app/deploy/engine.h"
 #include "app/deploy/writers-files.h"
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "app/model/databases.h"
 #include "app/model/sharing.h"
 #include "app/model/writes.h"

@@ -31,7 +31,7 @@ typedef struct AppOptions {
         ScaleOption *scale;
         size_t n_scale, scale_capacity;
         CopyOption copies[COPY_KEYS];
-        Pairs publish;         /* name → its target as in app/publish.h, or "" to take it back */
+        Pairs publish;         /* name → its target as in app/draft/publish.h, or "" to take it back */
         Pairs publish_instead; /* the file's own target for each; the option holds as long as that stays */
         /* These change no unit: */
         Pairs orders; /* service → update_config.order, as the latest Compose file has it */

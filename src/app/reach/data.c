@@ -1,5 +1,5 @@
 /* Keeps a deploy key from leaving data behind, and from weakening its copies. */
-#include "app/copying.h"
+#include "app/draft/copying.h"
 #include "app/reach/internal.h"
 #include "fleet/unit/application-keys.h"
 

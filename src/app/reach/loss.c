@@ -1,8 +1,8 @@
 /* Notes what a version was made with, and checks the remembered options and the Compose files of a push against that. */
 #include <errno.h>
 
+#include "app/draft/publish.h"
 #include "app/model/units.h"
-#include "app/publish.h"
 #include "app/reach/loss-internal.h"
 #include "base/json.h"
 

@@ -5,8 +5,8 @@
  *
  * A refusal is -EPERM with `error`, which names the cure.
  */
-#include "app/diff.h"
-#include "app/draft.h"
+#include "app/draft/diff.h"
+#include "app/draft/draft.h"
 #include "app/model/application.h"
 
 /* All is borrowed. */

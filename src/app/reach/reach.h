@@ -6,9 +6,9 @@
  *
  * A refusal is -EPERM with `error`, which names the line and the administrator's command.
  */
+#include "app/compose/compose.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
-#include "compose/compose.h"
 
 /* Without a bound on instances, a key may add so many services, with one instance each. */
 enum { REACH_NEW_SERVICES = 5 };

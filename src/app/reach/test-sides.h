@@ -1,7 +1,7 @@
 #pragma once
-/* For tests: drafts the two sides of a check from projects of compose/test-disk.h, and checks them as a deploy does. */
+/* For tests: drafts the two sides of a check from projects of app/compose/test-disk.h, and checks them as a deploy does. */
+#include "app/draft/test-project.h"
 #include "app/reach/reach.h"
-#include "app/test-project.h"
 
 typedef struct Side {
         ComposeProject project;

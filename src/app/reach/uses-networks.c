@@ -1,5 +1,5 @@
 /* Lists a service's networks, its names there, its ports, and what the entrance publishes for it. */
-#include "app/publish.h"
+#include "app/draft/publish.h"
 #include "app/reach/listing.h"
 #include "base/json.h"
 

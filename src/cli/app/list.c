@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "app/publish.h"
+#include "app/draft/publish.h"
 #include "base/human.h"
 #include "base/json.h"
 #include "base/text.h"

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "app/choice.h"
+#include "app/draft/choice.h"
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "cli/confirm.h"

@@ -3,7 +3,7 @@
 
 #include <ctype.h>
 
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"

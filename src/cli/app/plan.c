@@ -2,7 +2,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/writers.h"
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "app/model/units.h"
 #include "base/json.h"
 #include "base/text.h"

@@ -1,5 +1,5 @@
 /* What the commands check and say about an application's published names. */
-#include "app/publish.h"
+#include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/app/change.h"

@@ -1,6 +1,6 @@
-/* What a plan checks and says about recovery by itself. app/guard.c has the rules that need no cluster. */
-#include "app/diff.h"
-#include "app/guard.h"
+/* What a plan checks and says about recovery by itself. app/draft/guard.c has the rules that need no cluster. */
+#include "app/draft/diff.h"
+#include "app/draft/guard.h"
 #include "base/json.h"
 #include "cli/app/change.h"
 #include "cli/volume/volume.h"

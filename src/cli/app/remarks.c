@@ -1,7 +1,7 @@
 /* The sentences below a plan's table: what visitors will notice, what becomes of data and files, and whose work is undone. */
 #include "app/deploy/engine.h"
 #include "app/deploy/paths.h"
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "base/human.h"
 #include "base/json.h"
 #include "base/text.h"

@@ -4,7 +4,7 @@
 #include "app/deploy/event.h"
 #include "app/deploy/supply.h"
 #include "app/deploy/writers.h"
-#include "app/publish.h"
+#include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"

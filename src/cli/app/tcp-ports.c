@@ -1,7 +1,7 @@
 /* Judges a published TCP port by the reports of the entrance's machines. */
 #include "cli/app/tcp-ports.h"
 
-#include "app/publish.h"
+#include "app/draft/publish.h"
 #include "base/json.h"
 #include "client/fleet/entrance.h"
 

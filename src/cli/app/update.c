@@ -2,8 +2,8 @@
 #include <errno.h>
 
 #include "app/deploy/images.h"
-#include "app/diff.h"
-#include "app/revise.h"
+#include "app/draft/diff.h"
+#include "app/draft/revise.h"
 #include "base/json.h"
 #include "cli/app/naming.h"
 #include "cli/app/outdated.h"

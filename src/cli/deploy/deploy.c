@@ -1,7 +1,6 @@
 /* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
 #include <errno.h>
 
-#include "app/copying.h"
 #include "app/deploy/claims.h"
 #include "app/deploy/confine.h"
 #include "app/deploy/engine.h"
@@ -10,8 +9,9 @@
 #include "app/deploy/paths.h"
 #include "app/deploy/project.h"
 #include "app/deploy/takeover.h"
-#include "app/partial.h"
-#include "app/publish.h"
+#include "app/draft/copying.h"
+#include "app/draft/partial.h"
+#include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"

@@ -1,8 +1,8 @@
-/* Checks the names of --only, and says what the deploy leaves undone. app/partial.c makes the version. */
+/* Checks the names of --only, and says what the deploy leaves undone. app/draft/partial.c makes the version. */
 #include "cli/deploy/only.h"
 
-#include "app/diff.h"
-#include "app/partial.h"
+#include "app/draft/diff.h"
+#include "app/draft/partial.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/verb.h"

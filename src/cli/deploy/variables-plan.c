@@ -1,5 +1,5 @@
 /* Says in the plan where the stored variables arrive, and where they do not. It never prints a value. */
-#include "app/diff.h"
+#include "app/draft/diff.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/deploy/variables.h"

@@ -1,6 +1,6 @@
 """`faering deploy` and `faering app`, on the three machines of `faering up 3` as they come.
 
-test_compose.py holds the reader against Compose, and src/app has the tests of the draft.
+test_compose.py holds the reader against Compose, and src/app/draft has the tests of the draft.
 """
 import json
 import os

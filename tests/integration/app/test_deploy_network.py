@@ -1,4 +1,4 @@
-"""Applications in the cluster network and behind the entrance, on the three machines of `faering up 3`. src/app has the tests of the keys.
+"""Applications in the cluster network and behind the entrance, on the three machines of `faering up 3`. src/app/draft has the tests of the keys.
 
 All published names end in .test, so only the local CA signs.
 """

@@ -1,4 +1,4 @@
-"""No command adds a second writer that surely does harm. src/app/test-sharing.c has the rules, and the spellings of a path."""
+"""No command adds a second writer that surely does harm. src/app/draft/test-sharing.c has the rules, and the spellings of a path."""
 import contextlib
 import json
 import os

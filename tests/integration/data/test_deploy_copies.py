@@ -1,4 +1,4 @@
-"""What `faering deploy` does about copies, on the three machines of `faering up 3`. src/app has the tests of the keys."""
+"""What `faering deploy` does about copies, on the three machines of `faering up 3`. src/app/draft has the tests of the keys."""
 import json
 import re
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What `faering deploy` does about recovery by itself, on three local machines. src/app/test-guard.c has each refusal."""
+"""What `faering deploy` does about recovery by itself, on three local machines. src/app/draft/test-guard.c has each refusal."""
 import json
 import re
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Wildcards, TCP ports, options and redirects of a deployed application, as visitors of the entrance see them. src/app has the tests of the keys.
+"""Wildcards, TCP ports, options and redirects of a deployed application, as visitors of the entrance see them. src/app/draft has the tests of the keys.
 
 The service is a HAProxy that answers with what it has received.
 """

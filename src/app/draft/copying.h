@@ -1,0 +1,30 @@
+#pragma once
+/* Reads the settings for the copies of an application's data, from the Compose file and from the command line. Pure. */
+#include "app/draft/draft.h"
+#include "app/model/units.h"
+
+/* The file in a service's bundle that runs its before_copy. */
+#define APP_BEFORE_COPY "before-copy"
+
+/* Checked values, as a unit file has them. NULL: not set. */
+typedef struct CopySettings {
+        char *values[COPY_KEYS];
+} CopySettings;
+
+void copy_settings_deinit(CopySettings *settings);
+#define _cleanup_copy_settings_ _cleanup_(copy_settings_deinit)
+
+/*
+ * Checks the value of an option, and puts it into `given`. The machines of COPY_KEY_TO are separated by commas or blanks.
+ * -EINVAL with `error`, which names the option.
+ */
+int app_copying_read_option(CopyKey key, const char *text, CopySettings *given, Error *error);
+
+/* Notes them in the head's options. Each holds until the file's own value of that key changes. -ENOMEM. */
+int app_copying_remember(AppOptions *options, const Version *version, const CopySettings *given);
+
+/*
+ * Gives the settings at the top of the file to the services with data, and warns of those that have no effect. Call it when
+ * all services have their images, which may add volumes. -EINVAL with "FILE:LINE:COLUMN: reason".
+ */
+int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error);

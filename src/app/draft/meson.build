@@ -1,0 +1,30 @@
+app_sources = files(
+  'apart.c',
+  'binds.c',
+  'build.c',
+  'choice.c',
+  'copying.c',
+  'database-ports.c',
+  'diff.c',
+  'draft.c',
+  'global.c',
+  'guard.c',
+  'misplaced.c',
+  'mounts.c',
+  'networks.c',
+  'partial.c',
+  'placement.c',
+  'publish.c',
+  'revise.c',
+  'roles.c',
+  'schedule.c',
+  'store.c',
+  'traefik.c',
+  'unit-settings.c',
+  'unit-text.c',
+)
+libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
+app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
+
+unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'partial', 'placement', 'records', 'sharing']}]
+fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]
