@@ -6,7 +6,7 @@
 #include <sys/statvfs.h>
 
 #include "base/deploy-keys.h"
-#include "copier/archive.h"
+#include "data/copier/archive.h"
 #include "os/file.h"
 
 #define EXAMPLE "\"git archive HEAD | ssh " DEPLOY_KEY_USER "@MACHINE deploy %s\""

@@ -144,7 +144,7 @@ static int take_all(const Gathering *g, const char *from, const char *prefix, co
 
 /* One folder for each of our subjects, the running program in one of them. */
 static int gather_from_build(const Gathering *g, const char *own, Error *error) {
-        static const char *const subjects[] = {"store", "fleet", "copier", "containers", "containers/shim", "units/supervisor/embedded/shim", "app/runner", "host/boot", "machine"};
+        static const char *const subjects[] = {"store", "fleet", "data/copier", "containers", "containers/shim", "units/supervisor/embedded/shim", "app/runner", "host/boot", "machine"};
         _cleanup_free_ char *cli = str_printf("%s/../cli/faering", own),
                             *units = str_printf("%s/../../data/systemd", own);
         int r = cli && units ? take(g, cli, "usr/bin", "faering", error) : -ENOMEM;

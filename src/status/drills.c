@@ -2,7 +2,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "client/fleet/copies.h"
-#include "drill/record.h"
+#include "data/drill/record.h"
 #include "status/judge.h"
 
 static void judge_drill(Judge *judge, const DrillRecord *record) {

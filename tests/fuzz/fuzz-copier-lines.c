@@ -1,8 +1,8 @@
 /* The texts that faering-copy reads from others: a sender's options, rsync's progress, and a line of /proc/PID/maps. */
 #include <assert.h>
 
-#include "copier/busy.h"
-#include "copier/rsync.h"
+#include "data/copier/busy.h"
+#include "data/copier/rsync.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

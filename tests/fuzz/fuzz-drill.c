@@ -1,7 +1,7 @@
 /* Any text reads as a drill's record or is refused. No container.json gives a container that can write outside of the drill. */
 #include <assert.h>
 
-#include "drill/drill.h"
+#include "data/drill/drill.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -2,10 +2,10 @@
 #include <assert.h>
 
 #include "base/json.h"
-#include "offsite/notes.h"
-#include "offsite/schedule.h"
-#include "offsite/settings.h"
-#include "offsite/snapshots.h"
+#include "data/offsite/notes.h"
+#include "data/offsite/schedule.h"
+#include "data/offsite/settings.h"
+#include "data/offsite/snapshots.h"
 
 enum { NOW = 1800000000, KEEP = 30 * 24 * 3600 };
 

@@ -3,7 +3,7 @@
  * can be packed. An input that begins with 'A' is the archive; any other has the lines of archives.h.
  */
 #include "archives.h"
-#include "copier/archive.h"
+#include "data/copier/archive.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

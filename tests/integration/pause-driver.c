@@ -8,7 +8,7 @@
  */
 #include <stdio.h>
 
-#include "copier/pause.h"
+#include "data/copier/pause.h"
 
 static int finish(int r, const Error *error) {
         if (r < 0)

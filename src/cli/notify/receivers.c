@@ -7,9 +7,9 @@
 #include "base/text-file.h"
 #include "cli/containers/login.h"
 #include "cli/notify/verbs.h"
+#include "data/offsite/notes.h"
 #include "notify/mail.h"
 #include "notify/service/post.h"
-#include "offsite/notes.h"
 
 enum { SPAN_DEFAULT_SEC = 60, SPAN_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
 

@@ -4,8 +4,8 @@
 #include "base/json.h"
 #include "cli/listing.h"
 #include "cli/notify/verbs.h"
+#include "data/offsite/notes.h"
 #include "notify/message.h"
-#include "offsite/notes.h"
 
 /* Enough for another voter to take over from a dead sender, and for a receiver that hangs. */
 enum { TEST_SEC = 60 };

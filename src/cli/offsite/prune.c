@@ -7,8 +7,8 @@
 
 #include "cli/confirm.h"
 #include "cli/offsite/verbs.h"
-#include "offsite/settings.h"
-#include "offsite/snapshots.h"
+#include "data/offsite/settings.h"
+#include "data/offsite/snapshots.h"
 
 enum { DAY_SEC = 24 * 3600 }; /* stands in for the interval of the runs, which only the cluster knows */
 

@@ -9,8 +9,8 @@
 #include "cli/offsite/verbs.h"
 #include "cli/refuse-context.h"
 #include "client/fleet/copies.h"
-#include "offsite/settings.h"
-#include "offsite/snapshots.h"
+#include "data/offsite/settings.h"
+#include "data/offsite/snapshots.h"
 
 #define READING_OPTIONS(reading)                                                                                       \
         {"env-file",                                                                                                   \

@@ -11,7 +11,7 @@
 #include "client/context/saved.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
-#include "offsite/settings.h"
+#include "data/offsite/settings.h"
 #include "os/user-file.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY };

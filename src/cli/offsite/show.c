@@ -6,7 +6,7 @@
 #include "cli/listing.h"
 #include "cli/offsite/verbs.h"
 #include "client/fleet/copies.h"
-#include "offsite/settings.h"
+#include "data/offsite/settings.h"
 
 /* Prints what needs attention, and returns how much that is. */
 static int print_verdict(const Offsite *offsite) {

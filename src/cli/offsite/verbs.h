@@ -1,7 +1,7 @@
 #pragma once
 /* The verbs of "faering offsite" (docs/data.md). They get a FleetGroup. */
 #include "cli/fleet-group.h"
-#include "offsite/offsite.h"
+#include "data/offsite/offsite.h"
 
 extern const Verb offsite_verbs[];
 

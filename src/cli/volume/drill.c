@@ -1,5 +1,5 @@
-/* "faering volume drill": asks the holder of a copy for a drill, and waits for its result. src/drill does the work. */
-#include "drill/drill.h"
+/* "faering volume drill": asks the holder of a copy for a drill, and waits for its result. src/data/drill does the work. */
+#include "data/drill/drill.h"
 
 #include <unistd.h>
 

@@ -157,7 +157,7 @@ static int write_job(const LocalCopier *copier, json_t *job) {
 /* Returns our end of its standard input and output. */
 static int spawn(LocalCopier *copier, json_t *json, CopierJob *job, Error *error) {
         static const ProcessEvents events = {.exited = on_exited, .closed = on_process_closed};
-        static const char *const places[] = {"faering-copy", "../copier/faering-copy",
+        static const char *const places[] = {"faering-copy", "../data/copier/faering-copy",
                                              "../libexec/faering/faering-copy"};
         _cleanup_free_ char *program = file_beside_program(places, ARRAY_SIZE(places));
         _cleanup_close_ int job_fd = write_job(copier, json), ours = -1, theirs = -1;

@@ -1,5 +1,5 @@
 /*
- * copy-archive: a volume of a stored copy as a tar archive, and the reverse (src/copier/archive-job.c). Whoever may use it
+ * copy-archive: a volume of a stored copy as a tar archive, and the reverse (src/data/copier/archive-job.c). Whoever may use it
  * reads all data of the machine, and can leave any file there, so it is only for those who are root anyway.
  */
 #include <errno.h>

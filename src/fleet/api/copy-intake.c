@@ -1,5 +1,5 @@
 /*
- * copy-intake: where a machine sends its volumes. Each request is one step of src/copier/intake.c, and gets a process
+ * copy-intake: where a machine sends its volumes. Each request is one step of src/data/copier/intake.c, and gets a process
  * of its own. No step reads data. This daemon's own mirror decides who may send what.
  */
 #include <errno.h>

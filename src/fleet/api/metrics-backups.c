@@ -68,7 +68,7 @@ static Backup find_offsite(const json_t *notes) {
         return backup;
 }
 
-/* As offsite/notes.c judges it: only damage counts as a failure, and new settings do not end it. */
+/* As data/offsite/notes.c judges it: only damage counts as a failure, and new settings do not end it. */
 static Backup find_proof(const json_t *notes) {
         const json_t *settings = json_object_get(notes, OFFSITE_KEYS "/settings"), *note;
         const json_t *check = json_object_get(current_note(notes, OFFSITE_KEYS "/state/cluster", settings), "check");

@@ -88,7 +88,7 @@ int registry_put_note(Registry *registry, const char *machine, const char *folde
 /* ---- copy-intake.c ---- */
 
 /*
- * Whether `machine` takes a request of src/copier/intake.h from `sender`. For a transfer, `asked` gets the volumes and
+ * Whether `machine` takes a request of src/data/copier/intake.h from `sender`. For a transfer, `asked` gets the volumes and
  * the generation of its record. -EINVAL with the reason.
  */
 int registry_admit_intake(const Registry *registry, const char *machine, const char *sender, json_t *asked,

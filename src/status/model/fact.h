@@ -21,7 +21,7 @@ typedef enum Fact {
         FACT_DRILLS,  /* a row for each drill */
         FACT_LOSSES,  /* the answer of /faering/v1/whatif/any-1 */
         FACT_BACKUP,  /* the value of BACKUP_RECORD_KEY */
-        FACT_OFFSITE, /* the notes of offsite/notes.h */
+        FACT_OFFSITE, /* the notes of data/offsite/notes.h */
         FACT_NOTIFY,  /* the records of notify/records.h */
         FACT_GATES,   /* each voter's report on deploy keys, by its name */
         FACT_QUOTA,   /* the store's quota in "bytes", and how much is "used" */

@@ -1,4 +1,4 @@
-"""`faering volume export` and `import`, on two local machines. src/copier/test-archive.c has the details of the format."""
+"""`faering volume export` and `import`, on two local machines. src/data/copier/test-archive.c has the details of the format."""
 import json
 import os
 import pty

@@ -1,0 +1,21 @@
+offsite_sources = files(
+  'images-archive.c',
+  'images.c',
+  'notes.c',
+  'offsite.c',
+  'restic.c',
+  'restore.c',
+  'save.c',
+  'schedule.c',
+  'scratch.c',
+  'serve.c',
+  'settings.c',
+  'snapshots.c',
+  'verify.c',
+)
+offsite_dependencies = [app_deploy_dep, fleet_agent_dep, status_model_dep]
+liboffsite = static_library('offsite', offsite_sources, include_directories: source_root, dependencies: offsite_dependencies)
+offsite_dep = declare_dependency(link_with: liboffsite, dependencies: offsite_dependencies)
+
+unit_tests += [{'folder': 'data/offsite', 'dependencies': [offsite_dep], 'names': ['offsite']}]
+fuzzers += [{'name': 'offsite', 'dependencies': [offsite_dep]}]

@@ -1,0 +1,349 @@
+/* Reads the repository's snapshots, and restores copies from them. It takes no lock in the repository. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "app/model/names.h"
+#include "base/encode.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/volumes.h"
+#include "data/offsite/offsite.h"
+#include "data/offsite/snapshots.h"
+#include "os/file.h"
+
+/* fleet passes over this name, and a rename within one directory cannot cross file systems. */
+#define STAGE OFFSITE_COPIES "/.offsite"
+
+enum { NOTICE_SEC = 30, LOOK_MSEC = 250 };
+
+/* What "restore" has done for a copy. */
+typedef enum Outcome {
+        OUTCOME_RESTORED,
+        OUTCOME_READ,   /* the cluster has the copy, and the repository's is whole */
+        OUTCOME_UNREAD, /* the cluster has the copy */
+} Outcome;
+
+void offsite_reading_deinit(OffsiteReading *reading) {
+        offsite_deinit(&reading->offsite);
+        string_list_deinit(&reading->arguments);
+        free(reading->env_file);
+        free(reading->image);
+        free(reading->cluster);
+        free(reading->when);
+        json_decref(reading->snapshots);
+}
+
+int offsite_read_snapshots(OffsiteReading *reading, Error *error) {
+        Offsite *offsite = &reading->offsite;
+        const int r = offsite_load_settings(offsite, reading->env_file, reading->image, error);
+        const char *own = json_text(json_object_get(offsite->notes, "settings"), "cluster");
+
+        if (r < 0)
+                return r;
+        return restic_snapshots(&offsite->restic, reading->cluster ?: (*own ? own : NULL), &reading->snapshots, error);
+}
+
+int offsite_check_newest(const OffsiteReading *reading, Error *error) {
+        const json_t *newest = json_array_get(reading->snapshots, 0);
+
+        if (reading->when || json_int(newest, "at") <= offsite_now() + OFFSITE_SKEW_SEC)
+                return 0;
+        return error_set(
+                error, -EINVAL,
+                "a snapshot is dated %s, which is in the future. If this machine's clock is right, \"--at 1s\" "
+                "passes over it. If the clock is behind, \"--at latest\" takes it",
+                offsite_snapshot_time(newest).text);
+}
+
+int offsite_read_one_cluster(OffsiteReading *reading, Error *error) {
+        const int r = offsite_read_snapshots(reading, error);
+        json_auto_t *names = json_array();
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < json_array_size(reading->snapshots); i++)
+                if (app_list_add(names, json_text(json_array_get(reading->snapshots, i), "cluster")) < 0)
+                        return -ENOMEM;
+        if (json_array_size(names) <= 1)
+                return 0;
+        copies_join(names, &text);
+        return error_set(error, -EINVAL,
+                         "the repository has snapshots of several clusters, the most recent first: %s. Choose one with "
+                         "--cluster",
+                         text_of(&text));
+}
+
+CopiesText offsite_snapshot_time(const json_t *snapshot) {
+        json_auto_t *copy = json_pack("{s:I}", "at", json_int(snapshot, "at") * 1000);
+
+        return copies_time(copy);
+}
+
+CopiesText offsite_snapshot_age(const json_t *snapshot) {
+        return copies_span((uint64_t)max_of(offsite_now() - json_int(snapshot, "at"), 0));
+}
+
+/* Adds the snapshot of a volume to `chosen`, by the ID of its copy. *ret_found: there is one. */
+static int choose(const OffsiteReading *reading, const char *volume, json_t *chosen, bool *ret_found) {
+        json_t *snapshot = snapshots_find(reading->snapshots, "copy", volume, reading->at);
+
+        *ret_found = snapshot;
+        return snapshot && json_object_set(chosen, json_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
+}
+
+/* Without names, it takes the volumes whose data the cluster lacks. */
+static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
+        const json_t *volume;
+        bool found;
+        size_t i;
+
+        for (i = 0; i < reading->arguments.length; i++) {
+                if (choose(reading, reading->arguments.items[i], chosen, &found) < 0)
+                        return -ENOMEM;
+                if (!found)
+                        return error_set(
+                                error, -ENOENT,
+                                "the repository has no %scopy of %s; \"faering offsite list\" shows what it has",
+                                reading->when ? "such " : "", reading->arguments.items[i]);
+        }
+        json_array_foreach (reading->arguments.length > 0 ? NULL : json_object_get(all, "volumes"), i, volume) {
+                if (str_equals(json_text(volume, "state"), "ready"))
+                        continue;
+                if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
+                        return -ENOMEM;
+                if (!found)
+                        ui_complain(reading->offsite.ui, "warning: the repository has no %scopy of %s",
+                                    reading->when ? "such " : "", json_text(volume, "name"));
+        }
+        return 0;
+}
+
+/* The cluster's entry for one of the snapshot's volumes, or NULL. */
+static json_t *find_volume(json_t *all, const json_t *snapshot) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
+                if (fleet_find_volume(all, name))
+                        return fleet_find_volume(all, name);
+        return NULL;
+}
+
+static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
+        const json_t *volume = find_volume(all, snapshot);
+
+        return json_flag(
+                copies_find(volume ? json_object_get(volume, "copies") : json_object_get(all, "loneCopies"), id),
+                "present");
+}
+
+/* Whether the snapshot is the newest data of a volume that waits for it. fleet would delete any other copy at once. */
+static bool continues_history(json_t *all, const json_t *snapshot) {
+        const json_t *volume = find_volume(all, snapshot);
+
+        return volume && !str_equals(json_text(volume, "state"), "ready") &&
+               json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
+}
+
+/* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
+static int set_aside(json_t *manifest, json_t *all, const char *id, Error *error) {
+        json_t *volumes = json_object_get(manifest, "volumes"), *generation;
+        _cleanup_free_ char *text = NULL;
+        const char *name;
+
+        json_object_foreach (volumes, name, generation)
+                if (!fleet_find_volume(all, name))
+                        (void)json_integer_set(generation, clock_wall() / (WallUsec)USEC_PER_MSEC);
+        if (json_object_update_new(manifest, json_pack("{s:s, s:s}", "id", id, "reason", "set-aside")) < 0 ||
+            !(text = json_dumps(manifest, JSON_COMPACT)))
+                return -ENOMEM;
+        return file_replace(STAGE "/copy.json", 0600, slice_from(text), false, error);
+}
+
+static int clear_stage(Error *error) {
+        return file_remove_tree(STAGE, error) ?: file_make_folder(STAGE, 0700, error);
+}
+
+/* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
+static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
+                        Error *error) {
+        const char *original = json_text(snapshot, "copy");
+        json_auto_t *manifest = NULL;
+        int r;
+
+        r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, json_text(snapshot, "id"), STAGE, error);
+        if (r < 0)
+                return error_prefix(error, r, "cannot restore the copy %s", original);
+        manifest = json_load_file(STAGE "/copy.json", 0, NULL);
+        if (!str_equals(json_text(manifest, "id"), original))
+                return error_set(error, -EBADMSG, "the snapshot %.8s does not hold the copy %s",
+                                 json_text(snapshot, "id"), original);
+        r = str_equals(id, original) ? 0 : set_aside(manifest, all, id, error);
+        if (r < 0)
+                return r;
+        if (syncfs(copies) < 0 || renameat(AT_FDCWD, STAGE, copies, id) < 0 || fsync(copies) < 0)
+                return error_set_errno(error, -errno, "cannot put the copy %s into " OFFSITE_COPIES, id);
+        return 0;
+}
+
+/*
+ * Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest, but its
+ * "dump" may end without an error at a directory that it cannot read.
+ */
+static int read_through(const OffsiteReading *reading, const json_t *snapshot, Error *error) {
+        const char *const words[] = {"dump", "--no-lock", "--quiet", json_text(snapshot, "id"), "/", NULL};
+        ResticSize size;
+        const int r = restic_measure(&reading->offsite.restic, json_text(snapshot, "id"), &size, error)
+                              ?: restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
+
+        if (r < 0)
+                return error_prefix(error, r,
+                                    "the cluster still has the copy %s, but it cannot be read from the repository "
+                                    "(\"restic check --read-data\" finds what is damaged)",
+                                    json_text(snapshot, "copy"));
+        return 0;
+}
+
+/* Waits until fleet lists the copy, so that the commands which are printed work at once. */
+static int wait_until_listed(FleetClient *fleet, const json_t *snapshot, const char *id, Error *error) {
+        const Usec end = clock_monotonic() + NOTICE_SEC * USEC_PER_SEC;
+
+        do {
+                json_auto_t *all = NULL;
+                const int r = fleet_client_get_volumes(fleet, &all, error);
+
+                if (r < 0)
+                        return r;
+                if (is_listed(all, snapshot, id))
+                        return 0;
+                system_sleep(NULL, LOOK_MSEC * USEC_PER_MSEC);
+        } while (clock_monotonic() < end);
+        return error_set(error, -ETIMEDOUT,
+                         "the copy is in " OFFSITE_COPIES "/%s, but fleet does not list it; "
+                         "\"journalctl -u faering-fleet\" may say why",
+                         id);
+}
+
+static int say_command(const Ui *ui, const json_t *volume, const char *name, const char *id) {
+        const bool is_lost = volume && !str_equals(json_text(volume, "state"), "ready");
+        _cleanup_buffer_ Buffer word = BUFFER_INIT;
+
+        if (shell_quote_if_needed(name, &word) < 0)
+                return -ENOMEM;
+        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost ? "recover" : "rewind", text_of(&word),
+               is_lost ? "--from" : "--to", id, volume ? "" : " --only");
+        return 0;
+}
+
+/* One command takes all volumes that the cluster has. Each that it lacks needs its own, and comes back only if it was named. */
+static int announce(const OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id,
+                    Outcome outcome) {
+        static const struct {
+                const char *before, *after;
+        } words[] = {
+                [OUTCOME_RESTORED] = {"Restored", ""},
+                [OUTCOME_READ] = {"The cluster still has", " The repository's was read, and is whole."},
+                [OUTCOME_UNREAD] = {"The cluster still has",
+                                    " The repository's was not read; name the volume for that."},
+        };
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+        bool has_printed = false;
+        const json_t *value;
+        const char *name;
+
+        copies_join(json_object_get(snapshot, "volumes"), &volumes);
+        ui_say(reading->offsite.ui, "%s the copy of %s from %s, which is %s old.%s To start from it:\n",
+               words[outcome].before, text_of(&volumes), offsite_snapshot_time(snapshot).text,
+               offsite_snapshot_age(snapshot).text, words[outcome].after);
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
+                const json_t *volume = fleet_find_volume(all, name);
+                const bool is_wanted = reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name)
+                                                                     : volume != NULL;
+
+                if (!is_wanted || (volume && has_printed))
+                        continue;
+                has_printed |= volume != NULL;
+                if (say_command(reading->offsite.ui, volume, name, id) < 0)
+                        return -ENOMEM;
+        }
+        reading->offsite.ui->flush();
+        return 0;
+}
+
+/* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
+static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
+        const char *original = json_text(snapshot, "copy");
+        const bool is_same =
+                continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
+        _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");
+        Outcome outcome = OUTCOME_UNREAD;
+        int r = 0;
+
+        if (!id)
+                return -ENOMEM;
+        /* Whoever names a volume may be trying the backup. Without names the cluster waits for its data, and time counts. */
+        if (!is_listed(all, snapshot, id) && faccessat(copies, id, F_OK, 0) < 0) {
+                outcome = OUTCOME_RESTORED;
+                r = restore_copy(reading, all, snapshot, id, copies, error);
+        } else if (reading->arguments.length > 0) {
+                outcome = OUTCOME_READ;
+                r = read_through(reading, snapshot, error);
+        }
+        if (r < 0)
+                return r;
+        return wait_until_listed(reading->offsite.fleet, snapshot, id, error)
+                       ?: announce(reading, all, snapshot, id, outcome);
+}
+
+static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
+        const json_t *snapshot;
+        const char *id;
+        int r = reading->arguments.length > 0
+                        ? 0
+                        : clear_stage(error) ?: offsite_restore_images(&reading->offsite, reading->snapshots, reading->at, STAGE, error);
+
+        if (r < 0)
+                return r;
+        json_object_foreach (chosen, id, snapshot) {
+                r = bring_back(reading, all, snapshot, copies, error);
+                if (r < 0)
+                        return r;
+        }
+        if (json_object_size(chosen) == 0)
+                ui_say(reading->offsite.ui, "No copy was restored. For a volume that has its data, give its name.\n");
+        return 0;
+}
+
+int offsite_restore(OffsiteReading *reading, Error *error) {
+        json_auto_t *all = NULL, *chosen = json_object();
+        _cleanup_close_ int copies = -1, lock = -1;
+        Offsite *offsite = &reading->offsite;
+        int r;
+
+        if (geteuid() != 0)
+                return error_set(error, -EPERM, "only root can restore copies: use sudo");
+        r = offsite_read_notes(offsite, READ_LOCAL, !reading->env_file, error);
+        if (r < 0)
+                return r;
+        r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
+        if (r < 0)
+                return r;
+        r = fleet_client_get_volumes(offsite->fleet, &all, error) ?: choose_copies(reading, all, chosen, error);
+        if (r < 0)
+                return r;
+        r = file_make_folder(OFFSITE_COPIES, 0700, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);
+        if (r < 0)
+                return r;
+        copies = open(OFFSITE_COPIES, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        lock = copies < 0 ? -1 : open(OFFSITE_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
+                return errno == EWOULDBLOCK ? error_set(error, -EBUSY, "another restore runs on this machine")
+                                            : error_set_errno(error, -errno, "cannot open " OFFSITE_COPIES);
+        r = restore_chosen(reading, all, chosen, copies, error);
+        (void)file_remove_tree(STAGE, NULL);
+        return r;
+}

@@ -1,0 +1,421 @@
+/* The pure parts of off-site saving: its variables, its snapshots and their retention, its schedule, and its verdicts. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/json.h"
+#include "base/text.h"
+#include "data/offsite/notes.h"
+#include "data/offsite/restic-words.h"
+#include "data/offsite/schedule.h"
+#include "data/offsite/settings.h"
+#include "data/offsite/snapshots.h"
+
+enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
+
+static void test_bad_variables_are_refused_without_their_values(void **state) {
+        _cleanup_string_list_ StringList warnings = {0};
+        static const char *const cases[][2] = {
+                {"", "lacks a line such as RESTIC_REPOSITORY="},
+                {"RESTIC_REPOSITORY=/srv\nRESTIC_PASSWORD=", "lacks a line such as RESTIC_PASSWORD="},
+                {"RESTIC_REPOSITORY=srv/a:b\nRESTIC_PASSWORD=hush", "absolute path"},
+                {"RESTIC_REPOSITORY=local:srv\nRESTIC_PASSWORD=hush", "absolute path"},
+                {"RESTIC_PASSWORD='hush'", "RESTIC_PASSWORD is in quotes"},
+                {"RESTIC_PASSWORD_FILE=/hush", "give the value itself as RESTIC_PASSWORD"},
+                {"hush", "NAME=VALUE"},
+                {"export RESTIC_PASSWORD=\"hush\"", "line 1: it is written for a shell"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_t *variables = NULL;
+                Error error = ERROR_NONE;
+
+                if (offsite_variables_parse(slice_from(cases[i][0]), &warnings, &variables, &error) != -EINVAL ||
+                    !strstr(error.text, cases[i][1]) || strstr(error.text, "hush"))
+                        fail_msg("%s: %s", cases[i][0], error.text);
+        }
+}
+
+static void test_secrets_are_taken_out_of_messages(void **state) {
+        _cleanup_string_list_ StringList warnings = {0};
+        static const char file[] = "RESTIC_REPOSITORY=rest:https://me:p@ss@host:80/a\r\nRESTIC_PASSWORD=a \"b\" $c\r\n"
+                                   "AWS_SECRET_ACCESS_KEY=hush-hush\r\nB2_ACCOUNT_KEY=e\r\nAWS_DEFAULT_REGION=eu\r\n";
+        json_auto_t *variables = NULL;
+        _cleanup_free_ char *text = NULL;
+
+        (void)state;
+        assert_int_equal(offsite_variables_parse(slice_from(file), &warnings, &variables, NULL), 0);
+        assert_null(offsite_local_path(variables));
+        text = offsite_redact(variables, "https://me:p@ss@host:80/a in eu: hush-hush, a \"b\" $c");
+        assert_string_equal(text, "https://me:***@host:80/a in eu: ***, ***");
+}
+
+static void test_no_piece_of_a_password_stays_in_a_message(void **state) {
+        json_auto_t *variables = json_pack("{s:s, s:s}", "RESTIC_REPOSITORY", "rest:https://me:hush/more@host/a",
+                                           "AWS_SECRET_ACCESS_KEY", "hush-and-more");
+        _cleanup_free_ char *refused = NULL, *cut = NULL;
+        Error said;
+
+        (void)state;
+        refused =
+                offsite_redact(variables, "url.Parse: parse \"https://me:hush/more@host/a/\": invalid port \":hush\"");
+        assert_non_null(strstr(refused, "url.Parse: the URL is not valid"));
+        assert_null(strstr(refused, "hush"));
+
+        (void)error_set(&said, 0, "%*s%s", ERROR_TEXT_MAX - 1 - (int)strlen("hush-"), "", "hush-and-more");
+        cut = offsite_redact(variables, said.text);
+        assert_string_equal(cut + strspn(cut, " "), "***");
+}
+
+/* ---- snapshots ---- */
+
+/* Adds what restic would list after it has saved such a snapshot. Its ID is its place in `listed`. */
+static void save(json_t *listed, const char *kind, int64_t at, const char *name, const char *second) {
+        const bool is_copy = str_equals(kind, "copy");
+        json_auto_t *snapshot =
+                json_pack("{s:s, s:s, s:I, s:s, s:s, s:{}}", "cluster", "c", "kind", kind, "at", (json_int_t)at, "copy",
+                          is_copy ? "1-a" : "", "images", is_copy ? "" : name, "volumes");
+        _cleanup_string_list_ StringList arguments = {0};
+        json_t *tags = json_array();
+
+        assert_true(!is_copy || json_object_set(json_object_get(snapshot, "volumes"), name, json_true()) == 0);
+        assert_true(!second || json_object_set(json_object_get(snapshot, "volumes"), second, json_true()) == 0);
+        assert_int_equal(snapshot_describe(snapshot, &arguments), 0);
+        for (size_t i = 1; i < arguments.length; i++) {
+                assert_null(strpbrk(arguments.items[i], ", "));
+                assert_int_equal(json_array_append_new(tags, json_string(arguments.items[i] + strlen("--tag="))), 0);
+        }
+        assert_int_equal(json_array_append_new(listed, json_pack("{s:o, s:s, s:o}", "id",
+                                                                 json_sprintf("%064zu", json_array_size(listed)),
+                                                                 "hostname", "c", "tags", tags)),
+                         0);
+}
+
+static json_t *parse(const json_t *listed) {
+        _cleanup_free_ char *text = json_dumps(listed, 0);
+        json_t *snapshots = NULL;
+
+        assert_int_equal(snapshots_parse(slice_from(text), &snapshots, NULL), 0);
+        return snapshots;
+}
+
+static void expect_expired(const json_t *listed, int64_t now, const char *wanted) {
+        json_auto_t *snapshots = parse(listed);
+        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        assert_int_equal(snapshots_expired(snapshots, now, 7 * (int64_t)DAY, HOUR, &ids), 0);
+        string_list_sort(&ids);
+        for (size_t i = 0; i < ids.length; i++)
+                if (!json_object_get(json_object_get(json_find(snapshots, "id", ids.items[i]), "volumes"), "witness"))
+                        (void)buffer_printf(&text, "%s%ld", i > 0 ? " " : "", strtol(ids.items[i], NULL, 10));
+        assert_string_equal(text_of(&text), wanted);
+}
+
+static void test_a_snapshot_is_found_by_its_volume_and_time(void **state) {
+        json_auto_t *listed = json_pack("[{s:s, s:[s]}]", "id", "of somebody else", "tags", "faering"),
+                    *snapshots = NULL;
+
+        (void)state;
+        save(listed, "copy", 30, "/srv/a, b%", NULL);
+        save(listed, "copy", 10, "/srv/a, b%", NULL);
+        save(listed, "copy", 20, "other", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(json_array_size(snapshots), 3);
+        assert_int_equal(json_count(snapshots_find(snapshots, "copy", "/srv/a, b%", INT64_MAX), "at"), 30);
+        assert_int_equal(json_count(snapshots_find(snapshots, "copy", "/srv/a, b%", 29), "at"), 10);
+        assert_null(snapshots_find(snapshots, "copy", "other", 19));
+        assert_false(snapshot_copy_is_valid("..") || snapshot_copy_is_valid("a/b") || snapshot_copy_is_valid(""));
+}
+
+/* Another volume shows that time has passed: it has a copy of each hour for two days, and of each day before. */
+static void pass_time(json_t *listed) {
+        for (int64_t age = 20 * DAY; age > 0; age -= age > 2 * DAY ? DAY : HOUR)
+                save(listed, "copy", NOW - age, "witness", NULL);
+}
+
+static void test_hours_are_kept_for_a_day_and_days_for_the_set_time(void **state) {
+        static const int64_t ages[] = {9 * DAY, 3 * DAY + HOUR, 3 * DAY, 2 * HOUR + 2, 2 * HOUR + 1, 4, 3, 2, 1};
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(ages); i++)
+                save(listed, "backup", NOW - ages[i], "", NULL);
+        pass_time(listed);
+        expect_expired(listed, NOW, "0 1 3 5");
+}
+
+/* Backups of each hour for a day and of each day for a week: all that the rules keep at NOW. */
+static json_t *full_history(void) {
+        json_t *listed = json_array();
+
+        for (int64_t age = 7 * DAY; age >= 0; age -= age > DAY ? DAY : HOUR)
+                save(listed, "backup", NOW - age, "", NULL);
+        return listed;
+}
+
+static void test_a_wrong_clock_costs_no_history(void **state) {
+        static const int64_t jumps[] = {2 * HOUR, DAY, 3 * DAY, 8 * DAY, 1000 * DAY, -2 * DAY, -1000 * DAY};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(jumps); i++) {
+                json_auto_t *listed = full_history();
+
+                expect_expired(listed, NOW + jumps[i], "");
+                save(listed, "backup", NOW + jumps[i], "", NULL);
+                expect_expired(listed, NOW + jumps[i], "");
+        }
+}
+
+static void test_snapshots_from_the_future_take_no_place(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        for (int i = 4; i > 0; i--)
+                save(listed, "backup", NOW - i, "", NULL);
+        save(listed, "images", NOW - 1, "present", NULL);
+        for (int i = 1; i <= 4; i++)
+                save(listed, "backup", NOW + 600 + i, "", NULL);
+        save(listed, "images", NOW + DAY, "future", NULL);
+        expect_expired(listed, NOW, "0");
+}
+
+static void test_rare_runs_expire_by_their_own_interval(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+        _cleanup_string_list_ StringList ids = {0};
+
+        (void)state;
+        for (int weeks = 9; weeks >= 0; weeks--)
+                save(listed, "backup", NOW - weeks * 7 * DAY, "", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(snapshots_expired(snapshots, NOW, 30 * (int64_t)DAY, 7 * (int64_t)DAY, &ids), 0);
+        assert_int_equal(ids.length, 4);
+}
+
+static void test_a_copy_stays_for_each_of_its_volumes(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        save(listed, "copy", NOW - 99 * DAY, "db", NULL);
+        save(listed, "copy", NOW - 98 * DAY, "db", "dropped");
+        for (int i = 3; i > 0; i--)
+                save(listed, "copy", NOW - i, "db", "added");
+        pass_time(listed);
+        expect_expired(listed, NOW, "0");
+}
+
+static void test_images_stay_as_long_as_a_backup_needs_them(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        save(listed, "images", NOW - 99 * DAY, "old", NULL);
+        save(listed, "backup", NOW - 99 * DAY, "old", NULL);
+        save(listed, "images", NOW - 98 * DAY, "needed", NULL);
+        save(listed, "images", NOW - 9, "newest", NULL);
+        for (int i = 3; i > 0; i--)
+                save(listed, "backup", NOW - i, "needed", NULL);
+        pass_time(listed);
+        expect_expired(listed, NOW, "0 1");
+}
+
+static void test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+
+        (void)state;
+        save(listed, "copy", NOW - 9, "db", NULL);
+        save(listed, "copy", NOW - 5, "db", NULL);
+        save(listed, "mark", NOW - 4, "", NULL);
+        assert_int_equal(
+                json_array_append_new(json_object_get(json_array_get(listed, 2), "tags"), json_sprintf("of=%064d", 1)),
+                0);
+        snapshots = parse(listed);
+        assert_int_equal(json_int(snapshots_find(snapshots, "copy", "db", INT64_MAX), "at"), NOW - 9);
+        assert_int_equal(json_int(json_find(snapshots, "copy", "1-a"), "at"), NOW - 9);
+        expect_expired(listed, NOW, "1");
+        assert_int_equal(json_array_remove(listed, 1), 0);
+        expect_expired(listed, NOW, "2");
+}
+
+static void test_added_snapshots_do_not_push_out_those_that_are_spared(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+        _cleanup_string_list_ StringList ids = {0};
+
+        (void)state;
+        for (int days = 9; days > 2; days--)
+                save(listed, "backup", NOW - days * DAY - DAY / 4, "", NULL);
+        for (int i = 5; i > 0; i--)
+                save(listed, "backup", NOW - 2 * DAY - i, "", NULL);
+        save(listed, "backup", NOW - DAY, "", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(snapshots_expired(snapshots, NOW, 7 * (int64_t)DAY, DAY, &ids), 0);
+        assert_int_equal(ids.length, 5);
+        snapshots_spare(snapshots, NOW, 7 * (int64_t)DAY, &ids);
+        assert_int_equal(ids.length, 2);
+        assert_int_equal(strtol(ids.items[0], NULL, 10), 1);
+        snapshots_spare(snapshots, NOW + 1000 * DAY, 9 * (int64_t)DAY, &ids);
+        assert_int_equal(ids.length, 0);
+}
+
+static void test_only_a_forbidden_removal_means_append_only(void **state) {
+        (void)state;
+        assert_true(restic_says_refused("Remove(<snapshot/ea2f77b0d2>) returned error, retrying after 552ms: blob not "
+                                        "removed, server response: 403 Forbidden (403)"));
+        assert_true(restic_says_refused(
+                "Remove(<snapshot/318d06f3f9>) failed: unexpected HTTP response (403): 403 Forbidden"));
+        assert_true(restic_says_refused("Remove(<snapshot/318d06f3f9>) failed: client.RemoveObject: Access Denied."));
+        assert_false(restic_says_refused(
+                "Remove(<snapshot/318d06f403>) failed: remove /a/snapshots/403: permission denied"));
+        assert_false(
+                restic_says_refused("Save(<lock/318d06f3f9>) failed: unexpected HTTP response (403): 403 Forbidden"));
+}
+
+/* ---- notes ---- */
+
+static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
+        static const struct {
+                const char *note;
+                int64_t due;
+        } cases[] = {
+                {"null", 5000},
+                {"{\"settings\":\"old\",\"request\":9,\"began\":4000}", 5000},
+                {"{\"settings\":\"s\",\"request\":1,\"began\":4000}", 5000},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":4000}", 7600},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":4900,\"failure\":\"x\"}", 5500},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":99999}", 5000},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":6000}", 5000},
+        };
+        json_auto_t *request = json_pack("{s:s, s:i}", "settings", "s", "request", 2);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *note = json_loads(cases[i].note, 0, NULL);
+
+                assert_int_equal(offsite_due(request, note, HOUR, 5000), cases[i].due);
+        }
+}
+
+static void test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed(void **state) {
+        static const struct {
+                const char *check;
+                CheckPart next;
+                int64_t due;
+        } cases[] = {
+                {"{}", {1, 3}, 5000},
+                {"{\"ended\":4000,\"request\":2,\"part\":1,\"parts\":3}", {2, 3}, 4000 + DAY},
+                {"{\"ended\":4000,\"request\":1,\"part\":2,\"parts\":3}", {3, 3}, 5000},
+                {"{\"ended\":999999,\"request\":2,\"part\":3,\"parts\":3}", {1, 3}, 5000},
+                {"{\"ended\":4000,\"request\":2,\"part\":2,\"parts\":3,\"failure\":\"x\"}", {2, 3}, 4000 + HOUR},
+                {"{\"ended\":4000,\"request\":2,\"part\":7,\"parts\":9,\"damage\":\"x\"}", {7, 9}, 4000 + DAY},
+                {"{\"part\":2,\"parts\":9}", {1, 3}, 5000},
+                {"{\"part\":4,\"parts\":3,\"damage\":\"x\"}", {1, 3}, 5000},
+        };
+        json_auto_t *settings = json_pack("{s:i}", "checkParts", 3), *request = json_pack("{s:i}", "check", 2);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *check = json_loads(cases[i].check, 0, NULL);
+                const CheckPart next = offsite_check_part(settings, check);
+
+                assert_int_equal(next.number, cases[i].next.number);
+                assert_int_equal(next.count, cases[i].next.count);
+                assert_int_equal(offsite_check_due(settings, request, check, 5000), cases[i].due);
+        }
+}
+
+#define GOOD "{\"settings\":\"s\",\"machine\":\"m1\",\"time\":9000,\"began\":9000"
+#define M2_KEY OFFSITE_MACHINE_KEYS "/id2/" OFFSITE_NOTE_NAME
+
+static void test_what_needs_attention(void **state) {
+        static const struct {
+                const char *cluster, *m2, *wanted;
+                size_t problems;
+        } cases[] = {
+                {GOOD "}", NULL, "The last off-site run was 16 min ago", 0},
+                {GOOD ",\"uncopied\":[\"a\",\"b\"]}", NULL, "for lack of a copy: a, b", 0},
+                {NULL, NULL, "for the cluster's backup is overdue", 1},
+                {GOOD ",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", NULL, "for the copies on m2 is overdue", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", GOOD "}", "The last off-site run", 0},
+                {GOOD ",\"check\":{\"since\":9000}}", NULL, "no off-site proof yet", 0},
+                {GOOD ",\"check\":{\"since\":1,\"time\":9400}}", NULL, "proof was 10 min ago", 0},
+                {GOOD ",\"check\":{\"time\":9400,\"failure\":\"away\"}}", NULL, "could not run: away", 0},
+                {GOOD ",\"check\":{\"since\":1,\"ended\":9999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"since\":1,\"time\":99999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"time\":9400,\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 1},
+                {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":6,\"damage\":\"it differs\"}}", "has failed: it differs", 1},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":4,\"damage\":\"before a pass\"}}", "The last", 0},
+                {"[]", NULL, "state/cluster is damaged", 1},
+                {GOOD "}", "rubbish", "id2/offsite is damaged", 1},
+                {GOOD ",\"untrusted\":{\"w 1\":[\"db\"]}}", NULL, "allow-secrets 'w 1'", 1},
+                {GOOD ",\"away\":[\"a\"]}", NULL, "was away: a", 0},
+                {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
+                {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
+                {GOOD ",\"pruneFailure\":\"stuck\",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 2},
+                {GOOD ",\"refused\":true,\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"failure\":\"repository is already locked\"}", NULL, "waits, because", 0},
+                {"{\"settings\":\"s\",\"time\":1,\"failure\":\"repository is already locked\"}", NULL, "has failed", 1},
+                {GOOD "}", GOOD ",\"failure\":\"denied\"}", "denied", 1},
+                {GOOD "}", "{\"settings\":\"s\",\"began\":1,\"failure\":\"of a removed machine\"}", "The last", 0},
+                {GOOD ",\"untrusted\":{\"w1\":[\"db\"]}}", NULL, "copies of db are not saved off-site: they are on w1",
+                 1},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *notes = json_object(), *verdict = json_pack("[[], []]");
+                _cleanup_free_ char *text = NULL;
+
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_SETTINGS_KEY,
+                                                   "{\"format\":1,\"every\":3600,\"checkEvery\":3600}"),
+                                 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_REQUEST_KEY, "{\"settings\":\"s\",\"since\":1}"), 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_VERIFIED_KEY,
+                                                   "{\"settings\":\"old\",\"request\":5,\"time\":9999}"),
+                                 0);
+                assert_true(!cases[i].cluster || offsite_notes_add(notes, OFFSITE_CLUSTER_KEY, cases[i].cluster) == 0);
+                assert_true(!cases[i].m2 || offsite_notes_add(notes, M2_KEY, cases[i].m2) == 0);
+                assert_int_equal(offsite_judge(notes, 10000, json_array_get(verdict, 0), json_array_get(verdict, 1)),
+                                 0);
+                text = json_dumps(verdict, 0);
+                if (!strstr(text, cases[i].wanted) || json_array_size(json_array_get(verdict, 0)) != cases[i].problems)
+                        fail_msg("case %zu: %s", i, text);
+        }
+}
+
+static void test_a_failed_question_is_a_problem(void **state) {
+        json_auto_t *notes = json_pack("{s:s}", "unread", "timed out"), *problems = json_array();
+
+        (void)state;
+        assert_int_equal(offsite_judge(notes, 10000, problems, NULL), 0);
+        assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "is not known: timed out"));
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
+                cmocka_unit_test(test_secrets_are_taken_out_of_messages),
+                cmocka_unit_test(test_no_piece_of_a_password_stays_in_a_message),
+                cmocka_unit_test(test_a_snapshot_is_found_by_its_volume_and_time),
+                cmocka_unit_test(test_hours_are_kept_for_a_day_and_days_for_the_set_time),
+                cmocka_unit_test(test_a_wrong_clock_costs_no_history),
+                cmocka_unit_test(test_snapshots_from_the_future_take_no_place),
+                cmocka_unit_test(test_rare_runs_expire_by_their_own_interval),
+                cmocka_unit_test(test_a_copy_stays_for_each_of_its_volumes),
+                cmocka_unit_test(test_images_stay_as_long_as_a_backup_needs_them),
+                cmocka_unit_test(test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark),
+                cmocka_unit_test(test_added_snapshots_do_not_push_out_those_that_are_spared),
+                cmocka_unit_test(test_only_a_forbidden_removal_means_append_only),
+                cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
+                cmocka_unit_test(test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed),
+                cmocka_unit_test(test_what_needs_attention),
+                cmocka_unit_test(test_a_failed_question_is_a_problem),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
