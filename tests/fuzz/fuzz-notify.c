@@ -3,12 +3,12 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "notify/answer.h"
-#include "notify/fields.h"
-#include "notify/ledger.h"
-#include "notify/mail.h"
-#include "notify/message.h"
-#include "notify/records.h"
+#include "monitoring/notify/answer.h"
+#include "monitoring/notify/fields.h"
+#include "monitoring/notify/ledger.h"
+#include "monitoring/notify/mail.h"
+#include "monitoring/notify/message.h"
+#include "monitoring/notify/records.h"
 
 enum { NOW = 1800000000, STEPS = 3, STEP_SEC = 4000 };
 

@@ -1,7 +1,7 @@
 /* A request of the dashboard's page: it is refused with a reason, or it names no file. A read-only one changes nothing. */
 #include <assert.h>
 
-#include "dashboard/commands.h"
+#include "monitoring/dashboard/commands.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

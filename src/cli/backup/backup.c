@@ -12,7 +12,7 @@
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
 #include "fleet/secrets/seal.h"
-#include "status/backup-record.h"
+#include "monitoring/status/backup-record.h"
 #include "store/backup/contents.h"
 #include "store/backup/sealed.h"
 

@@ -2,7 +2,7 @@
 #include "cli/dashboard/dashboard.h"
 
 #include "cli/dashboard/place.h"
-#include "dashboard/feed.h"
+#include "monitoring/dashboard/feed.h"
 
 static int run(void *userdata, VerbCall *call) {
         const char *program = userdata;

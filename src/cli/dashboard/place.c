@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "cli/local/local.h"
 #include "client/context/context.h"
-#include "status/daemons.h"
+#include "monitoring/status/daemons.h"
 
 static bool has_tunnel(const Place *place) {
         return place->group->ssh.tunnel && *place->group->ssh.tunnel;

@@ -1,7 +1,7 @@
 #pragma once
 /* Where the dashboard's commands run: on this computer with or without a context, in a local machine, or over ssh. */
 #include "cli/fleet-ssh.h"
-#include "dashboard/server.h"
+#include "monitoring/dashboard/server.h"
 
 typedef struct Place {
         DashboardPlace base;

@@ -5,9 +5,9 @@
 
 #include "base/json.h"
 #include "client/fleet/names.h"
-#include "status/daemons.h"
-#include "status/facts.h"
-#include "status/report.h"
+#include "monitoring/status/daemons.h"
+#include "monitoring/status/facts.h"
+#include "monitoring/status/report.h"
 
 enum { VOTERS_TO_SURVIVE = 3 };
 

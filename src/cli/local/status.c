@@ -7,7 +7,7 @@
 #include "cli/listing.h"
 #include "cli/local/local.h"
 #include "cluster/absence.h"
-#include "status/daemons.h"
+#include "monitoring/status/daemons.h"
 
 typedef struct Status {
         MachineGroup *group;

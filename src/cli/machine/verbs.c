@@ -6,7 +6,7 @@
 #include "cli/machine/machine.h"
 #include "cli/refuse-context.h"
 #include "cli/status/status.h"
-#include "status/console/console.h"
+#include "monitoring/status/console/console.h"
 
 static const char about[] = "Lists the machines of the cluster, empties them for maintenance, and removes them.";
 

@@ -8,8 +8,8 @@
 #include "cli/containers/login.h"
 #include "cli/notify/verbs.h"
 #include "data/offsite/notes.h"
-#include "notify/mail.h"
-#include "notify/service/post.h"
+#include "monitoring/notify/mail.h"
+#include "monitoring/notify/service/post.h"
 
 enum { SPAN_DEFAULT_SEC = 60, SPAN_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
 

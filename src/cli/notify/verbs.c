@@ -5,7 +5,7 @@
 #include "cli/listing.h"
 #include "cli/notify/verbs.h"
 #include "data/offsite/notes.h"
-#include "notify/message.h"
+#include "monitoring/notify/message.h"
 
 /* Enough for another voter to take over from a dead sender, and for a receiver that hangs. */
 enum { TEST_SEC = 60 };

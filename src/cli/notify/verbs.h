@@ -1,7 +1,7 @@
 #pragma once
 /* The verbs of "faering notify". They get a FleetGroup. */
 #include "cli/fleet-group.h"
-#include "notify/service/notify.h"
+#include "monitoring/notify/service/notify.h"
 
 extern const Verb notify_verbs[];
 

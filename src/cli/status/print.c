@@ -7,7 +7,7 @@
 #include "cli/listing.h"
 #include "cli/status/print.h"
 #include "client/fleet/copies.h"
-#include "status/amounts.h"
+#include "monitoring/status/amounts.h"
 
 enum { SHOWN_OF_A_KIND = 3 };
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Prints the report of "faering status" for people. */
-#include "status/report.h"
+#include "monitoring/status/report.h"
 
 typedef struct ReportStyle {
         bool legend;

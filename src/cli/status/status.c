@@ -10,8 +10,8 @@
 #include "cli/local/local.h"
 #include "cli/status/print.h"
 #include "client/context/context.h"
-#include "status/daemons.h"
-#include "status/facts.h"
+#include "monitoring/status/daemons.h"
+#include "monitoring/status/facts.h"
 
 enum { NO_CLUSTER_HERE = 1 };
 

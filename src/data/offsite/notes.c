@@ -12,7 +12,7 @@
 #include "data/offsite/restic-words.h"
 #include "data/offsite/schedule.h"
 #include "data/offsite/settings.h"
-#include "status/model/problem.h"
+#include "monitoring/status/model/problem.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900, FLEET_SEC = 5 };
 

@@ -40,7 +40,7 @@ def quoted(text: str) -> list[str]:
 
 
 def test_the_table_of_problems_has_the_kinds_and_topics_of_the_code() -> None:
-    rows = re.findall(r'\[PROBLEM_\w+\] =\s+\{"(.*?)"(.*?)\}', (ROOT / "src/status/model/problem.c").read_text(), re.S)
+    rows = re.findall(r'\[PROBLEM_\w+\] =\s+\{"(.*?)"(.*?)\}', (ROOT / "src/monitoring/status/model/problem.c").read_text(), re.S)
     known = {kind: [] if ".why_silent" in rest else re.findall(r'\.topic = "(.*?)"', rest) or ["other"] for kind, rest in rows}
     table = next(tables(dict(sections(PAGES["status"]))["Problems"]))
     assert {kind: quoted(row[1]) for row in table for kind in quoted(row[0])} == known

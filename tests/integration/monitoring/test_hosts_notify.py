@@ -1,4 +1,4 @@
-"""Notifications and alert rules on three voters with systemd. src/notify has the tests of the decisions, and of their times."""
+"""Notifications and alert rules on three voters with systemd. src/monitoring/notify has the tests of the decisions, and of their times."""
 import json
 import subprocess
 from collections.abc import Iterator

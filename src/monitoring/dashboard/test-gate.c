@@ -1,0 +1,73 @@
+/* Who gets what of the dashboard. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/random.h"
+#include "monitoring/dashboard/gate.h"
+
+#define CODE "00112233445566778899aabbccddeeff"
+#define NEXT "ffeeddccbbaa99887766554433221100"
+#define TOKEN "0123456789abcdef0123456789abcdef"
+#define HOST "127.0.0.1:4711"
+
+static GateAccess judge(uint16_t port, const char *host, const char *origin, const char *authorization) {
+        const GateRequest request = {host ? slice_from(host) : (Slice){0}, origin ? slice_from(origin) : (Slice){0},
+                                     authorization ? slice_from(authorization) : (Slice){0}};
+        Gate gate;
+
+        gate_init(&gate, port, (GateSecret){CODE}, (GateSecret){TOKEN});
+        return gate_judge(&gate, &request);
+}
+
+static void test_only_the_own_page_with_the_token_gets_all(void **state) {
+        (void)state;
+        assert_int_equal(judge(4711, HOST, "http://" HOST, "Bearer " TOKEN), GATE_ALL);
+        assert_int_equal(judge(80, "127.0.0.1", "http://127.0.0.1", "Bearer " TOKEN), GATE_ALL);
+        assert_int_equal(judge(4711, HOST, "http://" HOST, "Bearer " CODE), GATE_LOGIN);
+        assert_int_equal(judge(4711, HOST, "http://" HOST, NULL), GATE_LOGIN);
+        assert_int_equal(judge(4711, HOST, NULL, "Bearer " TOKEN), GATE_FILES);
+        assert_int_equal(judge(4711, HOST, "null", "Bearer " TOKEN), GATE_NOTHING);
+        assert_int_equal(judge(4711, HOST, "http://" HOST "0", "Bearer " TOKEN), GATE_NOTHING);
+        assert_int_equal(judge(4711, "rebound.test:4711", "http://rebound.test:4711", "Bearer " TOKEN), GATE_NOTHING);
+        assert_int_equal(judge(4711, NULL, NULL, NULL), GATE_NOTHING);
+}
+
+static void test_any_changed_or_cut_field_loses_the_access(void **state) {
+        Random random;
+
+        (void)state;
+        random_seed(&random, 1);
+        for (unsigned round = 0; round < 5000; round++) {
+                char fields[3][64] = {HOST, "http://" HOST, "Bearer " TOKEN};
+                char *field = fields[random_below(&random, 3)], *byte = field + random_below(&random, strlen(field));
+
+                *byte = (char)(round % 2 ? 0 : (uint64_t)*byte ^ (1 + random_below(&random, 127)));
+                assert_int_not_equal(judge(4711, fields[0], fields[1], fields[2]), GATE_ALL);
+        }
+}
+
+static void test_a_code_works_once_and_a_wrong_one_does_not_use_it_up(void **state) {
+        Gate gate;
+
+        (void)state;
+        gate_init(&gate, 4711, (GateSecret){CODE}, (GateSecret){TOKEN});
+        assert_false(gate_redeem(&gate, (Slice){0}, (GateSecret){NEXT}));
+        assert_false(gate_redeem(&gate, slice_from(NEXT), (GateSecret){NEXT}));
+        assert_true(gate_redeem(&gate, slice_from(CODE), (GateSecret){NEXT}));
+        assert_false(gate_redeem(&gate, slice_from(CODE), (GateSecret){CODE}));
+        assert_true(gate_redeem(&gate, slice_from(NEXT), (GateSecret){CODE}));
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_only_the_own_page_with_the_token_gets_all),
+                cmocka_unit_test(test_any_changed_or_cut_field_loses_the_access),
+                cmocka_unit_test(test_a_code_works_once_and_a_wrong_one_does_not_use_it_up),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

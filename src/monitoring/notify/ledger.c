@@ -1,0 +1,342 @@
+/*
+ * Each problem has an entry. It becomes "active" when it has lasted, and stops being so when it has been gone for a while.
+ * "told" is what the receiver believes, and "news" is the time since which there is something to tell. All news go into one
+ * message, which stays in the outbox until it has arrived. Meanwhile news collect in the entries, so no queue grows.
+ * A message that was refused stays only until there are news.
+ *
+ * Flapping is damped at the end of a problem, never at its beginning: each time that a problem returns, it must stay away
+ * for longer before it counts as over.
+ */
+#include "monitoring/notify/ledger.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/json.h"
+#include "monitoring/notify/fields.h"
+#include "monitoring/notify/message.h"
+#include "monitoring/notify/sight.h"
+
+enum {
+        PACE_MAX_SEC = 60,
+        PACES_PER_MESSAGE = 6, /* after a burst. That makes 240 a day, and ntfy.sh takes 250 */
+        REMEMBER_SEC = 6 * 3600,
+        RETRY_FIRST_SEC = 2,
+        RETRY_MAX_SEC = 300,
+        RETRY_AFTER_MAX_SEC = 3600,
+};
+
+typedef struct Step {
+        const NotifyLook *look;
+        json_t *ledger, *entries;
+        int64_t pace; /* the unit of all other times: a minute, or `after` if that is shorter */
+        int64_t next; /* when the next entry begins or ends being active */
+        size_t texts; /* entries that have got a text in this step */
+        bool lacks_memory;
+} Step;
+
+/* Zero is stored as a missing member. */
+static void put(Step *step, json_t *object, const char *key, int64_t number) {
+        if (number == 0)
+                (void)json_object_del(object, key);
+        else
+                step->lacks_memory |= json_object_set_new(object, key, json_integer(number)) < 0;
+}
+
+/* A time that is too far ahead comes from a clock that was wrong, and would hold everything up. */
+static void limit(Step *step, json_t *object, const char *key, int64_t ahead) {
+        if (notify_number(object, key) > step->look->now + ahead)
+                put(step, object, key, step->look->now + ahead);
+}
+
+/* Whether `span` has passed since the entry's time `key`, which is set if it is missing. */
+static bool has_lasted(Step *step, json_t *entry, const char *key, int64_t span) {
+        const int64_t since = notify_number(entry, key) ?: step->look->now;
+        const int64_t end = max_of(since, step->look->watched) + span;
+
+        put(step, entry, key, since);
+        if (end > step->look->now)
+                step->next = min_of(step->next, end);
+        return end <= step->look->now;
+}
+
+/* ---- entries ---- */
+
+static bool is_never_over(const char *key) {
+        return notify_topic_of(key) && !notify_topic_of(key)->ended;
+}
+
+static void see_present(Step *step, const char *key, json_t *entry, const json_t *problem) {
+        const int64_t planned = json_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0;
+        const int64_t patience = is_never_over(key) ? 0 : max_of(step->look->after, planned);
+        const int64_t news = notify_number(entry, "news");
+
+        put(step, entry, "gone", 0);
+        if (notify_number(entry, "active") || (!news && !has_lasted(step, entry, "since", patience)))
+                return;
+        put(step, entry, "active", 1);
+        if (notify_number(entry, "told")) { /* it is back before its end was told */
+                put(step, entry, "news", 0);
+                return;
+        }
+        put(step, entry, "news", news ?: step->look->now);
+        /* A unit that keeps crashing may run at the moment at which the message is made. */
+        if (step->texts++ < NOTIFY_LISTED_MAX)
+                step->lacks_memory |=
+                        json_object_set_new(entry, "text", notify_clean_text(json_text(problem, "text"))) < 0;
+}
+
+static void see_absent(Step *step, json_t *entry) {
+        static const int64_t half_paces[] = {1, 10, 60, 240};
+        const bool is_active = notify_number(entry, "active");
+        const size_t ends = is_active ? min_of((size_t)notify_number(entry, "ends"), ARRAY_SIZE(half_paces) - 1) : 0;
+
+        if (!notify_number(entry, "since") || !has_lasted(step, entry, "gone", (half_paces[ends] * step->pace + 1) / 2))
+                return;
+        if (is_active) {
+                put(step, entry, "active", 0);
+                put(step, entry, "news", notify_number(entry, "news") ?: step->look->now);
+        } else if (!notify_number(entry, "news")) {
+                put(step, entry, "since", 0);
+                put(step, entry, "gone", 0);
+        }
+}
+
+/* The entry stays until it is told, and is then remembered for a while, in case the news was only out of sight. */
+static void see_news_gone(Step *step, const char *key, json_t *entry) {
+        if (!notify_sight_knows(step->look->sight, key) || notify_number(entry, "news") ||
+            !has_lasted(step, entry, "gone", REMEMBER_SEC))
+                return;
+        put(step, entry, "since", 0);
+}
+
+static void see_all(Step *step) {
+        static const char *const times[] = {"since", "gone", "news", "ended"};
+        json_t *problems = json_object_get(step->look->sight, "problems"), *entry;
+        const char *key;
+        void *next;
+
+        json_object_foreach (problems, key, entry)
+                if (!json_is_object(json_object_get(step->entries, key)))
+                        step->lacks_memory |=
+                                json_object_set_new(step->entries, key,
+                                                    json_pack("{s:s}", "subject", json_text(entry, "subject"))) < 0;
+        json_object_foreach_safe(step->entries, next, key, entry) {
+                for (size_t i = 0; i < ARRAY_SIZE(times); i++)
+                        limit(step, entry, times[i], 0);
+                if (json_object_get(problems, key))
+                        see_present(step, key, entry, json_object_get(problems, key));
+                else if (is_never_over(key))
+                        see_news_gone(step, key, entry);
+                else if (notify_sight_knows(step->look->sight, key))
+                        see_absent(step, entry);
+                else if (notify_number(entry, "active"))
+                        put(step, entry, "gone", 0);
+                if (!notify_number(entry, "since") && step->look->now >= notify_number(entry, "ended") + REMEMBER_SEC)
+                        (void)json_object_del(step->entries, key);
+        }
+}
+
+/* ---- messages ---- */
+
+static json_t *make_message(const NotifyLook *look, const char *status) {
+        return json_pack("{s:o, s:s, s:I, s:o, s:o, s:[], s:[], s:i, s:i, s:i}", "id",
+                         json_sprintf("%016" PRIx64, look->random), "status", status, "time", (json_int_t)look->now,
+                         "cluster", notify_clean_text(look->cluster), "sender", notify_clean_text(look->machine),
+                         "problems", "over", "problemCount", 0, "overCount", 0, "openCount", 0);
+}
+
+json_t *notify_ledger_make_test(const NotifyLook *look) {
+        return make_message(look, "test");
+}
+
+static json_t *describe(const Step *step, const NotifyTopic *topic, const char *key, const json_t *entry) {
+        const json_t *problem = json_object_get(json_object_get(step->look->sight, "problems"), key);
+        const bool is_active = notify_number(entry, "active");
+        json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
+
+        return json_pack("{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
+                         json_sprintf("%s%s%s", topic->before, json_as_text(subject),
+                                      is_active || !topic->ended ? topic->lasts : topic->ended),
+                         "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
+                         notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
+                         is_active ? NULL : json_integer(notify_number(entry, "gone")));
+}
+
+static void count_up(Step *step, json_t *object, const char *key) {
+        put(step, object, key, notify_number(object, key) + 1);
+}
+
+static void tell(Step *step, json_t *message, const NotifyTopic *topic, const char *key, json_t *entry) {
+        const bool is_active = notify_number(entry, "active");
+        json_t *list = json_object_get(message, is_active ? "problems" : "over");
+
+        if (is_active && (topic->ended || notify_number(entry, "news")))
+                count_up(step, message, "openCount");
+        if (!notify_number(entry, "news"))
+                return;
+        count_up(step, message, is_active ? "problemCount" : "overCount");
+        if (json_array_size(list) < NOTIFY_LISTED_MAX)
+                step->lacks_memory |= json_array_append_new(list, describe(step, topic, key, entry)) < 0;
+        (void)json_object_del(entry, "text");
+        put(step, entry, "news", 0);
+        put(step, entry, "told", is_active);
+        if (is_active)
+                return;
+        put(step, entry, "since", 0);
+        put(step, entry, "gone", 0);
+        put(step, entry, "ended", step->look->now);
+        count_up(step, entry, "ends");
+}
+
+static bool is_refused(const json_t *ledger) {
+        return json_equal(json_object_get(ledger, "refused"), json_object_get(json_object_get(ledger, "outbox"), "id"));
+}
+
+/* Makes a message of all news, if it is time. Returns when that will be, or NOTIFY_NEVER. */
+static int64_t fill_outbox(Step *step) {
+        const int64_t now = step->look->now, cost = PACES_PER_MESSAGE * step->pace;
+        const int64_t paid = max_of((int64_t)notify_number(step->ledger, "paid"), now);
+        int64_t oldest = NOTIFY_NEVER;
+        bool has_problem = false;
+        json_t *entry, *message;
+        const char *key;
+
+        json_object_foreach (step->entries, key, entry)
+                if (notify_number(entry, "news") && notify_topic_of(key)) {
+                        oldest = min_of(oldest, (int64_t)notify_number(entry, "news"));
+                        has_problem |= notify_number(entry, "active") > 0;
+                }
+        /* The units of a dead machine follow it within seconds, and belong into the same message. */
+        if (oldest == NOTIFY_NEVER || step->next <= oldest + step->pace / 2)
+                return NOTIFY_NEVER;
+        if (paid - (NOTIFY_BURST - 1) * cost > now)
+                return paid - (NOTIFY_BURST - 1) * cost;
+        put(step, step->ledger, "paid", paid + cost);
+        message = make_message(step->look, has_problem ? "problem" : "over");
+        for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
+                json_object_foreach (step->entries, key, entry)
+                        if (notify_topic_of(key) == topic)
+                                tell(step, message, topic, key, entry);
+        if (is_refused(step->ledger))
+                put(step, message, "missedCount",
+                    notify_number(json_object_get(step->ledger, "outbox"), "missedCount") + 1);
+        put(step, step->ledger, "retry", 0);
+        step->lacks_memory |= json_object_set_new(step->ledger, "outbox", message) < 0;
+        return NOTIFY_NEVER;
+}
+
+int notify_ledger_observe(json_t *ledger, const NotifyLook *look, int64_t *ret_next) {
+        Step step = {.look = look,
+                     .ledger = ledger,
+                     .pace = min_of(look->after, (int64_t)PACE_MAX_SEC),
+                     .next = NOTIFY_NEVER};
+        int64_t next = NOTIFY_NEVER;
+
+        if (!json_is_object(json_object_get(ledger, "entries")) &&
+            json_object_set_new(ledger, "entries", json_object()) < 0)
+                return -ENOMEM;
+        step.entries = json_object_get(ledger, "entries");
+        limit(&step, ledger, "retry", notify_number(ledger, "failedAt") > look->now ? 0 : RETRY_AFTER_MAX_SEC);
+        limit(&step, ledger, "failedAt", 0);
+        limit(&step, ledger, "paid", step.pace * PACES_PER_MESSAGE * NOTIFY_BURST);
+        see_all(&step);
+        limit(&step, ledger, "shortenedAt", 0);
+        if (!json_is_object(json_object_get(ledger, "outbox")) || is_refused(ledger))
+                next = fill_outbox(&step);
+        if (step.lacks_memory)
+                return -ENOMEM;
+        if (json_is_object(json_object_get(ledger, "outbox")) && notify_number(ledger, "retry") > look->now)
+                next = min_of(next, (int64_t)notify_number(ledger, "retry"));
+        *ret_next = min_of(next, step.next);
+        return 0;
+}
+
+/* ---- attempts ---- */
+
+const json_t *notify_ledger_due(const json_t *ledger, int64_t now) {
+        const json_t *message = json_object_get(ledger, "outbox");
+
+        return json_is_object(message) && notify_number(ledger, "retry") <= now ? message : NULL;
+}
+
+static int note_arrival(json_t *ledger, int64_t now) {
+        static const char *const of_attempts[] = {"outbox",   "retry",   "failures",    "failure", "failedOn",
+                                                  "failedAt", "refused", "testFailure", "testedOn"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(of_attempts); i++)
+                (void)json_object_del(ledger, of_attempts[i]);
+        return json_object_set_new(ledger, "delivered", json_integer(now)) < 0 ? -ENOMEM : 0;
+}
+
+static int note_failure(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now) {
+        const json_int_t failures = notify_number(ledger, "failures");
+        const int64_t asked = min_of(outcome->retry_after, (int64_t)RETRY_AFTER_MAX_SEC);
+        int64_t pause = RETRY_FIRST_SEC;
+        json_t *members;
+
+        for (json_int_t i = 0; i < failures && pause < RETRY_MAX_SEC; i++)
+                pause = min_of(2 * pause, (int64_t)RETRY_MAX_SEC);
+        pause = max_of(pause, asked + 1); /* `now` is rounded down */
+        members = json_pack("{s:I, s:I, s:I, s:o, s:o}", "retry", (json_int_t)now + pause, "failedAt", (json_int_t)now,
+                            "failures", failures + 1, "failure", notify_clean_text(outcome->failure), "failedOn",
+                            notify_clean_text(machine));
+        return json_object_update_new(ledger, members) < 0 ? -ENOMEM : 0;
+}
+
+/* What remains has only numbers and our own words, so the receiver still learns that something is wrong. */
+static int shorten(json_t *message) {
+        json_t *members = json_pack("{s:b, s:[], s:[]}", "shortened", true, "problems", "over");
+
+        return json_object_update_new(message, members) < 0 ? -ENOMEM : 0;
+}
+
+int notify_ledger_settle(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t now) {
+        json_t *message = json_object_get(ledger, "outbox");
+
+        if (strncmp(json_text(message, "id"), outcome->id, sizeof(outcome->id) - 1) != 0)
+                return 0;
+        if (!*outcome->failure) {
+                if (json_flag(message, "shortened") &&
+                    json_object_set_new(ledger, "shortenedAt", json_integer(now)) < 0)
+                        return -ENOMEM;
+                return note_arrival(ledger, now);
+        }
+        if (outcome->refusal != NOTIFY_NOT_REFUSED &&
+            json_object_set_new(ledger, "refused", json_string(json_text(message, "id"))) < 0)
+                return -ENOMEM;
+        if (outcome->refusal == NOTIFY_REFUSED_CONTENT && message && !json_flag(message, "shortened") &&
+            (shorten(message) < 0 ||
+             json_object_set_new(ledger, "shortenedFor", notify_clean_text(outcome->failure)) < 0))
+                return -ENOMEM;
+        return note_failure(ledger, outcome, machine, now);
+}
+
+int notify_ledger_note_test(json_t *ledger, const NotifyOutcome *outcome, const char *machine) {
+        json_t *members;
+
+        (void)json_object_del(ledger, "testFailure");
+        (void)json_object_del(ledger, "testedOn");
+        if (!*outcome->failure)
+                return 0;
+        members = json_pack("{s:o, s:o}", "testFailure", notify_clean_text(outcome->failure), "testedOn",
+                            notify_clean_text(machine));
+        return json_object_update_new(ledger, members) < 0 ? -ENOMEM : 0;
+}
+
+/* ---- heartbeats ---- */
+
+/* A call that has failed is repeated sooner, but never later: silence raises the monitor's alarm. */
+int64_t notify_ledger_next_beat(const json_t *ledger, int64_t every, int64_t now) {
+        const int64_t called = notify_number(ledger, "called");
+
+        if (called > now) /* a clock was ahead */
+                return now;
+        return min_of(called + every, (int64_t)notify_number(ledger, "retry") ?: NOTIFY_NEVER);
+}
+
+int notify_ledger_settle_beat(json_t *ledger, const NotifyOutcome *outcome, const char *machine, int64_t began) {
+        if (json_object_set_new(ledger, "called", json_integer(began)) < 0)
+                return -ENOMEM;
+        return *outcome->failure ? note_failure(ledger, outcome, machine, began) : note_arrival(ledger, began);
+}

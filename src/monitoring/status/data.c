@@ -1,0 +1,212 @@
+/* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
+#include "base/json.h"
+#include "base/shell-word.h"
+#include "base/text.h"
+#include "client/fleet/copies.h"
+#include "client/fleet/volumes.h"
+#include "monitoring/status/judge.h"
+
+enum { NAMED_MAX = 5 };
+
+static const json_t *volumes_of(const json_t *facts) {
+        return json_object_get(json_object_get(facts, "volumes"), "volumes");
+}
+
+/* A group has its copies in common, so one volume speaks for it: the first that has something to say. */
+static bool speaks_for_group(const json_t *volume, json_t *spoken) {
+        const char *first =
+                json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: json_text(volume, "name");
+
+        return !json_object_get(spoken, first) && json_object_set(spoken, first, json_true()) == 0;
+}
+
+static char *name_group(const json_t *volume) {
+        const size_t count = json_array_size(json_object_get(volume, "group"));
+
+        if (count > 1)
+                return str_printf("%s and %zu more volume%s", json_text(volume, "name"), count - 1,
+                                  count > 2 ? "s" : "");
+        return str_printf("volume %s", json_text(volume, "name"));
+}
+
+static MachineLabel label_of(const Judge *judge, const json_t *place) {
+        return copies_place(&judge->names, place);
+}
+
+static bool is_down(const Judge *judge, const char *id) {
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (judge->machines, i, machine)
+                if (str_equals(json_text(machine, "id"), id))
+                        return str_equals(json_text(machine, "state"), "down") ||
+                               str_equals(json_text(machine, "state"), "no-fleet");
+        return *id;
+}
+
+static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {
+        const json_t *copy = copies_spare(volume, &(StringList){0});
+        const char *name = json_text(volume, "name");
+
+        if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
+                return;
+        judge_add_problem(judge, PROBLEM_HOME_AWAY, name,
+                          str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
+                                     label_of(judge, volume).text, group, label_of(judge, copy).text,
+                                     copies_age(copy).text),
+                          judge_advise_on_lost_home(judge, volume));
+}
+
+static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
+        const char *name = json_text(volume, "name"), *problem = json_text(volume, "copyProblem");
+        const json_t *copy = json_object_get(volume, "copy");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (str_equals(json_text(volume, "copyState"), "overdue")) {
+                (void)buffer_printf(&text, "The copy of %s is overdue: one is due every %s, and ", group,
+                                    copies_span((uint64_t)json_int(volume, "copyEverySec")).text);
+                if (json_is_object(copy))
+                        (void)buffer_printf(&text, "the last is %s old.", copies_age(copy).text);
+                else
+                        (void)buffer_append_string(&text, "there is none.");
+                if (*problem)
+                        (void)buffer_printf(&text, " The last attempt: %s.", problem);
+        } else if (*problem) {
+                (void)buffer_printf(&text, "The last copy of %s had a problem: %s.", group, problem);
+        } else {
+                judge_next_copy(judge, volume, group);
+                return;
+        }
+        judge_add_problem(
+                judge, PROBLEM_COPY, name, buffer_steal_string(&text, NULL),
+                str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", shell_word(name).text));
+}
+
+static bool has_troubled_user(const Judge *judge, const json_t *volume) {
+        const json_t *user, *trouble;
+        size_t i, k;
+
+        json_array_foreach (json_object_get(volume, "users"), i, user)
+                json_array_foreach (json_object_get(judge->fleet, "troubles"), k, trouble)
+                        if (str_equals(json_text(trouble, "unit"), json_as_text(user)) &&
+                            !str_equals(json_text(trouble, "condition"), "waiting"))
+                                return true;
+        return false;
+}
+
+static void judge_transfer(Judge *judge, const json_t *volume, const json_t *transfer) {
+        const char *problem = json_text(transfer, "problem"), *name = json_text(volume, "name");
+        const bool proves = str_equals(json_text(transfer, "step"), "proving");
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT;
+
+        fleet_transfer_name_with(&judge->names, transfer, &what);
+        fleet_transfer_progress(transfer, &progress);
+        if (buffer_failed(&what) < 0 || !buffer_string(&what) || !buffer_string(&progress)) {
+                judge->lacks_memory = true;
+                return;
+        }
+        *buffer_data(&what) = 'T';
+        if (*problem && !fleet_transfer_why_has_problem(transfer))
+                (void)buffer_printf(&progress, "; %s", problem);
+        if (*problem || is_down(judge, json_text(transfer, "from")) || is_down(judge, json_text(transfer, "to")) ||
+            json_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))
+                judge_add_problem(judge, PROBLEM_TRANSFER, name,
+                                  str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
+                                  str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
+                                             shell_word(name).text, proves ? ", and keeps the old data" : ""));
+        else
+                judge_add_note(judge, "%s is under way: %s.", buffer_string(&what), buffer_string(&progress) ?: "");
+}
+
+static void judge_volume(Judge *judge, const json_t *volume, json_t *told, json_t *spoken) {
+        _cleanup_free_ char *group = name_group(volume);
+        const json_t *transfer;
+        size_t i;
+
+        judge->lacks_memory |= !group;
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
+                if (!fleet_transfer_is_finished(transfer) && !json_object_get(told, json_text(transfer, "id"))) {
+                        (void)json_object_set(told, json_text(transfer, "id"), json_true());
+                        judge_transfer(judge, volume, transfer);
+                }
+        if (group)
+                judge_recovery(judge, volume, group, fleet_transfer_of(volume, "recover"));
+        if (!group || fleet_transfer_of(volume, "recover"))
+                return;
+        if (*json_text(volume, "machine") && !json_flag(volume, "present"))
+                judge_lost_home(judge, volume, group, spoken);
+        else if (!str_equals(json_text(volume, "copyState"), "none") && speaks_for_group(volume, spoken))
+                judge_copy(judge, volume, group);
+}
+
+/* ---- what a lost machine would cost ---- */
+
+static json_int_t age_of(const json_t *row) {
+        return json_int(json_object_get(row, "copy"), "ageSec");
+}
+
+json_t *judge_list_volumes(const Judge *judge) {
+        json_auto_t *rows = json_array();
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (volumes_of(judge->facts), i, volume) {
+                const json_t *copy = copies_spare(volume, &(StringList){0});
+                json_t *spare = copy ? json_pack("{s:s, s:s, s:O}", "id", json_text(copy, "id"), "machine",
+                                                 label_of(judge, copy).text, "ageSec", json_object_get(copy, "ageSec"))
+                                     : NULL;
+
+                if (!*json_text(volume, "machine"))
+                        json_decref(spare);
+                else if (json_array_append_new(
+                                 rows,
+                                 json_pack("{s:s, s:s, s:s, s:s, s:o?}", "name", json_text(volume, "name"), "machine",
+                                           label_of(judge, volume).text, "state", json_text(volume, "state"),
+                                           "copyState",
+                                           *json_text(volume, "copyState") ? json_text(volume, "copyState") : "none",
+                                           "copy", spare)) < 0)
+                        return NULL;
+        }
+        return take_ptr(rows);
+}
+
+/* For each machine, its volume with the oldest copy. */
+static void note_costs(Judge *judge, const json_t *rows) {
+        _cleanup_buffer_ Buffer bare = BUFFER_INIT;
+        json_auto_t *oldest = json_object();
+        const char *machine;
+        size_t i, count = 0;
+        json_t *row;
+
+        json_array_foreach (rows, i, row) {
+                machine = json_text(row, "machine");
+                if (!json_is_object(json_object_get(row, "copy"))) {
+                        if (count++ < NAMED_MAX)
+                                (void)buffer_printf(&bare, "%s%s on %s", count > 1 ? ", " : "", json_text(row, "name"),
+                                                    machine);
+                } else if (!str_equals(json_text(row, "state"), "away") &&
+                           (!json_object_get(oldest, machine) ||
+                            age_of(row) > age_of(json_object_get(oldest, machine)))) {
+                        (void)json_object_set(oldest, machine, row);
+                }
+        }
+        if (count > NAMED_MAX)
+                (void)buffer_printf(&bare, " and %zu more", count - NAMED_MAX);
+        if (count > 0)
+                judge_add_note(judge, "Data without a copy on another machine: %s.", buffer_string(&bare) ?: "");
+        json_object_foreach (oldest, machine, row)
+                judge_add_note(judge, "Losing %s would cost the last %s of %s, whose copy is on %s.", machine,
+                               copies_span((uint64_t)age_of(row)).text, json_text(row, "name"),
+                               json_text(json_object_get(row, "copy"), "machine"));
+}
+
+void judge_data(Judge *judge) {
+        json_auto_t *told = json_object(), *spoken = json_object(), *rows = judge_list_volumes(judge);
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (volumes_of(judge->facts), i, volume)
+                judge_volume(judge, volume, told, spoken);
+        note_costs(judge, rows);
+        judge_next_backup(judge);
+}

@@ -1,0 +1,76 @@
+#pragma once
+/* What the files that make the report share. */
+#include <jansson.h>
+
+#include "base/machine-names.h"
+#include "monitoring/status/model/problem.h"
+
+typedef struct Judge {
+        const json_t *facts, *cluster, *fleet, *machines;
+        bool has_majority;
+        size_t voters, answering;
+        MachineNames names;
+        json_t *problems, *notes, *images, *pinned_images, *recoveries;
+        bool lacks_memory;
+} Judge;
+
+/* Takes `text` and `next`, and puts the machines' names into them. */
+void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next);
+void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
+
+/* Why a machine that seems to work has not answered at fleet's port. Empty if it has, or if its absence is reported. */
+const char *judge_why_unreached(const Judge *judge, const json_t *machine);
+
+/* Adds a problem or a note for each fact that could not be read. */
+void judge_gaps(Judge *judge);
+
+/* Adds the problems and notes about volumes, their copies and their transfers. */
+void judge_data(Judge *judge);
+
+/* Adds those about recovery by itself, and the report's "recoveries". `group` names the volume's group for people. */
+void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool is_transferred);
+/* What comes next for a volume whose home is away, and that has a copy. A heap string; NULL without memory. */
+char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume);
+
+/* The report's "costs". NULL without memory. */
+json_t *judge_list_costs(const Judge *judge);
+
+/* These add a problem if the next copy of the volume's group would fail, or a machine's next regular backup. */
+void judge_next_copy(Judge *judge, const json_t *volume, const char *group);
+void judge_next_backup(Judge *judge);
+
+/* Adds those about drills. */
+void judge_drills(Judge *judge);
+
+/* Adds those about other containers that write to volumes of applications. */
+void judge_writers(Judge *judge);
+
+/* Adds those about the images of applications. Sets `images` and `pinned_images`, which the caller releases. */
+void judge_images(Judge *judge);
+
+/* A full disk is the first problem if it may have stopped a daemon of its machine. */
+typedef enum DiskChoice { DISKS_WITHOUT_DAEMON, DISKS_WITH_DAEMONS } DiskChoice;
+
+/* Adds those about the disks of these machines, and about the memory of all. */
+void judge_disks(Judge *judge, DiskChoice choice);
+void judge_memory(Judge *judge);
+
+/* Adds a problem if ordinary keys take nine tenths of the store's quota. */
+void judge_quota(Judge *judge);
+
+/* These add those of units, and of their roles. */
+void judge_units(Judge *judge);
+void judge_roles(Judge *judge);
+
+/* Adds the problems of the cluster network. */
+void judge_network(Judge *judge);
+
+/* Adds those about the entrance and its certificates. */
+void judge_entrance(Judge *judge);
+void judge_entrance_addresses(Judge *judge);
+
+/* Adds those of names whose visitors keep getting errors, unless a problem of their units says why. */
+void judge_entrance_errors(Judge *judge);
+
+/* The report's "volumes". NULL without memory. */
+json_t *judge_list_volumes(const Judge *judge);

@@ -1,0 +1,27 @@
+status_sources = files(
+  'backup-record.c',
+  'costs.c',
+  'daemons.c',
+  'data.c',
+  'drills.c',
+  'entrance-addresses.c',
+  'entrance-errors.c',
+  'entrance.c',
+  'facts.c',
+  'gaps.c',
+  'images.c',
+  'machines.c',
+  'network.c',
+  'outlook.c',
+  'problems.c',
+  'recovery.c',
+  'roles.c',
+  'resources.c',
+  'units.c',
+  'writers.c',
+)
+status_dependencies = [drill_dep, offsite_dep, notify_dep, entrance_dep]
+libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
+status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
+
+unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['outlook', 'report']}]

@@ -1,0 +1,73 @@
+#pragma once
+/*
+ * The kinds of problems that "faering status" reports. A kind causes a notification unless its row says why not.
+ * test_docs.py holds docs/status.md to the table. Pure.
+ */
+#include "monitoring/status/model/fact.h"
+
+typedef enum ProblemKind {
+        PROBLEM_NO_MAJORITY,
+        PROBLEM_MACHINE_DOWN,
+        PROBLEM_DAEMON,
+        PROBLEM_NO_MARGIN,
+        PROBLEM_UNREADABLE,
+        PROBLEM_DISK_FULL,
+        PROBLEM_MEMORY,
+        PROBLEM_DEPLOY_KEYS,
+        PROBLEM_QUOTA,
+        PROBLEM_NETWORK,
+        PROBLEM_TUNNEL,
+        PROBLEM_MTU,
+        PROBLEM_LINKS,
+        PROBLEM_HOME_AWAY,
+        PROBLEM_COPY,
+        PROBLEM_RECOVERY,
+        PROBLEM_TRANSFER,
+        PROBLEM_WRITER,
+        PROBLEM_DRILL,
+        PROBLEM_ROLE,
+        PROBLEM_IMAGE,
+        PROBLEM_FAILED,
+        PROBLEM_ENDED,
+        PROBLEM_UNHEALTHY,
+        PROBLEM_PAUSED,
+        PROBLEM_UNPLACED,
+        PROBLEM_WAITING,
+        PROBLEM_HELD,
+        PROBLEM_ENTRANCE,
+        PROBLEM_CERTIFICATE,
+        PROBLEM_UNFINISHED,
+        PROBLEM_MIXED_VERSIONS,
+        PROBLEM_BACKUP,
+        PROBLEM_OFFSITE,
+        PROBLEM_NOTIFY,
+        PROBLEM_KIND_COUNT,
+} ProblemKind;
+
+/* When a problem is likely to end by itself, so that its message waits for NOTIFY_PLANNED_SEC. */
+typedef enum ProblemExcuse {
+        EXCUSE_NONE,
+        EXCUSE_ITS_REBOOT, /* its subject is a machine that reboots for an update */
+        EXCUSE_ANY_REBOOT,
+        EXCUSE_ITS_UPDATE, /* its subject is a unit whose "faering fleet update" may still be running */
+        EXCUSE_ALWAYS,
+} ProblemExcuse;
+
+typedef struct ProblemInfo {
+        const char *name;
+        const char *topic;      /* of monitoring/notify/sight.c. NULL: the topic "other" */
+        const char *why_silent; /* NULL: the receivers get a message */
+        FactSet rests_on;       /* while one of these facts is missing, the problem does not count as over */
+        ProblemExcuse excuse;
+        bool is_announced; /* fleet's stream of changes shows its end, so the dashboard need not poll */
+} ProblemInfo;
+
+const ProblemInfo *problem_info(ProblemKind kind);
+
+/* The row for one of the report's problems. A kind that is not in the table gets a row with all defaults. */
+const ProblemInfo *problem_info_of(const json_t *problem);
+
+bool problem_is(const json_t *problem, ProblemKind kind);
+
+/* Makes a problem as docs/status.md has it. Takes `text` and `next`. NULL without memory. */
+json_t *problem_make(ProblemKind kind, const char *subject, json_t *text, json_t *next);

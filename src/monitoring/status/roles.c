@@ -1,0 +1,101 @@
+/* What the report says of roles: those that no instance holds, and machines whose containers do not reach the holder. */
+#include "base/json.h"
+#include "base/shell-word.h"
+#include "base/text.h"
+#include "monitoring/status/judge.h"
+#include "monitoring/status/report.h"
+
+static bool is_vacant(const json_t *role) {
+        return json_array_size(json_object_get(role, "vacantIn")) > 0;
+}
+
+/* Each machine checks the instances by itself, and tells its results together with the state of its tunnel. */
+static const json_t *role_as_seen(const json_t *tunnel, const char *name) {
+        return json_object_get(json_object_get(tunnel, "roles"), name);
+}
+
+static bool is_reached_somewhere(const json_t *facts, const char *name) {
+        const json_t *tunnel;
+        const char *id;
+
+        json_object_foreach (json_object_get(facts, "tunnels"), id, tunnel)
+                if (role_as_seen(tunnel, name) && !is_vacant(role_as_seen(tunnel, name)))
+                        return true;
+        return false;
+}
+
+json_t *report_list_missing_a_holder(const json_t *facts) {
+        json_auto_t *found = json_array();
+        json_t *machine;
+        size_t i;
+
+        json_array_foreach (json_object_get(json_object_get(facts, "network"), "machines"), i, machine) {
+                const json_t *tunnel = json_object_get(json_object_get(facts, "tunnels"), json_text(machine, "id")),
+                             *role;
+                bool misses_one = false;
+                const char *name;
+
+                json_object_foreach (json_object_get(tunnel, "roles"), name, role)
+                        misses_one |= is_vacant(role) && is_reached_somewhere(facts, name);
+                if (misses_one && json_array_append(found, machine) < 0)
+                        return NULL;
+        }
+        return take_ptr(found);
+}
+
+static void report_vacancy(Judge *judge, const char *name, const json_t *role) {
+        const bool is_held_elsewhere = json_array_size(json_object_get(role, "holders")) > 0;
+
+        judge_add_problem(judge, PROBLEM_ROLE, name,
+                          str_printf("No instance holds the role %s%s%s, so that name refuses connections: none passes "
+                                     "the check %s.",
+                                     name, is_held_elsewhere ? " in the network " : "",
+                                     is_held_elsewhere ? json_item(json_object_get(role, "vacantIn"), 0) : "",
+                                     json_text(role, "check")),
+                          str_printf("After a fault, that lasts until another instance has taken over. "
+                                     "\"faering fleet status %s\" shows the last log lines of one.",
+                                     shell_word(json_text(role, "unit")).text));
+}
+
+/* The store has a holder for the role. If no machine reaches that one, it has just failed. */
+static void judge_reach(Judge *judge, const char *name) {
+        _cleanup_buffer_ Buffer machines = BUFFER_INIT;
+        const json_t *tunnel, *role = NULL;
+        const char *id;
+
+        json_object_foreach (json_object_get(judge->facts, "tunnels"), id, tunnel)
+                if (is_vacant(role_as_seen(tunnel, name))) {
+                        role = role_as_seen(tunnel, name);
+                        text_list(&machines, id);
+                }
+        if (!role)
+                return;
+        if (!is_reached_somewhere(judge->facts, name)) {
+                report_vacancy(judge, name, role);
+                return;
+        }
+        judge_add_problem(
+                judge, PROBLEM_ROLE, name,
+                str_printf("Containers on %s cannot reach the role %s, because the check %s fails from there.",
+                           text_of(&machines), name, json_text(role, "check")),
+                strdup("\"journalctl -u faering-fleet\" on such a machine says why the check fails."));
+}
+
+void judge_roles(Judge *judge) {
+        const char *older = json_text(judge->fleet, "withoutRoles"), *name;
+        const json_t *role;
+
+        if (!judge->has_majority || !json_flag(judge->fleet, "current"))
+                return;
+        json_object_foreach (json_object_get(judge->fleet, "roles"), name, role)
+                if (*older)
+                        judge_add_problem(judge, PROBLEM_ROLE, name,
+                                          str_printf("Containers on %s cannot reach the role %s, because that "
+                                                     "machine's release has no roles.",
+                                                     older, name),
+                                          str_printf("Upgrade %s.", older));
+                else if (is_vacant(role))
+                        report_vacancy(judge, name, role);
+                else
+                        judge_reach(judge, name);
+}
