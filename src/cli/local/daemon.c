@@ -14,7 +14,7 @@ enum { STARTER_FD = 3, LOG_MAX = 64 * 1024 };
 
 /* Beside us in a build tree, or in the installation's sbin. */
 static int find_machines(char **ret, Error *error) {
-        static const char *const places[] = {"../machine/faering-machines", "../sbin/faering-machines", "faering-machines"};
+        static const char *const places[] = {"../local/faering-machines", "../sbin/faering-machines", "faering-machines"};
 
         *ret = file_beside_program(places, ARRAY_SIZE(places));
         if (!*ret)

@@ -10,8 +10,8 @@
 
 #include "base/json.h"
 #include "cli/local/local.h"
-#include "machine/enter.h"
-#include "machine/hierarchy.h"
+#include "local/enter.h"
+#include "local/hierarchy.h"
 #include "os/file.h"
 #include "units/file/environment-file.h"
 

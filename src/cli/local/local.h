@@ -2,7 +2,7 @@
 /* What the verbs for local machines share: the daemon of a directory, and calls to it and to the machines. */
 #include "cli/table.h"
 #include "cli/verb.h"
-#include "machine/machines.h"
+#include "local/machines.h"
 #include "net/json-call.h"
 #include "net/json-request.h"
 

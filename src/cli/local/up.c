@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "cli/local/daemon.h"
 #include "cli/local/local.h"
-#include "machine/disk.h"
+#include "local/disk.h"
 #include "os/file.h"
 #include "os/user-file.h"
 

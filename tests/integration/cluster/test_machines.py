@@ -429,7 +429,7 @@ def test_wrong_use_is_told(tmp_path):
 
 
 def test_the_daemon_does_not_start_for_a_word_that_it_does_not_know(tmp_path):
-    daemon = FAERING.parent.parent / "machine/faering-machines"
+    daemon = FAERING.parent.parent / "local/faering-machines"
     done = subprocess.run([str(daemon), "--dir", str(tmp_path / "none"), "version"], capture_output=True, text=True, timeout=30)
     assert done.returncode == 2 and "version" in done.stderr
 
