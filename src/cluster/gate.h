@@ -1,5 +1,5 @@
 #pragma once
-/* How a voter begins and ceases to admit deploy keys (docs/formats/deploy-gate.md). src/gate has the program that serves them. */
+/* How a voter begins and ceases to admit deploy keys (docs/formats/deploy-gate.md). src/cli/gate/service has the program that serves them. */
 #include "cluster/rules/gate-report.h"
 #include "cluster/rules/system.h"
 

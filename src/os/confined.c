@@ -1,4 +1,4 @@
-/* Holds the mark that gate/jail.c sets. */
+/* Holds the mark that cli/gate/service/jail.c sets. */
 #include "os/confined.h"
 
 bool process_is_confined;

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The command of a deploy key runs in a tree of its own (gate/jail.h). It has no /proc there, it cannot start a program,
+ * The command of a deploy key runs in a tree of its own (cli/gate/service/jail.h). It has no /proc there, it cannot start a program,
  * and libarchive is loaded already. Its files have no owners of their own, so they are sent as root's.
  */
 #include <stdbool.h>

@@ -6,7 +6,7 @@
 #include <sys/xattr.h>
 
 #include "archives.h"
-#include "gate/receive.h"
+#include "cli/gate/service/receive.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

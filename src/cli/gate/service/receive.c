@@ -1,5 +1,5 @@
 /* The archive is first copied to the disk. Only so can a sender's silence be told from a decompressor that wants more. */
-#include "gate/receive.h"
+#include "cli/gate/service/receive.h"
 
 #include <errno.h>
 #include <poll.h>

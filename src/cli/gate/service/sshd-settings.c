@@ -1,5 +1,5 @@
 /* Each line of the drop-in is written as "sshd -T" prints it, so that one list serves for writing and for checking. */
-#include "gate/sshd-settings.h"
+#include "cli/gate/service/sshd-settings.h"
 
 #include <errno.h>
 #include <fnmatch.h>

@@ -1,5 +1,5 @@
 /* A packet has the same form in the child's socket and in the queue. */
-#include "gate/relay.h"
+#include "cli/gate/service/relay.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/log.h"
-#include "gate/gate.h"
+#include "cli/gate/service/gate.h"
 
 enum {
         TEXT_MAX = 4096,

@@ -3,9 +3,9 @@
  * gate's socket.
  */
 #include "app/deploy/keys.h"
+#include "cli/gate/service/gate.h"
+#include "cli/gate/service/jail.h"
 #include "cli/verb.h"
-#include "gate/gate.h"
-#include "gate/jail.h"
 
 #define PATIENCE (3 * USEC_PER_SEC) /* longer than an election */
 

@@ -1,5 +1,5 @@
 /* The first digits of a key's ID and the number of a slot make the offset of its byte. */
-#include "gate/slots.h"
+#include "cli/gate/service/slots.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * The tree is a small file system in memory, so commands without an archive also work when the disk is full. Only fleet's
  * socket is mounted in it, because its folder also has the secrets of units and the sockets of the other daemons.
  */
-#include "gate/jail.h"
+#include "cli/gate/service/jail.h"
 
 #include <errno.h>
 #include <fcntl.h>

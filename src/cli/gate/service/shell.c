@@ -8,9 +8,9 @@
 
 #include "base/pass-files.h"
 #include "base/text.h"
+#include "cli/gate/service/gate.h"
+#include "cli/gate/service/slots.h"
 #include "cli/verb.h"
-#include "gate/gate.h"
-#include "gate/slots.h"
 
 enum { LOOK_MSEC = 200 };
 

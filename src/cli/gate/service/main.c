@@ -2,8 +2,8 @@
 #include <signal.h>
 
 #include "base/log.h"
+#include "cli/gate/service/gate.h"
 #include "cli/verb.h"
-#include "gate/gate.h"
 
 int main(int argc, char **argv) {
         (void)signal(SIGPIPE, SIG_IGN);

@@ -10,12 +10,12 @@
 
 #include "base/log.h"
 #include "base/pass-files.h"
+#include "cli/gate/service/gate.h"
+#include "cli/gate/service/jail.h"
+#include "cli/gate/service/receive.h"
+#include "cli/gate/service/relay.h"
+#include "cli/gate/service/slots.h"
 #include "cli/verb.h"
-#include "gate/gate.h"
-#include "gate/jail.h"
-#include "gate/receive.h"
-#include "gate/relay.h"
-#include "gate/slots.h"
 #include "os/file.h"
 
 #define CHECK_INTERVAL USEC_PER_SEC
