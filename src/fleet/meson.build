@@ -1,4 +1,5 @@
 subdir('volume')
+subdir('disk')
 subdir('copy')
 subdir('event')
 subdir('schedule')

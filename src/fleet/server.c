@@ -13,7 +13,7 @@
 #include "fleet/agent/local-machine.h"
 #include "fleet/agent/local-network.h"
 #include "fleet/secrets/service/service.h"
-#include "fleet/agent/volume-disk.h"
+#include "fleet/disk/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"
 #include "fleet/api/tunnel.h"

@@ -15,7 +15,7 @@
 #include "data/copier/rsync.h"
 #include "data/copier/shelf.h"
 #include "data/copier/view.h"
-#include "fleet/agent/rsync-path.h"
+#include "fleet/disk/rsync-path.h"
 #include "os/file.h"
 #include "os/folder.h"
 

@@ -5,8 +5,8 @@
  */
 #include <errno.h>
 
-#include "fleet/agent/volume-disk.h"
 #include "fleet/copy/manifest.h"
+#include "fleet/disk/volume-disk.h"
 
 #define JOB_FD 3
 

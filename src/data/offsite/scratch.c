@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <sys/statvfs.h>
 
-#include "fleet/agent/disk-room.h"
+#include "fleet/disk/disk-room.h"
 #include "os/file.h"
 
 static volatile sig_atomic_t ending_signal;

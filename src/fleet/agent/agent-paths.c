@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleet/agent/agent-internal.h"
-#include "fleet/agent/path-look.h"
+#include "fleet/disk/path-look.h"
 #include "fleet/registry/paths.h"
 
 #define SOON (200 * USEC_PER_MSEC)

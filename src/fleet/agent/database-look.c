@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/str.h"
-#include "fleet/agent/bounded-call.h"
+#include "fleet/disk/bounded-call.h"
 #include "os/folder.h"
 
 enum { LEVELS_BELOW = 2, ENTRIES_MAX = 256, FOLDERS_MAX = 128 };

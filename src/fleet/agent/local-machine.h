@@ -2,7 +2,7 @@
 /* The seam of machine.h on this machine. */
 #include "fleet/agent/local-services.h"
 #include "fleet/agent/machine.h"
-#include "fleet/agent/volume-disk.h"
+#include "fleet/disk/volume-disk.h"
 #include "net/http-client.h"
 
 typedef struct LocalMachine {

@@ -1,7 +1,7 @@
 #pragma once
 /* The seam for what the agent asks of its machine, apart from the supervisor. local-machine.h is the real one. */
 #include "base/error.h"
-#include "fleet/agent/disk-room.h"
+#include "fleet/disk/disk-room.h"
 #include "fleet/unit/host-name.h"
 
 typedef enum ContainerPhase {

@@ -21,10 +21,8 @@ fleet_agent_sources = files(
   'agent.c',
   'attempt-retry.c',
   'attempt-watch.c',
-  'bounded-call.c',
   'database-look.c',
   'crashes.c',
-  'disk-room.c',
   'end-reason.c',
   'failures.c',
   'former-units.c',
@@ -36,18 +34,16 @@ fleet_agent_sources = files(
   'local-machine.c',
   'local-network.c',
   'local-services.c',
-  'path-look.c',
   'touched.c',
   'transient.c',
-  'volume-disk.c',
 )
-fleet_agent_dependencies = [app_model_dep, engine_files_dep, fleet_reconcile_dep, fleet_network_dep, fleet_recovery_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
+fleet_agent_dependencies = [app_model_dep, engine_files_dep, fleet_reconcile_dep, fleet_disk_dep, fleet_network_dep, fleet_recovery_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)
 
 unit_tests += [
   {'folder': 'fleet/agent', 'dependencies': [fleet_reconcile_dep], 'names': ['reconcile']},
-  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['bounded-call', 'crashes', 'disk-room', 'end-reason', 'failures', 'health', 'transient']},
+  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['crashes', 'end-reason', 'failures', 'health', 'transient']},
 ]
 fuzzers += [{'name': 'transient', 'dependencies': [fleet_agent_dep]}]

@@ -5,8 +5,8 @@
 
 #include "base/json.h"
 #include "fleet/agent/database-look.h"
-#include "fleet/agent/path-look.h"
 #include "fleet/api/tunnel.h"
+#include "fleet/disk/path-look.h"
 #include "fleet/registry/paths.h"
 
 /* A path that is being looked at has null, and one that hangs is left out. */

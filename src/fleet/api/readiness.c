@@ -5,8 +5,8 @@
 
 #include "base/encode.h"
 #include "base/text.h"
-#include "fleet/agent/bounded-call.h"
-#include "fleet/agent/rsync-path.h"
+#include "fleet/disk/bounded-call.h"
+#include "fleet/disk/rsync-path.h"
 #include "os/disk-reserve.h"
 #include "os/file.h"
 #include "os/run-program.h"

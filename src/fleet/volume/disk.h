@@ -1,6 +1,6 @@
 #pragma once
 /*
- * A machine's volumes as its agent sees them. The real one is fleet/agent/volume-disk.c; fake-disk.c is in memory.
+ * A machine's volumes as its agent sees them. The real one is fleet/disk/volume-disk.c; fake-disk.c is in memory.
  *
  * All calls block, and what they change is on the disk when they return. Names are valid. Errors come with a text.
  */

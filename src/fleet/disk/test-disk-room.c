@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "fleet/agent/disk-room.h"
+#include "fleet/disk/disk-room.h"
 
 #define MIB ((uint64_t)1 << 20)
 #define GIB ((uint64_t)1 << 30)

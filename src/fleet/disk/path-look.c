@@ -1,5 +1,5 @@
 /* Tells files from an empty mount point, and a network share from a disk of this machine. */
-#include "fleet/agent/path-look.h"
+#include "fleet/disk/path-look.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "fleet/agent/bounded-call.h"
+#include "fleet/disk/bounded-call.h"
 #include "fleet/unit/volume-name.h"
 #include "os/folder.h"
 

@@ -1,5 +1,5 @@
 /* Keeps a record of each call. One whose thread still runs is never freed, so a thread that returns late finds it. */
-#include "fleet/agent/bounded-call.h"
+#include "fleet/disk/bounded-call.h"
 
 #include <errno.h>
 #include <pthread.h>

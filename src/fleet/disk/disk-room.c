@@ -1,5 +1,5 @@
 /* The thresholds of a nearly full disk. docs/decisions/fleet-healing.md has the reasons. */
-#include "fleet/agent/disk-room.h"
+#include "fleet/disk/disk-room.h"
 
 #include "fleet/unit/resources.h"
 

@@ -10,7 +10,7 @@
  * A named volume gets a file beside _data, where the container engine sees it, and the attribute as well if the file
  * system has them: somebody may mount a disk on _data.
  */
-#include "fleet/agent/volume-disk.h"
+#include "fleet/disk/volume-disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,8 +22,8 @@
 
 #include "base/siphash.h"
 #include "base/volume-files.h"
-#include "fleet/agent/bounded-call.h"
-#include "fleet/agent/path-look.h"
+#include "fleet/disk/bounded-call.h"
+#include "fleet/disk/path-look.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/str.h"
-#include "fleet/agent/bounded-call.h"
+#include "fleet/disk/bounded-call.h"
 
 static sem_t server;
 static atomic_int hung;

@@ -1,0 +1,11 @@
+fleet_disk_sources = files(
+  'bounded-call.c',
+  'disk-room.c',
+  'path-look.c',
+  'volume-disk.c',
+)
+fleet_disk_dependencies = [fleet_unit_dep, fleet_volume_dep, os_dep]
+libfleet_disk = static_library('fleet-disk', fleet_disk_sources, dependencies: fleet_disk_dependencies)
+fleet_disk_dep = declare_dependency(link_with: libfleet_disk, dependencies: fleet_disk_dependencies)
+
+unit_tests += [{'folder': 'fleet/disk', 'dependencies': [fleet_disk_dep], 'names': ['bounded-call', 'disk-room']}]
