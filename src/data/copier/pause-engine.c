@@ -6,7 +6,7 @@
 
 #include "base/json.h"
 #include "data/copier/pause-internal.h"
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "net/http-parse.h"
 #include "os/unix-socket.h"
 

@@ -13,7 +13,7 @@
 #include "base/path.h"
 #include "base/volume-files.h"
 #include "data/copier/pause-internal.h"
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "os/unix-socket.h"
 
 enum { LIST_SEC = 30, QUICK_LIST_SEC = 1 }; /* the second is for a person who waits for the status */

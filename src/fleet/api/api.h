@@ -5,7 +5,7 @@
  */
 #include "base/list.h"
 #include "fleet/agent/agent.h"
-#include "fleet/agent/local-copier.h"
+#include "fleet/agent/local/local-copier.h"
 #include "fleet/registry/registry.h"
 #include "fleet/schedule/schedule.h"
 #include "net/http-client.h"

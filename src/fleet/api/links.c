@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "containers/shim/engine-files.h"
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "fleet/api/handlers.h"
 
 #define ANSWER_TIME (2 * USEC_PER_SEC) /* less than "faering status" waits for a machine */

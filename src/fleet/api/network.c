@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "fleet/agent/local-network.h"
+#include "fleet/agent/local/local-network.h"
 #include "fleet/api/write.h"
 #include "fleet/network/document.h"
 #include "fleet/network/tunnel-mtu.h"

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The seam between a daemon's decisions about copies and the work on files. fleet/agent/local-copier.c starts the program
+ * The seam between a daemon's decisions about copies and the work on files. fleet/agent/local/local-copier.c starts the program
  * faering-copy for each job; tests/sim-fleet has one in memory.
  *
  * A job is a JSON object. "do" says what kind it is, and "volumes" has the generation of each volume.

@@ -1,5 +1,5 @@
 #pragma once
-/* The seam for what the cluster network asks of its machine. fleet/agent/local-network.h is the real one. */
+/* The seam for what the cluster network asks of its machine. fleet/agent/local/local-network.h is the real one. */
 #include "base/buffer.h"
 #include "base/error.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The seam for the kernel's leases. The packets of a guarded container pass only while its address has a lease.
- * fleet/agent/local-fence.h is the real one, and tests/sim-fleet/recovery-watch.c has the fake.
+ * fleet/agent/local/local-fence.h is the real one, and tests/sim-fleet/recovery-watch.c has the fake.
  */
 #include "base/clock.h"
 #include "base/error.h"

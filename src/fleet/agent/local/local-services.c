@@ -1,6 +1,6 @@
 /* Lists, stops and removes the containers of applications, through the API of this machine's container engine.
  * While our engine does not answer, its files still tell which containers there are, and which of them run. */
-#include "fleet/agent/local-services.h"
+#include "fleet/agent/local/local-services.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,8 +14,8 @@
 #include "base/unit-clients.h"
 #include "base/volume-files.h"
 #include "containers/shim/engine-files.h"
-#include "fleet/agent/local-containers.h"
-#include "fleet/agent/local-machine.h"
+#include "fleet/agent/local/local-containers.h"
+#include "fleet/agent/local/local-machine.h"
 
 #define LIST_TARGET "/containers/json?all=1&filters=%7B%22label%22:%5B%22" APPLICATION_LABEL "%22%5D%7D"
 #define LIST_TIMEOUT (10 * USEC_PER_SEC)

@@ -1,6 +1,6 @@
 #pragma once
 /* The seam of machine.h on this machine. */
-#include "fleet/agent/local-services.h"
+#include "fleet/agent/local/local-services.h"
 #include "fleet/agent/machine.h"
 #include "fleet/disk/volume-disk.h"
 #include "net/http-client.h"

@@ -1,5 +1,5 @@
 /* Writes leases into the kernel's table. Their clock goes on while the machine sleeps, and fleet's does not. */
-#include "fleet/agent/local-fence.h"
+#include "fleet/agent/local/local-fence.h"
 
 #include <errno.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
  * among the unit's processes. Its command line names the container with all variables replaced. The engine is asked
  * through Docker's API, so this also works on a machine that keeps Docker.
  */
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -12,7 +12,7 @@
 
 #include "base/json.h"
 #include "base/unit-clients.h"
-#include "fleet/agent/local-machine.h"
+#include "fleet/agent/local/local-machine.h"
 #include "fleet/unit/docker-call.h"
 #include "os/file.h"
 #include "os/unix-socket.h"

@@ -1,11 +1,11 @@
 /* Keeps the address table in fleet's state directory, and talks to the container engine about the cluster network. */
-#include "fleet/agent/local-network.h"
+#include "fleet/agent/local/local-network.h"
 
 #include <errno.h>
 #include <unistd.h>
 
 #include "base/json.h"
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "os/file.h"
 #include "os/link.h"
 

@@ -2,7 +2,7 @@
  * Each job is a process in a group of its own, which dies with the daemon. It reads its job from descriptor 3, and writes
  * its news to standard output, one JSON object a line.
  */
-#include "fleet/agent/local-copier.h"
+#include "fleet/agent/local/local-copier.h"
 
 #include <errno.h>
 #include <signal.h>

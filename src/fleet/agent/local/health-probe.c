@@ -1,11 +1,11 @@
-#include "fleet/agent/health-probe.h"
+#include "fleet/agent/local/health-probe.h"
 
 #include <errno.h>
 #include <jansson.h>
 #include <signal.h>
 #include <stdio.h>
 
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "net/http-client.h"
 #include "os/process.h"
 

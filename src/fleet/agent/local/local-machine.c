@@ -1,5 +1,5 @@
 /* Finds the file systems that the daemons of this machine write to. */
-#include "fleet/agent/local-machine.h"
+#include "fleet/agent/local/local-machine.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -8,7 +8,7 @@
 
 #include "base/files-paths.h"
 #include "fleet/agent/former-units.h"
-#include "fleet/agent/local-containers.h"
+#include "fleet/agent/local/local-containers.h"
 #include "os/file.h"
 
 enum { STORE_FDS_MAX = 64 }; /* the store opens its directories before it has clients */
