@@ -1,10 +1,10 @@
 /*
  * What a deploy key may add to a plain application: any project is refused with a line, or its containers have nothing from
- * outside. This judges that by rules of its own, and not by those of app/reach.
+ * outside. This judges that by rules of its own, and not by those of app/deploy-key.
  */
 #include <assert.h>
 
-#include "app/reach/test-sides.h"
+#include "app/deploy-key/test-sides.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

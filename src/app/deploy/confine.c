@@ -1,12 +1,12 @@
-/* Reads from the cluster what app/reach needs to know. */
+/* Reads from the cluster what app/deploy-key needs to know. */
 #include "app/deploy/confine.h"
 
 #include <errno.h>
 
+#include "app/deploy-key/reach.h"
 #include "app/deploy/keys.h"
 #include "app/deploy/neighbours.h"
 #include "app/draft/diff.h"
-#include "app/reach/reach.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
 #include "base/release.h"

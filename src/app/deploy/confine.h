@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Holds the deploy or rollback of a deploy key against the last deploy with full access; app/reach decides. Functions return 0,
+ * Holds the deploy or rollback of a deploy key against the last deploy with full access; app/deploy-key decides. Functions return 0,
  * or UI_FAILED after they have said why.
  */
 #include "app/deploy/app.h"

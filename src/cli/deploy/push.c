@@ -1,10 +1,10 @@
-/* Gives app/reach/loss.h the archive and the sealed files of both versions. */
+/* Gives app/deploy-key/loss.h the archive and the sealed files of both versions. */
 #include "cli/deploy/push.h"
 
 #include <dirent.h>
 #include <errno.h>
 
-#include "app/reach/loss.h"
+#include "app/deploy-key/loss.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
 #include "base/text.h"

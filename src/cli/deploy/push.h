@@ -1,5 +1,5 @@
 #pragma once
-/* Refuses the deploy of a key that would lose something; app/reach/loss.h decides. Functions return 0, or the exit code. */
+/* Refuses the deploy of a key that would lose something; app/deploy-key/loss.h decides. Functions return 0, or the exit code. */
 #include "app/deploy/checkout.h"
 #include "app/deploy/confine.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 /* The mounts that a service's container ends up with, also by way of volumes_from, and what lies at each path in it. */
-#include "app/reach/internal.h"
+#include "app/deploy-key/internal.h"
 
 /* In ascending order. */
 typedef enum MountAccess { MOUNT_HIDDEN, MOUNT_READS, MOUNT_WRITES } MountAccess;

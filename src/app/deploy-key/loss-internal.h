@@ -1,6 +1,6 @@
 #pragma once
 /* What the files behind loss.h share. */
-#include "app/reach/loss.h"
+#include "app/deploy-key/loss.h"
 
 #define LOSS_UNCHANGED ". Nothing was changed. "
 /* A deploy from the administrator's own folder would bring again what the push lacks. */

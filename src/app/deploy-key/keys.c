@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/reach/internal.h"
+#include "app/deploy-key/internal.h"
 #include "base/json.h"
 #include "fleet/unit/volume-name.h"
 

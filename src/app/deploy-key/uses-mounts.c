@@ -1,5 +1,5 @@
 /* Lists the paths and volumes that a service takes from outside of its application. */
-#include "app/reach/listing.h"
+#include "app/deploy-key/listing.h"
 #include "base/json.h"
 #include "containers/dockerfile/path.h"
 #include "fleet/unit/volume-name.h"

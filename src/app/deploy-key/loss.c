@@ -1,9 +1,9 @@
 /* Notes what a version was made with, and checks the remembered options and the Compose files of a push against that. */
 #include <errno.h>
 
+#include "app/deploy-key/loss-internal.h"
 #include "app/draft/publish.h"
 #include "app/model/units.h"
-#include "app/reach/loss-internal.h"
 #include "base/json.h"
 
 static int note_input(const ComposeInput *input, ServiceInputs *notes) {

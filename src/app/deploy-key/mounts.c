@@ -1,9 +1,9 @@
 /* Reads the mounts from the requests that create the containers, and passes them on as the engine does for volumes_from. */
-#include "app/reach/mounts.h"
+#include "app/deploy-key/mounts.h"
 
 #include <errno.h>
 
-#include "app/reach/listing.h"
+#include "app/deploy-key/listing.h"
 #include "base/array.h"
 #include "base/json.h"
 #include "containers/dockerfile/path.h"

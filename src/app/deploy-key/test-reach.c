@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "app/reach/test-sides.h"
+#include "app/deploy-key/test-sides.h"
 
 #define WEB "services:\n  web:\n    image: web\n"
 #define DB "volumes: {rows: }\nservices:\n  db:\n    image: db\n    volumes: [rows:/rows]\n"

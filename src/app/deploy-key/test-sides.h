@@ -1,7 +1,7 @@
 #pragma once
 /* For tests: drafts the two sides of a check from projects of app/compose/test-disk.h, and checks them as a deploy does. */
+#include "app/deploy-key/reach.h"
 #include "app/draft/test-project.h"
-#include "app/reach/reach.h"
 
 typedef struct Side {
         ComposeProject project;

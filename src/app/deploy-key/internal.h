@@ -1,6 +1,6 @@
 #pragma once
 /* What the files of this folder share. */
-#include "app/reach/reach.h"
+#include "app/deploy-key/reach.h"
 
 typedef enum UseFlags {
         USE_GRANTED = 1 << 0,  /* the service must have had it before */

@@ -4,7 +4,7 @@
  */
 #include <errno.h>
 
-#include "app/reach/loss-internal.h"
+#include "app/deploy-key/loss-internal.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "containers/dockerfile/ignore.h"

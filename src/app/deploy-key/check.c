@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "app/reach/internal.h"
+#include "app/deploy-key/internal.h"
 #include "base/json.h"
 #include "base/text.h"
 

@@ -4,7 +4,7 @@
  */
 #include <errno.h>
 
-#include "app/reach/mounts.h"
+#include "app/deploy-key/mounts.h"
 #include "base/json.h"
 #include "fleet/unit/volume-name.h"
 

@@ -5,8 +5,8 @@
  */
 #include <errno.h>
 
-#include "app/reach/internal.h"
-#include "app/reach/loss-internal.h"
+#include "app/deploy-key/internal.h"
+#include "app/deploy-key/loss-internal.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"

@@ -1,7 +1,7 @@
 /* Checks what belongs to no single service: the networks that others are in, and the images of a stored version. */
 #include <errno.h>
 
-#include "app/reach/internal.h"
+#include "app/deploy-key/internal.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
 

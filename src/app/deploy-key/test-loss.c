@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "app/reach/loss.h"
-#include "app/reach/test-sides.h"
+#include "app/deploy-key/loss.h"
+#include "app/deploy-key/test-sides.h"
 #include "base/encode.h"
 #include "base/text.h"
 

@@ -1,6 +1,6 @@
 /* Keeps a deploy key from leaving data behind, and from weakening its copies. */
+#include "app/deploy-key/internal.h"
 #include "app/draft/copying.h"
-#include "app/reach/internal.h"
 #include "fleet/unit/application-keys.h"
 
 static const char *const file_keys[COPY_KEY_RECOVER] = {"copy_every", "copy_keep", "copy_pause", "copy_to"};

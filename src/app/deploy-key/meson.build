@@ -15,5 +15,5 @@ app_reach_sources = files(
 libapp_reach = static_library('app-reach', app_reach_sources, include_directories: source_root, dependencies: [app_dep])
 app_reach_dep = declare_dependency(link_with: libapp_reach, dependencies: [app_dep])
 
-unit_tests += [{'folder': 'app/reach', 'dependencies': [app_reach_dep], 'names': ['extent', 'loss', 'reach']}]
+unit_tests += [{'folder': 'app/deploy-key', 'dependencies': [app_reach_dep], 'names': ['extent', 'loss', 'reach']}]
 fuzzers += [{'name': 'app-reach', 'dependencies': [app_reach_dep]}]

@@ -1,6 +1,6 @@
 /* Lists a service's networks, its names there, its ports, and what the entrance publishes for it. */
+#include "app/deploy-key/listing.h"
 #include "app/draft/publish.h"
-#include "app/reach/listing.h"
 #include "base/json.h"
 
 /* A network that a service is in. */

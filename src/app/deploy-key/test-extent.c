@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "app/reach/test-sides.h"
+#include "app/deploy-key/test-sides.h"
 #include "base/random.h"
 #include "base/test-seeds.h"
 #include "base/text.h"

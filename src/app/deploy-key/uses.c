@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/reach/listing.h"
+#include "app/deploy-key/listing.h"
 #include "base/app-keys.h"
 #include "base/app-labels.h"
 #include "base/array.h"

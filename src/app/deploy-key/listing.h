@@ -1,6 +1,6 @@
 #pragma once
 /* What the files that list a service's uses share. */
-#include "app/reach/internal.h"
+#include "app/deploy-key/internal.h"
 
 /* The service whose uses are being listed. */
 typedef struct UseListing {
