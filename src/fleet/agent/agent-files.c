@@ -9,7 +9,7 @@
 #include "base/files-paths.h"
 #include "base/secret.h"
 #include "base/wire.h"
-#include "fleet/agent/agent-stays.h"
+#include "fleet/agent/agent-containers.h"
 #include "fleet/secrets/service/service.h"
 #include "fleet/secrets/unpack.h"
 #include "fleet/unit/text-files.h"

@@ -8,7 +8,7 @@
 
 typedef struct Attempt Attempt; /* attempt.h */
 typedef struct UnitFiles UnitFiles; /* agent-files.c */
-typedef struct Stay Stay; /* agent-stays.c */
+typedef struct Stay Stay; /* agent-containers.c */
 
 /* Why a unit that is to be launched is not started: see agent-needs.c. */
 typedef struct AgentHold {
@@ -130,7 +130,7 @@ typedef struct AgentDisks {
         bool writing;
 } AgentDisks;
 
-/* See agent-stays.c. */
+/* See agent-containers.c. */
 typedef struct AgentStays {
         Map all; /* unit name → Stay */
         bool is_enabled;

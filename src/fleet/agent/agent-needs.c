@@ -10,8 +10,8 @@
 
 #include "app/model/names.h"
 #include "base/app-labels.h"
+#include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-internal.h"
-#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/verdict.h"
 

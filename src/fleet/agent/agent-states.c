@@ -1,8 +1,8 @@
 /* What the agent tells the store of its units, and what the store has of them. */
+#include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-runs.h"
-#include "fleet/agent/agent-stays.h"
 #include "fleet/agent/agent-stops.h"
 #include "fleet/registry/runs.h"
 

@@ -7,8 +7,8 @@
  */
 #include <errno.h>
 
+#include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-internal.h"
-#include "fleet/agent/agent-stays.h"
 #include "fleet/registry/volumes.h"
 
 enum { REPORTS_AT_ONCE = 16 };

@@ -1,10 +1,10 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-runs.h"
-#include "fleet/agent/agent-stays.h"
 #include "fleet/agent/agent-stops.h"
 #include "fleet/registry/text-guard.h"
 

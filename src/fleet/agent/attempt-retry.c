@@ -7,8 +7,8 @@
 #include <time.h>
 
 #include "base/time-text.h"
+#include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-runs.h"
-#include "fleet/agent/agent-stays.h"
 #include "fleet/agent/attempt.h"
 #include "fleet/agent/end-reason.h"
 #include "fleet/registry/runs.h"

@@ -3,6 +3,7 @@ libfleet_reconcile = static_library('fleet-reconcile', files('reconcile.c'), dep
 fleet_reconcile_dep = declare_dependency(link_with: libfleet_reconcile, dependencies: [fleet_unit_dep])
 
 fleet_agent_sources = files(
+  'agent-containers.c',
   'agent-disks.c',
   'agent-fence.c',
   'agent-files.c',
@@ -14,15 +15,14 @@ fleet_agent_sources = files(
   'agent-roles.c',
   'agent-runs.c',
   'agent-states.c',
-  'agent-stays.c',
   'agent-stops.c',
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',
   'attempt-retry.c',
   'attempt-watch.c',
-  'database-look.c',
   'crashes.c',
+  'database-look.c',
   'end-reason.c',
   'failures.c',
   'former-units.c',

@@ -11,7 +11,7 @@
  * who wait for the end of a unit also wait for its container. Only the mirror says that a unit has left. The agent
  * runs after the mirror has shown this daemon's registration, which a majority has taken.
  */
-#include "fleet/agent/agent-stays.h"
+#include "fleet/agent/agent-containers.h"
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 #pragma once
-/* What the agent asks and tells agent-stays.c, which ends the containers of applications with their units. */
+/* What the agent asks and tells agent-containers.c, which ends the containers of applications with their units. */
 #include "fleet/agent/agent-internal.h"
 
 /* The mirror was read anew, or has another text or placement for that unit. */
