@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "containers/api/keep.h"
 #include "containers/image/image-serve.h"
-#include "containers/peers/custodian.h"
+#include "containers/peers/image-replication.h"
 #include "daemon/worker-check.h"
 #include "net/own-address.h"
 #include "os/file.h"

@@ -1,4 +1,4 @@
-peers_sources = files('announcement.c', 'custodian.c', 'eviction.c', 'follower.c', 'holders.c', 'kept-images.c', 'peers.c')
+peers_sources = files('announcement.c', 'image-replication.c', 'eviction.c', 'follower.c', 'holders.c', 'kept-images.c', 'peers.c')
 libpeers = static_library('peers', peers_sources, include_directories: source_root, dependencies: [storeclient_dep, image_dep])
 peers_dep = declare_dependency(link_with: libpeers, dependencies: [storeclient_dep, image_dep])
 

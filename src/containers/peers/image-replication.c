@@ -6,7 +6,7 @@
  * An engine that is short of room announces that, and gives an image up only after it has read its own announcement back.
  * So two engines never both rely on the other's copy.
  */
-#include "containers/peers/custodian.h"
+#include "containers/peers/image-replication.h"
 
 #include <errno.h>
 #include <unistd.h>
