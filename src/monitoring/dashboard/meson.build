@@ -1,9 +1,9 @@
 dashboard_sources = files(
+  'access.c',
   'child.c',
   'commands.c',
   'feed-usage.c',
   'feed.c',
-  'gate.c',
   'server.c',
   'view.c',
 )
@@ -12,5 +12,5 @@ dashboard_dependencies = [status_dep]
 libdashboard = static_library('dashboard', dashboard_sources, include_directories: source_root, dependencies: dashboard_dependencies)
 dashboard_dep = declare_dependency(link_with: libdashboard, dependencies: dashboard_dependencies)
 
-unit_tests += [{'folder': 'monitoring/dashboard', 'dependencies': [dashboard_dep], 'names': ['commands', 'gate', 'view']}]
+unit_tests += [{'folder': 'monitoring/dashboard', 'dependencies': [dashboard_dep], 'names': ['commands', 'access', 'view']}]
 fuzzers += [{'name': 'page-command', 'dependencies': [dashboard_dep]}]

@@ -13,10 +13,10 @@
 
 #include "base/list.h"
 #include "base/random.h"
+#include "monitoring/dashboard/access.h"
 #include "monitoring/dashboard/child.h"
 #include "monitoring/dashboard/commands.h"
 #include "monitoring/dashboard/files.h"
-#include "monitoring/dashboard/gate.h"
 #include "net/http-server.h"
 
 /* With Trusted Types and no policy for them, the browser refuses every way of turning a string into markup or code. */

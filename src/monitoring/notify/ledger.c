@@ -15,7 +15,7 @@
 #include "base/json.h"
 #include "monitoring/notify/fields.h"
 #include "monitoring/notify/message.h"
-#include "monitoring/notify/sight.h"
+#include "monitoring/notify/select-problems.h"
 
 enum {
         PACE_MAX_SEC = 60,

@@ -12,11 +12,11 @@ status_sources = files(
   'images.c',
   'machines.c',
   'network.c',
-  'outlook.c',
+  'next-attempt.c',
   'problems.c',
   'recovery.c',
-  'roles.c',
   'resources.c',
+  'roles.c',
   'units.c',
   'writers.c',
 )
@@ -24,4 +24,4 @@ status_dependencies = [drill_dep, offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 
-unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['outlook', 'report']}]
+unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['next-attempt', 'report']}]

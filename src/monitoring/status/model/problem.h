@@ -55,7 +55,7 @@ typedef enum ProblemExcuse {
 
 typedef struct ProblemInfo {
         const char *name;
-        const char *topic;      /* of monitoring/notify/sight.c. NULL: the topic "other" */
+        const char *topic;      /* of monitoring/notify/select-problems.c. NULL: the topic "other" */
         const char *why_silent; /* NULL: the receivers get a message */
         FactSet rests_on;       /* while one of these facts is missing, the problem does not count as over */
         ProblemExcuse excuse;

@@ -2,7 +2,7 @@
  * Picks the problems that deserve a message from the report of "faering status". A problem also leaves that report when the
  * facts behind it are missing, so this file lists what is unknown: that must not pass for being over.
  */
-#include "monitoring/notify/sight.h"
+#include "monitoring/notify/select-problems.h"
 
 #include "base/json.h"
 #include "monitoring/status/model/problem.h"

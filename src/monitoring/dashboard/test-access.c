@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
-#include "monitoring/dashboard/gate.h"
+#include "monitoring/dashboard/access.h"
 
 #define CODE "00112233445566778899aabbccddeeff"
 #define NEXT "ffeeddccbbaa99887766554433221100"

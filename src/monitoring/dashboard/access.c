@@ -1,5 +1,5 @@
 /* Compares a request's fields with the only values that the dashboard's own page sends. */
-#include "monitoring/dashboard/gate.h"
+#include "monitoring/dashboard/access.h"
 
 #include <assert.h>
 #include <openssl/crypto.h>

@@ -8,7 +8,7 @@
 
 #include "base/json.h"
 #include "monitoring/notify/fields.h"
-#include "monitoring/notify/sight.h"
+#include "monitoring/notify/select-problems.h"
 #include "monitoring/status/model/problem.h"
 
 /* The text has apostrophes for quotation marks. */
