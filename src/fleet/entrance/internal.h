@@ -1,8 +1,8 @@
 #pragma once
 /* What entrance.c, lead.c and lead-unit.c share. */
+#include "fleet/entrance/address.h"
 #include "fleet/entrance/entrance.h"
-#include "fleet/entrance/holder.h"
-#include "fleet/entrance/logbook.h"
+#include "fleet/entrance/request-log.h"
 #include "fleet/entrance/rules/plan.h"
 #include "fleet/entrance/task.h"
 #include "fleet/unit/unit.h"

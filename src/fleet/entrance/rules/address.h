@@ -46,7 +46,7 @@ int entrance_address_remove(json_t *record, const char *text, Error *error);
 /* The API's "addresses", from its "machines" and their reports by ID. It has no script. NULL without memory. */
 json_t *entrance_address_summarize(const json_t *record, const json_t *machines, const json_t *reports);
 
-/* ---- tenure.c: one machine and one address ---- */
+/* ---- address-priority.c: one machine and one address ---- */
 
 typedef struct Tenure {
         bool holds;

@@ -1,5 +1,6 @@
 entrance_sources = files(
   'acme-failure.c',
+  'address-priority.c',
   'address-summary.c',
   'address.c',
   'domain.c',
@@ -15,7 +16,6 @@ entrance_sources = files(
   'settings.c',
   'sshd.c',
   'steer.c',
-  'tenure.c',
 )
 entrance_dependencies = [base_dep, unitfile_dep, jansson]
 libentrance = static_library('entrance', entrance_sources, include_directories: source_root,

@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 
 #include "base/json.h"
-#include "fleet/entrance/holder.h"
+#include "fleet/entrance/address.h"
 #include "fleet/entrance/task.h"
 #include "net/address.h"
 #include "os/unix-socket.h"

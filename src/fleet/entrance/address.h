@@ -27,7 +27,7 @@ void holder_set_addresses(Holder *holder, json_t *list);
 /* The members for this machine's report, or NULL. Borrowed. A change gives another object, and wakes the daemon. */
 json_t *holder_report(const Holder *holder);
 
-/* ---- holder-site.c ---- */
+/* ---- address-site.c ---- */
 
 /* Sets the plan's "own", "peers" and "needsMajority". Returns how many of the peers are present. */
 size_t holder_find_machines(const EntranceConfig *config, json_t *plan);
@@ -41,7 +41,7 @@ typedef struct AddressPlace {
 struct ifaddrs;
 AddressPlace holder_locate(const struct ifaddrs *all, const char *address);
 
-/* ---- holder-probes.c: each call takes the answers to the call before, and asks again ---- */
+/* ---- address-probes.c: each call takes the answers to the call before, and asks again ---- */
 
 typedef struct HolderProbes {
         int haproxy, vrrp; /* sockets; -1: not open */

@@ -1,5 +1,5 @@
 /* The log has the format of a container's, so that fleet/api/log-answer.c serves it as a part of the unit's log. */
-#include "fleet/entrance/logbook.h"
+#include "fleet/entrance/request-log.h"
 
 #include <errno.h>
 #include <fcntl.h>

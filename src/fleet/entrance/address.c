@@ -1,5 +1,5 @@
-/* Keeps keepalived's files, runs the claims, and reports on both; see holder.h. fleet/entrance/rules/tenure.c has the rules. */
-#include "fleet/entrance/holder.h"
+/* Keeps keepalived's files, runs the claims, and reports on both; see address.h. fleet/entrance/rules/address-priority.c has the rules. */
+#include "fleet/entrance/address.h"
 
 #include <errno.h>
 #include <ifaddrs.h>

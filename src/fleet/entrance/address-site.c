@@ -4,7 +4,7 @@
 
 #include "cluster/rules/paths.h"
 #include "cluster/rules/roster.h"
-#include "fleet/entrance/holder.h"
+#include "fleet/entrance/address.h"
 
 enum { VOTERS_THAT_SURVIVE_A_LOSS = 3, SUBNET6_BYTES = 8 };
 
