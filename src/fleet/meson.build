@@ -34,10 +34,10 @@ fleet_sources = files(
   'partition.c',
   'presence.c',
   'renewal.c',
-  'roles.c',
   'server.c',
   'settings.c',
   'timing.c',
+  'voters.c',
 )
 fleet_dependencies = [fleet_api_dep, fleet_keys_dep, fleet_copy_service_dep, fleet_agent_local_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
 libfleet = static_library('fleet', fleet_sources, include_directories: source_root, dependencies: fleet_dependencies)

@@ -28,7 +28,7 @@
 #include "fleet/presence.h"
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
-#include "fleet/roles.h"
+#include "fleet/voters.h"
 #include "store/client/http-storeclient.h"
 
 enum {

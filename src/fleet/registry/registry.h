@@ -157,7 +157,7 @@ const char *registry_leader(const Registry *registry); /* machine ID or NULL */
 const Map *registry_bans(const Registry *registry);  /* "NAME/ID" → RegistryBan */
 const Map *registry_moves(const Registry *registry); /* name → RegistryMove */
 
-/* What fleet/roles.h has learnt of the store's members. */
+/* What fleet/voters.h has learnt of the store's members. */
 typedef struct RegistryRoles {
         size_t voters;      /* 0: it is not known */
         StringList trusted; /* the IDs of the machines that are no workers */

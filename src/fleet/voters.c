@@ -1,5 +1,5 @@
 /* Asks the store for its members, and then for the list of workers. */
-#include "fleet/roles.h"
+#include "fleet/voters.h"
 
 #include "base/json.h"
 #include "net/worker.h"
