@@ -10,7 +10,7 @@ openssl = dependency('openssl', version: '>=3.0')
 
 net_sources = files(
   'address.c',
-  'fence.c',
+  'blocklist.c',
   'http-client.c',
   'http-connection.c',
   'http-file.c',

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "containers/api/handlers.h"
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 #include "containers/network/echo.h"
 
 #define NO_BRIDGE                                                                                                      \

@@ -12,7 +12,7 @@
 #include "base/json-write.h"
 #include "containers/api/filters.h"
 #include "containers/api/images-internal.h"
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 #include "containers/image/upload.h"
 #include "containers/image/image-access.h"
 #include "containers/image/image-import.h"

@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "containers/build/work.h"
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 #include "containers/image/image-access.h"
 
 /* ---- how commands run ---- */

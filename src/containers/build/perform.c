@@ -9,7 +9,7 @@
 #include "containers/build/place.h"
 #include "containers/build/tree.h"
 #include "containers/build/work.h"
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 #include "os/file.h"
 
 /* An archive without entries is two blocks of zeros. */

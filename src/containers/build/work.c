@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "base/app-labels.h"
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 #include "containers/image/digest.h"
 #include "containers/image/image-pull.h"
 #include "containers/image/login.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "containers/engine/build-blocklist.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
-#include "containers/engine/fencing.h"
 #include "containers/engine/volume-bind.h"
 #include "containers/engine/volume-mount.h"
 #include "containers/network/resolver.h"

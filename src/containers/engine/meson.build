@@ -1,5 +1,6 @@
 container_engine_sources = files(
   'attach.c',
+  'build-blocklist.c',
   'call.c',
   'cgroup-gate.c',
   'cluster-place.c',
@@ -16,7 +17,6 @@ container_engine_sources = files(
   'engine.c',
   'events.c',
   'exec.c',
-  'fencing.c',
   'files.c',
   'guarded.c',
   'health.c',

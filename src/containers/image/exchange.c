@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/version.h"
-#include "net/fence.h"
+#include "net/blocklist.h"
 #include "os/libcurl.h"
 
 enum {

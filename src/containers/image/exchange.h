@@ -13,7 +13,7 @@
 /* What the requests of one thread share. Strings are borrowed; zeroed is ready. */
 typedef struct ExchangeClient {
         const Proxies *proxies;            /* NULL: none */
-        const StringList *fence;           /* what it must not connect to (net/fence.h); NULL: nothing */
+        const StringList *fence;           /* what it must not connect to (net/blocklist.h); NULL: nothing */
         const char *authorities;           /* certificates in PEM; NULL: the system's */
         const char *cert_file, *key_file;  /* shown to the server; NULL: none */
         bool unverified;                   /* whoever answers is believed */

@@ -1,5 +1,5 @@
 /* Keeps what is blocked in one place, for connections that a program makes itself and for the rules of a container. */
-#include "net/fence.h"
+#include "net/blocklist.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* Lists the networks of containers for a fence, and writes it into a container's network namespace. */
-#include "containers/engine/fencing.h"
+#include "containers/engine/build-blocklist.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +8,7 @@
 #include "containers/engine/networks.h"
 #include "containers/network/dns-servers.h"
 #include "containers/network/nft.h"
-#include "net/fence.h"
+#include "net/blocklist.h"
 #include "os/file.h"
 #include "os/link.h"
 

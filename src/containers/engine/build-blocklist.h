@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Keeps the commands of a confined build away from this machine, its containers and the cluster (net/fence.h). The rules
+ * Keeps the commands of a confined build away from this machine, its containers and the cluster (net/blocklist.h). The rules
  * are in the container's own network namespace. So they go with it, and a reload of the machine's firewall leaves them.
  * The container must have neither CAP_NET_ADMIN nor CAP_NET_RAW.
  */
