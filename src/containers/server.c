@@ -21,7 +21,7 @@ struct ContainersServer {
         ImageStore *images;
         Engine *engine;
         Peers *peers;
-        Custodian *custodian;
+        ImageReplication *replication;
         TlsContext *store_tls; /* NULL: the store is not at https */
         TlsContext *api_tls, *images_tls; /* NULL: no listener needs it */
         ContainersApi api;
@@ -146,14 +146,14 @@ static int open_peers(ContainersServer *server, Error *error) {
 
         if (r < 0 || !server->peers)
                 return r;
-        server->custodian = custodian_new(server->loop, &(CustodianOptions){
+        server->replication = image_replication_new(server->loop, &(ImageReplicationOptions){
                 .images = server->images,
                 .peers = server->peers,
                 .certificates = server->engine_settings.certificates,
                 .machine = options.url ? options.machine : NULL,
                 .note = on_note,
         });
-        return server->custodian ? 0 : error_set_errno(error, -ENOMEM, "cannot look after the images of applications");
+        return server->replication ? 0 : error_set_errno(error, -ENOMEM, "cannot look after the images of applications");
 }
 
 /* ---- listening ---- */
@@ -282,7 +282,7 @@ int containers_server_stop(ContainersServer *server) {
                 http_server_close(server->http, NULL, NULL);
         if (server->serve)
                 http_server_close(server->serve, NULL, NULL);
-        server->custodian = custodian_free(server->custodian);
+        server->replication = image_replication_free(server->replication);
         server->peers = peers_free(server->peers);
         if (server->engine)
                 engine_close(server->engine);

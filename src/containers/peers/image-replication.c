@@ -43,8 +43,8 @@ typedef struct Want {
 
 typedef enum Room { ROOM_ENOUGH, ROOM_SHORT, ROOM_SHORT_ANNOUNCED } Room;
 
-struct Custodian {
-        CustodianOptions options;
+struct ImageReplication {
+        ImageReplicationOptions options;
         Follower records, others;
         Announcement own;
         uv_timer_t look;
@@ -77,23 +77,23 @@ static void forget_wants(Map *wants) {
         map_deinit(wants);
 }
 
-static void release(Custodian *custodian) {
-        if (--custodian->open > 0)
+static void release(ImageReplication *replication) {
+        if (--replication->open > 0)
                 return;
-        kept_images_deinit(&custodian->kept);
-        forget_wants(&custodian->wants);
-        json_decref(custodian->holders.others);
-        free(custodian->fetching);
-        free(custodian);
+        kept_images_deinit(&replication->kept);
+        forget_wants(&replication->wants);
+        json_decref(replication->holders.others);
+        free(replication->fetching);
+        free(replication);
 }
 
-static uint64_t room_beyond(const Custodian *custodian, DiskMargin margin) {
-        return disk_room_beyond(image_store_content(custodian->options.images)->directory, margin);
+static uint64_t room_beyond(const ImageReplication *replication, DiskMargin margin) {
+        return disk_room_beyond(image_store_content(replication->options.images)->directory, margin);
 }
 
 /* ---- fetching ---- */
 
-static void look(Custodian *custodian);
+static void look(ImageReplication *replication);
 
 static DiskMargin margin_for(const KeptImage *image) {
         if (!kept_image_is_in_use(image))
@@ -112,14 +112,14 @@ static void note_attempt(Want *want, bool may_have_asked_registry, int r, const 
 }
 
 static void on_fetched(void *userdata, int r, const Error *error, Image *image) {
-        Custodian *custodian = userdata;
-        _cleanup_free_ char *tag = take_ptr(custodian->fetching), *text = NULL;
-        Want *want = map_get(&custodian->wants, slice_from(tag));
+        ImageReplication *replication = userdata;
+        _cleanup_free_ char *tag = take_ptr(replication->fetching), *text = NULL;
+        Want *want = map_get(&replication->wants, slice_from(tag));
 
         (void)image;
-        custodian->job = NULL;
-        if (custodian->is_closing) {
-                release(custodian);
+        replication->job = NULL;
+        if (replication->is_closing) {
+                release(replication);
                 return;
         }
         if (r >= 0)
@@ -127,16 +127,16 @@ static void on_fetched(void *userdata, int r, const Error *error, Image *image) 
         else if (want && !want->problem)
                 text = str_printf("cannot fetch %s, which too few machines have: %s", tag, error->text);
         if (text)
-                custodian->options.note(text);
+                replication->options.note(text);
         if (want)
-                note_attempt(want, custodian->may_ask_registry, r, error);
-        look(custodian);
+                note_attempt(want, replication->may_ask_registry, r, error);
+        look(replication);
 }
 
-static int start_pull(Custodian *custodian, const StringList *urls, Error *error) {
+static int start_pull(ImageReplication *replication, const StringList *urls, Error *error) {
         static const ImageJobEvents events = {.done = on_fetched};
-        const KeptImage *image = map_get(&custodian->kept.by_tag, slice_from(custodian->fetching));
-        PullOptions options = {.peers = urls, .certificates = custodian->options.certificates, .lends = true};
+        const KeptImage *image = map_get(&replication->kept.by_tag, slice_from(replication->fetching));
+        PullOptions options = {.peers = urls, .certificates = replication->options.certificates, .lends = true};
         Image *here;
 
         if (!image)
@@ -146,38 +146,38 @@ static int start_pull(Custodian *custodian, const StringList *urls, Error *error
         options.margin = margin_for(image);
         if (!kept_image_is_in_no_registry(image)) {
                 options.pin.tag = image->tag;
-                options.pin.skips_registry = !custodian->may_ask_registry;
-                options.pin.takes_foreign = holders_count_all(&custodian->holders, image) < HOLDERS_WANTED &&
-                                            image_store_find(custodian->options.images, image->tag, &here, NULL) < 0;
+                options.pin.skips_registry = !replication->may_ask_registry;
+                options.pin.takes_foreign = holders_count_all(&replication->holders, image) < HOLDERS_WANTED &&
+                                            image_store_find(replication->options.images, image->tag, &here, NULL) < 0;
         }
-        return image_pull_start(custodian->options.images, &options, &events, custodian, &custodian->job, error);
+        return image_pull_start(replication->options.images, &options, &events, replication, &replication->job, error);
 }
 
 static void on_peers(void *userdata, const StringList *urls) {
-        Custodian *custodian = userdata;
+        ImageReplication *replication = userdata;
         Error error = ERROR_NONE;
-        const int r = start_pull(custodian, urls, &error);
+        const int r = start_pull(replication, urls, &error);
 
-        custodian->query = NULL;
+        replication->query = NULL;
         if (r < 0)
-                on_fetched(custodian, r, &error, NULL);
+                on_fetched(replication, r, &error, NULL);
 }
 
-static void fetch(Custodian *custodian, const KeptImage *image, Want *want) {
-        want->holders = holders_count_all(&custodian->holders, image);
-        want->room = room_beyond(custodian, margin_for(image));
-        custodian->may_ask_registry =
-                !kept_image_is_in_no_registry(image) && holders_count_alike(&custodian->holders, image) == 0;
-        custodian->fetching = strdup(image->tag);
-        if (custodian->fetching)
-                custodian->query = peers_find(custodian->options.peers, on_peers, custodian);
-        if (!custodian->query)
-                free(take_ptr(custodian->fetching));
+static void fetch(ImageReplication *replication, const KeptImage *image, Want *want) {
+        want->holders = holders_count_all(&replication->holders, image);
+        want->room = room_beyond(replication, margin_for(image));
+        replication->may_ask_registry =
+                !kept_image_is_in_no_registry(image) && holders_count_alike(&replication->holders, image) == 0;
+        replication->fetching = strdup(image->tag);
+        if (replication->fetching)
+                replication->query = peers_find(replication->options.peers, on_peers, replication);
+        if (!replication->query)
+                free(take_ptr(replication->fetching));
 }
 
-/* Moves the image's entry from the custodian to `wants`, or makes one. NULL without memory. */
-static Want *keep_wanting(Custodian *custodian, const char *tag, Map *wants) {
-        Want *want = map_remove(&custodian->wants, slice_from(tag));
+/* Moves the image's entry from `replication` to `wants`, or makes one. NULL without memory. */
+static Want *keep_wanting(ImageReplication *replication, const char *tag, Map *wants) {
+        Want *want = map_remove(&replication->wants, slice_from(tag));
 
         if (!want) {
                 want = calloc(1, sizeof(*want));
@@ -192,14 +192,14 @@ static Want *keep_wanting(Custodian *custodian, const char *tag, Map *wants) {
 }
 
 /* An image that did not fit is not fetched again and again, unless the room has grown by a tenth. */
-static bool is_due(const Custodian *custodian, const KeptImage *image, const Want *want) {
+static bool is_due(const ImageReplication *replication, const KeptImage *image, const Want *want) {
         const Usec now = clock_monotonic();
 
         if (!want->problem)
-                return now >= want->due && holders_is_own_turn(&custodian->holders, image);
+                return now >= want->due && holders_is_own_turn(&replication->holders, image);
         if (!want->lacked_room)
-                return now >= want->due || holders_count_all(&custodian->holders, image) > want->holders;
-        if (room_beyond(custodian, margin_for(image)) > want->room + want->room / 10)
+                return now >= want->due || holders_count_all(&replication->holders, image) > want->holders;
+        if (room_beyond(replication, margin_for(image)) > want->room + want->room / 10)
                 return now >= want->due;
         return now >= want->due + RETRY_MAX;
 }
@@ -213,18 +213,18 @@ static Holding holding_of(const KeptImage *image, const Image *here) {
 }
 
 /* Fetches the image if that is due, and adds what is to be announced of it to the record. */
-static void look_at(Custodian *custodian, const KeptImage *image, Map *wants, json_t *record) {
+static void look_at(ImageReplication *replication, const KeptImage *image, Map *wants, json_t *record) {
         json_auto_t *entry = json_object();
         Image *here = NULL;
         Want *want = NULL;
         Holding holding;
 
-        (void)image_store_find(custodian->options.images, image->tag, &here, NULL);
+        (void)image_store_find(replication->options.images, image->tag, &here, NULL);
         holding = holding_of(image, here);
-        if (holders_lack(&custodian->holders, image, holding))
-                want = keep_wanting(custodian, image->tag, wants);
-        if (want && !custodian->fetching && custodian->others.is_current && is_due(custodian, image, want))
-                fetch(custodian, image, want);
+        if (holders_lack(&replication->holders, image, holding))
+                want = keep_wanting(replication, image->tag, wants);
+        if (want && !replication->fetching && replication->others.is_current && is_due(replication, image, want))
+                fetch(replication, image, want);
 
         if (here)
                 (void)json_object_update_new(
@@ -240,48 +240,48 @@ static void look_at(Custodian *custodian, const KeptImage *image, Map *wants, js
 }
 
 /* Locks are not watched, so an image is given up only right after a reading of the records. */
-static void look_at_room(Custodian *custodian, bool announces) {
-        if (room_beyond(custodian, DISK_MARGIN_COPIES) > 0)
-                custodian->room = ROOM_ENOUGH;
+static void look_at_room(ImageReplication *replication, bool announces) {
+        if (room_beyond(replication, DISK_MARGIN_COPIES) > 0)
+                replication->room = ROOM_ENOUGH;
         else if (!announces)
-                custodian->room = ROOM_SHORT_ANNOUNCED; /* nobody relies on this machine */
-        else if (custodian->room == ROOM_ENOUGH)
-                custodian->room = ROOM_SHORT;
-        if (custodian->room != ROOM_SHORT_ANNOUNCED || clock_monotonic() < custodian->eviction_due ||
-            !image_store_is_at_rest(custodian->options.images))
+                replication->room = ROOM_SHORT_ANNOUNCED; /* nobody relies on this machine */
+        else if (replication->room == ROOM_ENOUGH)
+                replication->room = ROOM_SHORT;
+        if (replication->room != ROOM_SHORT_ANNOUNCED || clock_monotonic() < replication->eviction_due ||
+            !image_store_is_at_rest(replication->options.images))
                 return;
-        custodian->eviction_due = clock_monotonic() + RETRY;
-        follower_read_again(&custodian->records, 0);
+        replication->eviction_due = clock_monotonic() + RETRY;
+        follower_read_again(&replication->records, 0);
 }
 
 /* A cluster without applications has no announcement. Nor has a machine that only votes, so it never is its turn. */
-static void look(Custodian *custodian) {
+static void look(ImageReplication *replication) {
         json_auto_t *record = json_pack("{s:i, s:s, s:{}, s:{}}", "format", HOLDERS_FORMAT, "architecture",
-                                        custodian->holders.architecture, "images", "pinned");
-        const bool has_any = custodian->kept.by_tag.length > 0;
-        const bool announces = has_any && custodian->options.machine && access(VOTE_ONLY_MARK_PATH, F_OK) != 0;
+                                        replication->holders.architecture, "images", "pinned");
+        const bool has_any = replication->kept.by_tag.length > 0;
+        const bool announces = has_any && replication->options.machine && access(VOTE_ONLY_MARK_PATH, F_OK) != 0;
         _cleanup_free_ char *text = NULL;
         Map wants = {0};
 
         /* The images that are in use are fetched first. */
-        map_foreach (&custodian->kept.by_tag, entry)
+        map_foreach (&replication->kept.by_tag, entry)
                 if (announces && kept_image_is_in_use(entry->value))
-                        look_at(custodian, entry->value, &wants, record);
-        map_foreach (&custodian->kept.by_tag, entry)
+                        look_at(replication, entry->value, &wants, record);
+        map_foreach (&replication->kept.by_tag, entry)
                 if (announces && !kept_image_is_in_use(entry->value))
-                        look_at(custodian, entry->value, &wants, record);
-        forget_wants(&custodian->wants);
-        custodian->wants = wants;
+                        look_at(replication, entry->value, &wants, record);
+        forget_wants(&replication->wants);
+        replication->wants = wants;
 
         if (has_any)
-                look_at_room(custodian, announces);
+                look_at_room(replication, announces);
         else
-                (void)uv_timer_stop(&custodian->look);
-        if (custodian->room != ROOM_ENOUGH)
+                (void)uv_timer_stop(&replication->look);
+        if (replication->room != ROOM_ENOUGH)
                 (void)json_object_set_new(record, "short", json_true());
         text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
         if (text)
-                (void)announcement_set(&custodian->own, announces ? text : NULL);
+                (void)announcement_set(&replication->own, announces ? text : NULL);
 }
 
 static void on_look(uv_timer_t *timer) {
@@ -291,10 +291,10 @@ static void on_look(uv_timer_t *timer) {
 /* ---- removing ---- */
 
 /* A command removes them on all machines that are on, unless a container is still in the way. Returns whether any stays. */
-static bool collect(const Custodian *custodian) {
+static bool collect(const ImageReplication *replication) {
         _cleanup_string_list_ StringList tags = {0}, removed = {0};
-        ImageStore *store = custodian->options.images;
-        const KeptImages *kept = &custodian->kept;
+        ImageStore *store = replication->options.images;
+        const KeptImages *kept = &replication->kept;
         const Image *image;
         bool stays = false;
 
@@ -312,111 +312,111 @@ static bool collect(const Custodian *custodian) {
 }
 
 /* Removes one tag. The next look tells whether that has made enough room. */
-static void evict(Custodian *custodian) {
+static void evict(ImageReplication *replication) {
         _cleanup_string_list_ StringList removed = {0};
-        ImageStore *store = custodian->options.images;
+        ImageStore *store = replication->options.images;
         _cleanup_free_ char *text = NULL;
         const char *tag;
         Fallback least;
 
-        if (custodian->room != ROOM_SHORT_ANNOUNCED || !custodian->others.is_current ||
-            !image_store_is_at_rest(store) || room_beyond(custodian, DISK_MARGIN_COPIES) > 0)
+        if (replication->room != ROOM_SHORT_ANNOUNCED || !replication->others.is_current ||
+            !image_store_is_at_rest(store) || room_beyond(replication, DISK_MARGIN_COPIES) > 0)
                 return;
-        least = room_beyond(custodian, DISK_MARGIN_RESERVE) > 0 ? FALLBACK_MACHINE : FALLBACK_REGISTRY;
-        tag = eviction_choose(store, &custodian->kept, &custodian->holders, least);
+        least = room_beyond(replication, DISK_MARGIN_RESERVE) > 0 ? FALLBACK_MACHINE : FALLBACK_REGISTRY;
+        tag = eviction_choose(store, &replication->kept, &replication->holders, least);
         if (!tag || image_store_remove(store, tag, (ImageRemoval){0}, &removed, NULL) < 0)
                 return;
-        custodian->eviction_due = 0;
+        replication->eviction_due = 0;
         text = str_printf("removed %s of an earlier version, because the disk is short of room", tag);
         if (text)
-                custodian->options.note(text);
+                replication->options.note(text);
 }
 
 /* ---- the store ---- */
 
 static void on_records(void *userdata, const StoreNode *node) {
-        Custodian *custodian = userdata;
+        ImageReplication *replication = userdata;
         KeptImages kept = {0};
 
         if (kept_images_read(node, &kept) < 0) {
                 kept_images_deinit(&kept);
-                follower_read_again(&custodian->records, RETRY);
+                follower_read_again(&replication->records, RETRY);
                 return;
         }
-        kept_images_deinit(&custodian->kept);
-        custodian->kept = kept;
-        custodian->collect_pause =
-                collect(custodian) ? min_of(max_of(2 * custodian->collect_pause, COLLECT_FIRST), COLLECT_MAX) : 0;
-        if (custodian->collect_pause > 0)
-                follower_read_again(&custodian->records, custodian->collect_pause);
-        evict(custodian);
-        (void)uv_timer_start(&custodian->look, on_look, 0, LOOK_MSEC);
+        kept_images_deinit(&replication->kept);
+        replication->kept = kept;
+        replication->collect_pause =
+                collect(replication) ? min_of(max_of(2 * replication->collect_pause, COLLECT_FIRST), COLLECT_MAX) : 0;
+        if (replication->collect_pause > 0)
+                follower_read_again(&replication->records, replication->collect_pause);
+        evict(replication);
+        (void)uv_timer_start(&replication->look, on_look, 0, LOOK_MSEC);
 }
 
 static bool head_matters(void *userdata, const StoreNode *node) {
-        const Custodian *custodian = userdata;
+        const ImageReplication *replication = userdata;
         json_auto_t *head = json_loads(node->value ? node->value : "", 0, NULL);
 
-        return custodian->options.machine || custodian->kept.by_tag.length == 0 || json_flag(head, "removed");
+        return replication->options.machine || replication->kept.by_tag.length == 0 || json_flag(head, "removed");
 }
 
 /* An engine that ends takes its address away at once, and its record counts no longer. Nor does that of a later release. */
 static void on_others(void *userdata, const StoreNode *node) {
         const StoreNode *records = store_node_child(node, "holders"), *servers = store_node_child(node, "images");
-        Custodian *custodian = userdata;
+        ImageReplication *replication = userdata;
 
-        (void)json_object_clear(custodian->holders.others);
+        (void)json_object_clear(replication->holders.others);
         for (size_t i = 0; records && i < records->node_count; i++) {
                 const char *machine = store_node_name(&records->nodes[i]), *text = records->nodes[i].value;
                 json_auto_t *record = json_loads(text ? text : "", 0, NULL);
 
                 if (json_int(record, "format") != HOLDERS_FORMAT || !store_node_child(servers, machine))
                         continue;
-                if (!str_equals(machine, custodian->holders.machine))
-                        (void)json_object_set(custodian->holders.others, machine, record);
-                else if (custodian->room == ROOM_SHORT && json_flag(record, "short"))
-                        custodian->room = ROOM_SHORT_ANNOUNCED;
+                if (!str_equals(machine, replication->holders.machine))
+                        (void)json_object_set(replication->holders.others, machine, record);
+                else if (replication->room == ROOM_SHORT && json_flag(record, "short"))
+                        replication->room = ROOM_SHORT_ANNOUNCED;
         }
 }
 
-Custodian *custodian_new(uv_loop_t *loop, const CustodianOptions *options) {
+ImageReplication *image_replication_new(uv_loop_t *loop, const ImageReplicationOptions *options) {
         static const FollowerSpec records = {APPLICATION_RECORDS, APPLICATION_RECORDS "/heads", on_records,
                                              head_matters};
         static const FollowerSpec others = {ENGINE_KEYS, ENGINE_KEYS, on_others, NULL};
         const char *machine = options->machine ? options->machine : "";
         StoreClient *client = peers_store(options->peers);
-        Custodian *custodian = calloc(1, sizeof(*custodian));
+        ImageReplication *replication = calloc(1, sizeof(*replication));
 
-        if (!custodian)
+        if (!replication)
                 return NULL;
-        *custodian = (Custodian){
+        *replication = (ImageReplication){
                 .options = *options, .holders = {json_object(), machine, manifest_architecture()}, .open = 4};
-        follower_init(&custodian->records, loop, client, &records, custodian);
-        follower_init(&custodian->others, loop, client, &others, custodian);
-        announcement_init(&custodian->own, loop, client, str_printf(APPLICATION_IMAGE_HOLDERS "/%s", machine));
-        (void)uv_timer_init(loop, &custodian->look);
-        custodian->look.data = custodian;
-        uv_unref((uv_handle_t *)&custodian->look);
-        return custodian;
+        follower_init(&replication->records, loop, client, &records, replication);
+        follower_init(&replication->others, loop, client, &others, replication);
+        announcement_init(&replication->own, loop, client, str_printf(APPLICATION_IMAGE_HOLDERS "/%s", machine));
+        (void)uv_timer_init(loop, &replication->look);
+        replication->look.data = replication;
+        uv_unref((uv_handle_t *)&replication->look);
+        return replication;
 }
 
 static void on_closed(uv_handle_t *handle) {
         release(handle->data);
 }
 
-Custodian *custodian_free(Custodian *custodian) {
-        if (!custodian)
+ImageReplication *image_replication_free(ImageReplication *replication) {
+        if (!replication)
                 return NULL;
-        custodian->is_closing = true;
-        if (custodian->query)
-                peers_query_cancel(custodian->query);
-        if (custodian->job) {
-                custodian->open++;
-                image_job_cancel(custodian->job);
+        replication->is_closing = true;
+        if (replication->query)
+                peers_query_cancel(replication->query);
+        if (replication->job) {
+                replication->open++;
+                image_job_cancel(replication->job);
         }
-        follower_close(&custodian->records, on_closed, custodian);
-        follower_close(&custodian->others, on_closed, custodian);
-        announcement_close(&custodian->own, on_closed, custodian);
-        uv_close((uv_handle_t *)&custodian->look, on_closed);
+        follower_close(&replication->records, on_closed, replication);
+        follower_close(&replication->others, on_closed, replication);
+        announcement_close(&replication->own, on_closed, replication);
+        uv_close((uv_handle_t *)&replication->look, on_closed);
         return NULL;
 }

@@ -7,18 +7,18 @@
 #include "containers/image/image-pull.h"
 #include "containers/peers/peers.h"
 
-typedef struct Custodian Custodian;
+typedef struct ImageReplication ImageReplication;
 
-typedef struct CustodianOptions {
+typedef struct ImageReplicationOptions {
         ImageStore *images;
         Peers *peers;
         PeerCertificates certificates;
         const char *machine; /* its ID; NULL: this engine serves no images */
         void (*note)(const char *text);
-} CustodianOptions;
+} ImageReplicationOptions;
 
 /* Borrows all that the options point to. NULL without memory. */
-Custodian *custodian_new(uv_loop_t *loop, const CustodianOptions *options);
+ImageReplication *image_replication_new(uv_loop_t *loop, const ImageReplicationOptions *options);
 
 /* Before the peers are freed. Its memory goes once the loop has run. NULL is allowed; returns NULL. */
-Custodian *custodian_free(Custodian *custodian);
+ImageReplication *image_replication_free(ImageReplication *replication);
