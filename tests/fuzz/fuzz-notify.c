@@ -36,12 +36,15 @@ static void check_forms(const json_t *message) {
 }
 
 static void check_ledger(json_t *ledger, const char *text) {
-        json_auto_t *sight = json_pack("{s:{s:{s:o}}}", "problems", "unit/a", "text", notify_clean_text(text));
+        json_auto_t *selection = json_pack("{s:{s:{s:o}}}", "problems", "unit/a", "text", notify_clean_text(text));
 
-        assert(sight);
+        assert(selection);
         for (int64_t i = 0; i < STEPS; i++) {
-                const NotifyLook look = {
-                        .sight = sight, .now = NOW + i * STEP_SEC, .after = 60, .cluster = text, .machine = text};
+                const NotifyLook look = {.selection = selection,
+                                         .now = NOW + i * STEP_SEC,
+                                         .after = 60,
+                                         .cluster = text,
+                                         .machine = text};
                 NotifyOutcome outcome = {0};
                 const json_t *message;
                 int64_t next;

@@ -104,7 +104,7 @@ static void see_absent(Step *step, json_t *entry) {
 
 /* The entry stays until it is told, and is then remembered for a while, in case the news was only out of sight. */
 static void see_news_gone(Step *step, const char *key, json_t *entry) {
-        if (!notify_sight_knows(step->look->sight, key) || notify_number(entry, "news") ||
+        if (!notify_selection_knows(step->look->selection, key) || notify_number(entry, "news") ||
             !has_lasted(step, entry, "gone", REMEMBER_SEC))
                 return;
         put(step, entry, "since", 0);
@@ -112,7 +112,7 @@ static void see_news_gone(Step *step, const char *key, json_t *entry) {
 
 static void see_all(Step *step) {
         static const char *const times[] = {"since", "gone", "news", "ended"};
-        json_t *problems = json_object_get(step->look->sight, "problems"), *entry;
+        json_t *problems = json_object_get(step->look->selection, "problems"), *entry;
         const char *key;
         void *next;
 
@@ -128,7 +128,7 @@ static void see_all(Step *step) {
                         see_present(step, key, entry, json_object_get(problems, key));
                 else if (is_never_over(key))
                         see_news_gone(step, key, entry);
-                else if (notify_sight_knows(step->look->sight, key))
+                else if (notify_selection_knows(step->look->selection, key))
                         see_absent(step, entry);
                 else if (notify_number(entry, "active"))
                         put(step, entry, "gone", 0);
@@ -151,7 +151,7 @@ json_t *notify_ledger_make_test(const NotifyLook *look) {
 }
 
 static json_t *describe(const Step *step, const NotifyTopic *topic, const char *key, const json_t *entry) {
-        const json_t *problem = json_object_get(json_object_get(step->look->sight, "problems"), key);
+        const json_t *problem = json_object_get(json_object_get(step->look->selection, "problems"), key);
         const bool is_active = notify_number(entry, "active");
         json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
 

@@ -17,7 +17,7 @@ enum {
 #define NOTIFY_NEVER INT64_MAX
 
 typedef struct NotifyLook {
-        const json_t *sight; /* see select-problems.h */
+        const json_t *selection; /* see select-problems.h */
         int64_t now;
         int64_t watched; /* since when the cluster could be seen; the time before counts towards nothing */
         int64_t after;   /* how long a problem must last */

@@ -41,8 +41,8 @@ const NotifyTopic *notify_topic_of(const char *key) {
         return NULL;
 }
 
-bool notify_sight_knows(const json_t *sight, const char *key) {
-        const json_t *unknown = json_object_get(sight, "unknown");
+bool notify_selection_knows(const json_t *selection, const char *key) {
+        const json_t *unknown = json_object_get(selection, "unknown");
         const NotifyTopic *topic = notify_topic_of(key);
 
         return topic && !json_object_get(unknown, topic->name) && !json_object_get(unknown, key);
@@ -211,7 +211,7 @@ static void find_unknown(Looking *looking) {
                         add_unknown(looking, "certificate", host);
 }
 
-json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const char *machine) {
+json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report, const char *machine) {
         json_auto_t *problems = json_object(), *unknown = json_object();
         Looking looking = {facts, report, machine, problems, unknown, false};
         const json_t *problem;
@@ -227,7 +227,7 @@ json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const
         return looking.lacks_memory ? NULL : json_pack("{s:O, s:O}", "problems", problems, "unknown", unknown);
 }
 
-json_t *notify_sight_of_voter(const char *machine, const char *why) {
+json_t *notify_select_voter_problems(const char *machine, const char *why) {
         _cleanup_free_ char *key = str_printf("majority/%s", machine);
 
         if (!why)

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * A sight is what one look at the cluster has shown. It is an object with these members:
+ * Selects the problems that receivers are told from one look at the cluster. A selection is an object with these members:
  *
  *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if it is likely to end by itself
  *     unknown    "TOPIC" or "TOPIC/ID" → true, where the look cannot tell whether there is a problem
@@ -32,9 +32,9 @@ extern const NotifyTopic notify_topics[];
 const NotifyTopic *notify_topic_of(const char *key);
 
 /* `facts` and `report` are those of monitoring/status/report.h, and `machine` has gathered them. */
-json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const char *machine);
+json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report, const char *machine);
 
 /* What a voter sees of its own majority. `why` is NULL while it has one. */
-json_t *notify_sight_of_voter(const char *machine, const char *why);
+json_t *notify_select_voter_problems(const char *machine, const char *why);
 
-bool notify_sight_knows(const json_t *sight, const char *key);
+bool notify_selection_knows(const json_t *selection, const char *key);

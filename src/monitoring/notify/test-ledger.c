@@ -15,7 +15,7 @@ enum { START = 1800000000, MINUTE = 60, HOUR = 3600, SEEDS = 100, SUBJECTS = 4 }
 
 /* The sender looks only after a change and when the ledger asks for it, so a missing deadline shows. */
 typedef struct World {
-        json_t *ledger, *sight, *received;
+        json_t *ledger, *selection, *received;
         int64_t now, watched, retry_after;
         uint64_t ids;
         unsigned attempts;
@@ -26,21 +26,21 @@ typedef struct World {
 
 static World world_make(void) {
         return (World){.ledger = json_object(),
-                       .sight = json_pack("{s:{}, s:{}}", "problems", "unknown"),
+                       .selection = json_pack("{s:{}, s:{}}", "problems", "unknown"),
                        .received = json_array(),
                        .now = START};
 }
 
 static void world_deinit(World *world) {
         json_decref(world->ledger);
-        json_decref(world->sight);
+        json_decref(world->selection);
         json_decref(world->received);
 }
 
 #define _cleanup_world_ _cleanup_(world_deinit)
 
 static json_t *set(World *world, const char *part, const char *key, bool is_there) {
-        json_t *all = json_object_get(world->sight, part);
+        json_t *all = json_object_get(world->selection, part);
 
         if (is_there)
                 (void)json_object_set_new(all, key, json_pack("{s:s, s:s}", "subject", key, "text", "why"));
@@ -73,7 +73,7 @@ static size_t pass(World *world, int64_t seconds) {
         const int64_t end = world->now + seconds;
 
         while (world->now < end) {
-                const NotifyLook look = {world->sight, world->now, world->watched, MINUTE, "c", "m1", ++world->ids};
+                const NotifyLook look = {world->selection, world->now, world->watched, MINUTE, "c", "m1", ++world->ids};
                 int64_t next;
 
                 assert_int_equal(notify_ledger_observe(world->ledger, &look, &next), 0);
@@ -231,7 +231,7 @@ static void check_beliefs(const World *world, const char *key, bool has_lasted) 
                                 has_heard = true;
                         }
         assert_true(has_heard || !has_lasted);
-        assert_int_equal(believes, json_object_get(json_object_get(world->sight, "problems"), key) != NULL);
+        assert_int_equal(believes, json_object_get(json_object_get(world->selection, "problems"), key) != NULL);
 }
 
 static void test_simulation(void **state) {
@@ -262,7 +262,7 @@ static void test_simulation(void **state) {
                 (void)pass(&world, 3L * HOUR);
                 for (size_t i = 0; i < SUBJECTS; i++)
                         check_beliefs(&world, keys[i], has_lasted[i]);
-                (void)json_object_clear(json_object_get(world.sight, "problems"));
+                (void)json_object_clear(json_object_get(world.selection, "problems"));
                 (void)pass(&world, 9L * HOUR);
                 (void)pass(&world, 1);
                 assert_int_equal(json_object_size(json_object_get(world.ledger, "entries")), 0);

@@ -31,17 +31,17 @@ static json_t *look(const char *facts_text, bool is_current) {
 
         assert_non_null(facts);
         assert_int_equal(json_object_set(report, "unitsCurrent", json_boolean(is_current)), 0);
-        return notify_sight_of_cluster(facts, report, "m1");
+        return notify_select_cluster_problems(facts, report, "m1");
 }
 
 static void test_reboot_explains_only_its_own_problems(void **state) {
-        json_auto_t *sight = look("{'fleet':{'machines':[{'id':'2','rebooting':true}]}}", true);
+        json_auto_t *selection = look("{'fleet':{'machines':[{'id':'2','rebooting':true}]}}", true);
         _cleanup_buffer_ Buffer found = BUFFER_INIT;
         const char *key;
         json_t *problem;
 
         (void)state;
-        json_object_foreach (json_object_get(sight, "problems"), key, problem)
+        json_object_foreach (json_object_get(selection, "problems"), key, problem)
                 (void)buffer_printf(&found, "%s=%d ", key, json_flag(problem, "planned"));
         assert_string_equal(text_of(&found), "machine/2=1 machine/1=0 unit/a=0 unit/b=1 backup/=0 ");
 }
@@ -50,26 +50,27 @@ static void test_each_part_of_offsite_is_a_problem_of_its_own(void **state) {
         json_auto_t *facts = json_pack("{s:{s:s}}", "offsiteMark", "state", "unreadable");
         json_auto_t *report = json_pack("{s:b, s:[{s:s, s:s}, {s:s, s:s}]}", "unitsCurrent", true, "problems", "kind",
                                         "offsite", "part", "prune", "kind", "offsite", "subject", "m1");
-        json_auto_t *sight = notify_sight_of_cluster(facts, report, "m1");
+        json_auto_t *selection = notify_select_cluster_problems(facts, report, "m1");
 
         (void)state;
-        assert_non_null(json_object_get(json_object_get(sight, "problems"), "offsite/prune"));
-        assert_non_null(json_object_get(json_object_get(sight, "problems"), "offsite/"));
-        assert_false(notify_sight_knows(sight, "offsite/check"));
+        assert_non_null(json_object_get(json_object_get(selection, "problems"), "offsite/prune"));
+        assert_non_null(json_object_get(json_object_get(selection, "problems"), "offsite/"));
+        assert_false(notify_selection_knows(selection, "offsite/check"));
 }
 
 static void test_hidden_facts_are_unknown(void **state) {
-        json_auto_t *sight = look("{'volumes':{'volumes':[{'name':'away'},{'name':'here','present':true}]},"
-                                  "'entrance':{'certificates':{'due':{'order':'due'},'good':{}}}}",
-                                  true);
+        json_auto_t *selection = look("{'volumes':{'volumes':[{'name':'away'},{'name':'here','present':true}]},"
+                                      "'entrance':{'certificates':{'due':{'order':'due'},'good':{}}}}",
+                                      true);
         json_auto_t *bare = look("{}", true);
 
         (void)state;
-        assert_true(notify_sight_knows(sight, "disk/1") && !notify_sight_knows(sight, "disk/2"));
-        assert_true(notify_sight_knows(sight, "copy/here") && !notify_sight_knows(sight, "copy/away"));
-        assert_true(notify_sight_knows(sight, "certificate/good") && !notify_sight_knows(sight, "certificate/due"));
-        assert_false(notify_sight_knows(bare, "copy/here") || notify_sight_knows(bare, "certificate/good"));
-        assert_false(notify_sight_knows(sight, "later-topic/a"));
+        assert_true(notify_selection_knows(selection, "disk/1") && !notify_selection_knows(selection, "disk/2"));
+        assert_true(notify_selection_knows(selection, "copy/here") && !notify_selection_knows(selection, "copy/away"));
+        assert_true(notify_selection_knows(selection, "certificate/good") &&
+                    !notify_selection_knows(selection, "certificate/due"));
+        assert_false(notify_selection_knows(bare, "copy/here") || notify_selection_knows(bare, "certificate/good"));
+        assert_false(notify_selection_knows(selection, "later-topic/a"));
 }
 
 static void test_networks_are_told_by_the_name_of_their_machine(void **state) {
@@ -78,33 +79,33 @@ static void test_networks_are_told_by_the_name_of_their_machine(void **state) {
                 parse("{'unitsCurrent':true,'machines':[{'name':'m1','id':'1'},{'name':'m2','id':'2','state':'down'}],"
                       "'problems':[{'kind':'links','subject':'1'},{'kind':'tunnel','subject':'1'},{'kind':'network'},"
                       "{'kind':'entrance','subject':'m1'},{'kind':'memory','subject':'m1'}]}");
-        json_auto_t *sight = notify_sight_of_cluster(facts, report, "m1");
+        json_auto_t *selection = notify_select_cluster_problems(facts, report, "m1");
         _cleanup_buffer_ Buffer found = BUFFER_INIT;
         const char *key;
         json_t *problem;
 
         (void)state;
-        json_object_foreach (json_object_get(sight, "problems"), key, problem)
+        json_object_foreach (json_object_get(selection, "problems"), key, problem)
                 (void)buffer_printf(&found, "%s=%s;", key, json_text(problem, "subject"));
         assert_string_equal(text_of(&found), "network/1=m1;network/=all machines;entrance/=;memory/1=m1;");
-        assert_true(notify_sight_knows(sight, "network/1") && notify_sight_knows(sight, "entrance/"));
-        assert_false(notify_sight_knows(sight, "network/2") || notify_sight_knows(sight, "memory/2"));
+        assert_true(notify_selection_knows(selection, "network/1") && notify_selection_knows(selection, "entrance/"));
+        assert_false(notify_selection_knows(selection, "network/2") || notify_selection_knows(selection, "memory/2"));
 }
 
 static void test_old_facts_begin_and_end_nothing(void **state) {
-        json_auto_t *sight = look("{}", false);
+        json_auto_t *selection = look("{}", false);
 
         (void)state;
-        assert_int_equal(json_object_size(json_object_get(sight, "problems")), 1);
-        assert_false(notify_sight_knows(sight, "unit/c") || notify_sight_knows(sight, "machine/3"));
+        assert_int_equal(json_object_size(json_object_get(selection, "problems")), 1);
+        assert_false(notify_selection_knows(selection, "unit/c") || notify_selection_knows(selection, "machine/3"));
 }
 
 /* The name of the topic under which a problem of this kind is reported, or "". */
 static const char *topic_for(const char *kind) {
         json_auto_t *report =
                 json_pack("{s:b, s:[{s:s, s:s}]}", "unitsCurrent", true, "problems", "kind", kind, "subject", "shop");
-        json_auto_t *sight = notify_sight_of_cluster(NULL, report, "m1");
-        const char *key = json_object_iter_key(json_object_iter(json_object_get(sight, "problems")));
+        json_auto_t *selection = notify_select_cluster_problems(NULL, report, "m1");
+        const char *key = json_object_iter_key(json_object_iter(json_object_get(selection, "problems")));
 
         return key ? notify_topic_of(key)->name : "";
 }
@@ -128,32 +129,33 @@ static void test_no_problem_ends_while_its_fact_is_unreadable(void **state) {
 
         (void)state;
         for (Fact lost = 0; lost < FACT_USAGE; lost++) {
-                json_auto_t *facts = parse("{'entrance':{'certificates':{}}}"), *sight = NULL;
+                json_auto_t *facts = parse("{'entrance':{'certificates':{}}}"), *selection = NULL;
 
                 for (Fact one = 0; one < FACT_COUNT; one++)
                         assert_int_equal(fact_mark(facts, one, one == lost ? FACT_UNREADABLE : FACT_KNOWN, NULL, NULL),
                                          0);
-                sight = notify_sight_of_cluster(facts, report, "m1");
-                assert_true(notify_sight_knows(sight, "unit/a"));
+                selection = notify_select_cluster_problems(facts, report, "m1");
+                assert_true(notify_selection_knows(selection, "unit/a"));
                 for (ProblemKind kind = 0; kind < PROBLEM_KIND_COUNT; kind++) {
                         _cleanup_free_ char *key = str_printf("%s/a", topic_for(problem_info(kind)->name));
 
-                        assert_false(problem_info(kind)->rests_on & FACT_BIT(lost) && notify_sight_knows(sight, key));
+                        assert_false(problem_info(kind)->rests_on & FACT_BIT(lost) &&
+                                     notify_selection_knows(selection, key));
                 }
         }
 }
 
 static void test_a_writer_is_not_gone_because_its_machine_is_silent(void **state) {
-        json_auto_t *sight = look(
+        json_auto_t *selection = look(
                 "{'volumes':{'volumes':[{'name':'a','machine':'1','present':true},{'name':'b','machine':'2'},"
                 "{'name':'c','machine':'3','present':true},{'name':'d','machine':'4','present':true}]},"
                 "'sharing':[],'writers':{'1':{},'4':{'problem':'no engine'}},'writersMark':{'failures':{'3':'no'}}}",
                 true);
 
         (void)state;
-        assert_true(notify_sight_knows(sight, "writer/a"));
-        assert_false(notify_sight_knows(sight, "writer/b") || notify_sight_knows(sight, "writer/c") ||
-                     notify_sight_knows(sight, "writer/d"));
+        assert_true(notify_selection_knows(selection, "writer/a"));
+        assert_false(notify_selection_knows(selection, "writer/b") || notify_selection_knows(selection, "writer/c") ||
+                     notify_selection_knows(selection, "writer/d"));
 }
 
 int main(void) {

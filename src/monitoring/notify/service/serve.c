@@ -61,10 +61,10 @@ static int64_t uptime(void) {
         return (int64_t)(clock_monotonic() / USEC_PER_SEC) + 1;
 }
 
-static NotifyLook make_look(const Server *server, const json_t *sight, int64_t watched) {
+static NotifyLook make_look(const Server *server, const json_t *selection, int64_t watched) {
         const int64_t now = notify_now();
 
-        return (NotifyLook){.sight = sight,
+        return (NotifyLook){.selection = selection,
                             .now = now,
                             .watched = now - (uptime() - watched),
                             .cluster = server->cluster,
@@ -160,7 +160,7 @@ static int see_cluster(Server *server, json_t **ret, Error *error) {
         } else { /* what a machine has not answered stays unknown until it is asked again */
                 facts_replace_probes(facts, server->probed);
         }
-        *ret = report ? notify_sight_of_cluster(facts, report, server->name) : NULL;
+        *ret = report ? notify_select_cluster_problems(facts, report, server->name) : NULL;
         return *ret ? 0 : -ENOMEM;
 }
 
@@ -186,11 +186,11 @@ static int serve_heartbeats(Server *server, int64_t *next, Error *error) {
 }
 
 static int look_at_cluster(Server *server, Error *error) {
-        json_auto_t *sight = NULL;
+        json_auto_t *selection = NULL;
         const char *id;
         json_t *ledger;
         int64_t next;
-        int r = see_cluster(server, &sight, error);
+        int r = see_cluster(server, &selection, error);
 
         if (r < 0)
                 return r;
@@ -204,8 +204,8 @@ static int look_at_cluster(Server *server, Error *error) {
         for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
                 if (notify_is_heartbeat(receiver->record))
                         continue;
-                r = receiver_serve_cluster(receiver, &server->store, make_look(server, sight, server->majority_since),
-                                           &next, error);
+                r = receiver_serve_cluster(receiver, &server->store,
+                                           make_look(server, selection, server->majority_since), &next, error);
                 if (r < 0)
                         return r;
         }
@@ -268,13 +268,13 @@ static int work_with_store(Server *server, Error *error) {
 
 /* Returns whether a message is under way. *pause is lowered to what the ledgers want. */
 static bool watch_majority(Server *server, const char *why, int64_t *pause) {
-        json_auto_t *sight = notify_sight_of_voter(server->name, why);
-        const NotifyLook look = make_look(server, sight, server->started);
+        json_auto_t *selection = notify_select_voter_problems(server->name, why);
+        const NotifyLook look = make_look(server, selection, server->started);
         int64_t next = look.now + *pause;
         bool is_sending = false;
 
         for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
-                if (!sight || receiver_serve_own(receiver, look, &next) < 0)
+                if (!selection || receiver_serve_own(receiver, look, &next) < 0)
                         ui_complain(server->ui, "out of memory");
                 is_sending |= receiver->own_post != NULL;
         }
