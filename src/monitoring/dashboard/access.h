@@ -5,31 +5,31 @@
  */
 #include "base/str.h"
 
-typedef struct GateSecret {
+typedef struct AccessSecret {
         char text[33]; /* 128 random bits in hexadecimal */
-} GateSecret;
+} AccessSecret;
 
-typedef struct Gate {
+typedef struct DashboardAccess {
         char origin[sizeof("http://127.0.0.1:65535")];
-        GateSecret code; /* is in the link, and works once */
-        GateSecret token;
-} Gate;
+        AccessSecret code; /* is in the link, and works once */
+        AccessSecret token;
+} DashboardAccess;
 
 /* The fields of a request. One that is absent has no data. */
-typedef struct GateRequest {
+typedef struct AccessRequest {
         Slice host, origin, authorization;
-} GateRequest;
+} AccessRequest;
 
-typedef enum GateAccess {
-        GATE_NOTHING, /* the request is for another name, or from another page */
-        GATE_FILES,   /* the page's files, which say nothing about the cluster */
-        GATE_LOGIN,   /* it may also try a code */
-        GATE_ALL,
-} GateAccess;
+typedef enum AccessLevel {
+        ACCESS_NOTHING, /* the request is for another name, or from another page */
+        ACCESS_FILES,   /* the page's files, which say nothing about the cluster */
+        ACCESS_LOGIN,   /* it may also try a code */
+        ACCESS_ALL,
+} AccessLevel;
 
-void gate_init(Gate *gate, uint16_t port, GateSecret code, GateSecret token);
+void dashboard_access_init(DashboardAccess *access, uint16_t port, AccessSecret code, AccessSecret token);
 
-GateAccess gate_judge(const Gate *gate, const GateRequest *request);
+AccessLevel dashboard_access_judge(const DashboardAccess *access, const AccessRequest *request);
 
 /* Whether `code` is the right one. If it is, `next` takes its place. */
-bool gate_redeem(Gate *gate, Slice code, GateSecret next);
+bool dashboard_access_redeem(DashboardAccess *access, Slice code, AccessSecret next);

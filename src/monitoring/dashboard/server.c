@@ -37,7 +37,7 @@ typedef struct Server {
         DashboardPlace *place;
         const Ui *ui;
         HttpServer *http; /* NULL: it is stopping */
-        Gate gate;
+        DashboardAccess access;
         List runs;
         uv_signal_t signals[ARRAY_SIZE(stop_signals)];
 } Server;
@@ -167,8 +167,8 @@ static void serve_command(Server *server, HttpRequest *request) {
 
 /* ---- the other routes ---- */
 
-static GateSecret make_secret(void) {
-        GateSecret secret;
+static AccessSecret make_secret(void) {
+        AccessSecret secret;
         uint64_t bits[2];
 
         random_secret(bits, sizeof(bits));
@@ -178,17 +178,17 @@ static GateSecret make_secret(void) {
 
 /* The code stands behind "#", so that the browser sends it nowhere by itself. */
 static void print_link(const Server *server, const char *sentence) {
-        ui_say(server->ui, "%s\n\n    %s/#code=%s\n\n", sentence, server->gate.origin, server->gate.code.text);
+        ui_say(server->ui, "%s\n\n    %s/#code=%s\n\n", sentence, server->access.origin, server->access.code.text);
         (void)fflush(stdout);
 }
 
 static void serve_login(Server *server, HttpRequest *request) {
-        if (!gate_redeem(&server->gate, http_request_body(request), make_secret())) {
+        if (!dashboard_access_redeem(&server->access, http_request_body(request), make_secret())) {
                 respond(request, 401, "the link was used before, or belongs to an earlier \"faering dashboard\"");
                 return;
         }
         print_link(server, "The link has been opened. For another tab, use this one:");
-        respond(request, 200, server->gate.token.text);
+        respond(request, 200, server->access.token.text);
 }
 
 static void serve_about(const Server *server, HttpRequest *request) {
@@ -213,16 +213,16 @@ static void serve_file(HttpRequest *request, Slice path) {
 }
 
 static void on_request(void *userdata, HttpRequest *request) {
-        const GateRequest fields = {.host = http_request_header(request, "Host"),
-                                    .origin = http_request_header(request, "Origin"),
-                                    .authorization = http_request_header(request, "Authorization")};
+        const AccessRequest fields = {.host = http_request_header(request, "Host"),
+                                      .origin = http_request_header(request, "Origin"),
+                                      .authorization = http_request_header(request, "Authorization")};
         const HttpMethod method = http_request_method(request);
         const bool is_for_file = method == HTTP_METHOD_GET || method == HTTP_METHOD_HEAD;
         const Slice path = http_request_path(request);
         Server *server = userdata;
-        const GateAccess access = gate_judge(&server->gate, &fields);
+        const AccessLevel level = dashboard_access_judge(&server->access, &fields);
 
-        if (access < (is_for_file ? GATE_FILES : GATE_LOGIN))
+        if (level < (is_for_file ? ACCESS_FILES : ACCESS_LOGIN))
                 respond(request, 403,
                         "the dashboard answers only its own page, at the address and the port that it has printed");
         else if (is_for_file)
@@ -231,7 +231,7 @@ static void on_request(void *userdata, HttpRequest *request) {
                 respond(request, 405, "the dashboard takes only GET and POST");
         else if (slice_equals(path, slice_from("/api/login")))
                 serve_login(server, request);
-        else if (access != GATE_ALL)
+        else if (level != ACCESS_ALL)
                 respond(request, 401, "this tab is not signed in");
         else if (slice_equals(path, slice_from("/api/about")))
                 serve_about(server, request);
@@ -288,7 +288,7 @@ int dashboard_serve(uv_loop_t *loop, DashboardPlace *place, const Ui *ui, uint16
                         (void)uv_signal_start(&server.signals[i], on_signal, stop_signals[i]);
                 uv_unref((uv_handle_t *)&server.signals[i]);
         }
-        gate_init(&server.gate, port, make_secret(), make_secret());
+        dashboard_access_init(&server.access, port, make_secret(), make_secret());
         if (getenv("SSH_CONNECTION"))
                 ui_say(ui, "If your browser is on another computer, first run there: ssh -N -L %u:127.0.0.1:%u HOST\n",
                        port, port);
