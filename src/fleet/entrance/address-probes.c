@@ -17,13 +17,13 @@ static void close_socket(int *fd) {
         *fd = -1;
 }
 
-void holder_probes_reset(HolderProbes *probes) {
+void address_probes_reset(AddressProbes *probes) {
         close_socket(&probes->haproxy);
         close_socket(&probes->vrrp);
         json_decref(take_ptr(probes->heard));
 }
 
-bool holder_probe_haproxy(HolderProbes *probes) {
+bool address_probe_haproxy(AddressProbes *probes) {
         static const char question[] = "show version\n";
         char answer[128];
         const bool has_answered = probes->haproxy >= 0 && read(probes->haproxy, answer, sizeof(answer)) > 0;
@@ -51,7 +51,7 @@ static int open_vrrp(const KeepalivedSite *site) {
 }
 
 /* Only a packet's sender counts; its content is not read. */
-static void hear(HolderProbes *probes, const json_t *peers, Usec now) {
+static void hear(AddressProbes *probes, const json_t *peers, Usec now) {
         for (unsigned i = 0; i < PACKETS_MAX; i++) {
                 struct sockaddr_storage from = {0};
                 char text[INET6_ADDRSTRLEN] = "", byte;
@@ -67,7 +67,7 @@ static void hear(HolderProbes *probes, const json_t *peers, Usec now) {
         }
 }
 
-json_t *holder_probe_vrrp(HolderProbes *probes, const KeepalivedSite *site, Usec now) {
+json_t *address_probe_vrrp(AddressProbes *probes, const KeepalivedSite *site, Usec now) {
         /* The header of an advertisement (RFC 5798, 5.1), for a router that keepalived does not have, and so ignores. */
         static const uint8_t probe[] = {0x31, ADDRESS_PROBE_ROUTER, 1, 0, 0, 100, 0, 0};
         json_t *unheard = json_array();

@@ -1,4 +1,4 @@
-/* Finds what the holder must know of its surroundings: the other machines, and the links of addresses. */
+/* Finds what address.c must know of its surroundings: the other machines, and the links of addresses. */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 
@@ -20,7 +20,7 @@ static const char *address_of(const RegistryMachine *machine, const Roster *rost
         return json_string_value(json_object_get(json_object_get(plan, "peers"), machine->id));
 }
 
-size_t holder_find_machines(const EntranceConfig *config, json_t *plan) {
+size_t address_find_machines(const EntranceConfig *config, json_t *plan) {
         json_auto_t *file = json_load_file(MACHINE_ROSTER, 0, NULL), *peers = json_object();
         _cleanup_roster_ Roster roster = {0};
         size_t present = 0, members;
@@ -72,7 +72,7 @@ static AddressPlace compare(const struct ifaddrs *one, int family, const uint8_t
         return place;
 }
 
-AddressPlace holder_locate(const struct ifaddrs *all, const char *address) {
+AddressPlace address_locate(const struct ifaddrs *all, const char *address) {
         const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
         uint8_t wanted[sizeof(struct in6_addr)];
         AddressPlace best = {0};

@@ -10,27 +10,27 @@
 #include "fleet/entrance/rules/address.h"
 #include "net/own-address.h"
 
-#define HOLDER_HOME OWN_ADDRESS_SHARED_FOLDER
-#define HOLDER_VRRP_PID HOLDER_HOME "/vrrp.pid"
+#define ADDRESS_HOME OWN_ADDRESS_SHARED_FOLDER
+#define ADDRESS_VRRP_PID ADDRESS_HOME "/vrrp.pid"
 
-typedef struct Holder Holder;
+typedef struct AddressService AddressService;
 
 /* Borrows `config`. NULL without memory. */
-Holder *holder_new(const EntranceConfig *config);
+AddressService *address_service_new(const EntranceConfig *config);
 
-/* keepalived runs on. The holder frees itself in a later turn of the loop. */
-void holder_close(Holder *holder);
+/* keepalived runs on. The service frees itself in a later turn of the loop. */
+void address_service_close(AddressService *service);
 
 /* `list` is that of the record. With NULL, the machine gives all addresses up. */
-void holder_set_addresses(Holder *holder, json_t *list);
+void address_service_set_list(AddressService *service, json_t *list);
 
 /* The members for this machine's report, or NULL. Borrowed. A change gives another object, and wakes the daemon. */
-json_t *holder_report(const Holder *holder);
+json_t *address_service_report(const AddressService *service);
 
 /* ---- address-site.c ---- */
 
 /* Sets the plan's "own", "peers" and "needsMajority". Returns how many of the peers are present. */
-size_t holder_find_machines(const EntranceConfig *config, json_t *plan);
+size_t address_find_machines(const EntranceConfig *config, json_t *plan);
 
 typedef struct AddressPlace {
         char link[IF_NAMESIZE]; /* that has the address, or else whose network contains it; "": there is none */
@@ -39,19 +39,19 @@ typedef struct AddressPlace {
 } AddressPlace;
 
 struct ifaddrs;
-AddressPlace holder_locate(const struct ifaddrs *all, const char *address);
+AddressPlace address_locate(const struct ifaddrs *all, const char *address);
 
 /* ---- address-probes.c: each call takes the answers to the call before, and asks again ---- */
 
-typedef struct HolderProbes {
+typedef struct AddressProbes {
         int haproxy, vrrp; /* sockets; -1: not open */
         json_t *heard;     /* when a packet of VRRP last came from each peer, by its ID */
-} HolderProbes;
+} AddressProbes;
 
-void holder_probes_reset(HolderProbes *probes);
+void address_probes_reset(AddressProbes *probes);
 
 /* Whether HAProxy's worker has answered. */
-bool holder_probe_haproxy(HolderProbes *probes);
+bool address_probe_haproxy(AddressProbes *probes);
 
 /* Returns a new array with the IDs of the peers from which nothing has come lately. */
-json_t *holder_probe_vrrp(HolderProbes *probes, const KeepalivedSite *site, Usec now);
+json_t *address_probe_vrrp(AddressProbes *probes, const KeepalivedSite *site, Usec now);

@@ -207,9 +207,9 @@ static void send_report(Entrance *entrance) {
         _cleanup_free_ char *key = NULL, *text = NULL;
         json_auto_t *report = NULL;
 
-        if (entrance->holding != holder_report(entrance->holder)) {
+        if (entrance->holding != address_service_report(entrance->address_service)) {
                 json_decref(entrance->holding);
-                entrance->holding = json_incref(holder_report(entrance->holder));
+                entrance->holding = json_incref(address_service_report(entrance->address_service));
                 entrance->needs_report |= entrance->report != NULL;
         }
         if (!entrance->needs_report || entrance->report_call || !entrance_may(entrance, &entrance->reporting))
@@ -407,7 +407,7 @@ static void keep_log(Entrance *entrance) {
 static void clear(Entrance *entrance) {
         entrance->loading = entrance_task_cancel(entrance->loading);
         entrance->logbook = logbook_free(entrance->logbook);
-        holder_set_addresses(entrance->holder, NULL);
+        address_service_set_list(entrance->address_service, NULL);
         entrance->has_files = false;
         entrance->load = (Attempt){0};
         (void)file_remove_tree(ENTRANCE_HOME, NULL);
@@ -437,8 +437,8 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
         if (entrance->has_files && !is_placed && entrance->pid == 0)
                 clear(entrance);
         if (is_placed && entrance->state)
-                holder_set_addresses(entrance->holder,
-                                     json_object_get(json_object_get(entrance->state, ADDRESS_RECORD), "list"));
+                address_service_set_list(entrance->address_service,
+                                         json_object_get(json_object_get(entrance->state, ADDRESS_RECORD), "list"));
         send_report(entrance);
         if (!is_placed && !(leads && (is_needed || entrance->state))) {
                 unfollow(entrance);
@@ -496,8 +496,8 @@ Entrance *entrance_new(const EntranceConfig *config) {
         if (!entrance)
                 return NULL;
         entrance->config = *config;
-        entrance->holder = holder_new(&entrance->config);
-        if (!entrance->holder)
+        entrance->address_service = address_service_new(&entrance->config);
+        if (!entrance->address_service)
                 return entrance_free(entrance);
         entrance->machine = secret_service_config(config->sealing);
         entrance->has_files = access(ENTRANCE_HOME, F_OK) == 0;
@@ -510,7 +510,7 @@ void entrance_close(Entrance *entrance) {
         if (!entrance || entrance->closed)
                 return;
         entrance->closed = true;
-        holder_close(take_ptr(entrance->holder));
+        address_service_close(take_ptr(entrance->address_service));
         unfollow(entrance);
         entrance->logbook = logbook_free(entrance->logbook);
         entrance->report_call = store_call_cancel(entrance->report_call);

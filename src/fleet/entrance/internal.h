@@ -46,7 +46,7 @@ struct Entrance {
         Attempt logging;
         json_t *errors; /* the reason for each name whose visitors keep getting them; NULL: there is none */
 
-        Holder *holder;
+        AddressService *address_service;
         json_t *holding; /* the holder's last report; may be NULL */
 
         /* leading */

@@ -13,9 +13,9 @@
 #include "fleet/secrets/bundle.h"
 
 #define CONFIGURATION ENTRANCE_HOME "/current/" HAPROXY_MAIN_FILE
-#define HOLDER_FILE HOLDER_HOME "/" KEEPALIVED_FILE
-#define HOLDER_PULSE HOLDER_HOME "/" KEEPALIVED_PULSE
-#define HOLDER_MAIN_PID HOLDER_HOME "/main.pid"
+#define ADDRESS_FILE ADDRESS_HOME "/" KEEPALIVED_FILE
+#define ADDRESS_PULSE ADDRESS_HOME "/" KEEPALIVED_PULSE
+#define ADDRESS_MAIN_PID ADDRESS_HOME "/main.pid"
 
 typedef struct OwnUnit {
         const char *name, *bundle;
@@ -34,11 +34,11 @@ static const OwnUnit haproxy_unit = {
 static const OwnUnit keepalived_unit = {
         ADDRESS_UNIT, "faering-keepalived",
         "[Unit]\nDescription=Holds the addresses of the entrance\nAfter=" ENTRANCE_UNIT "\nStartLimitIntervalSec=0\n\n"
-        "[Service]\nExecStart=/bin/sh -c \"rm -f " HOLDER_PULSE "; "
-        "until [ -e " HOLDER_FILE " -a -e " HOLDER_PULSE " ]; do sleep 0.5; done; "
-        "exec keepalived --dont-fork --dont-respawn --vrrp --log-console --no-syslog -f " HOLDER_FILE
-        " -p " HOLDER_MAIN_PID " -r " HOLDER_VRRP_PID "\"\n"
-        "ExecStopPost=/bin/rm -f " HOLDER_MAIN_PID " " HOLDER_VRRP_PID "\n"
+        "[Service]\nExecStart=/bin/sh -c \"rm -f " ADDRESS_PULSE "; "
+        "until [ -e " ADDRESS_FILE " -a -e " ADDRESS_PULSE " ]; do sleep 0.5; done; "
+        "exec keepalived --dont-fork --dont-respawn --vrrp --log-console --no-syslog -f " ADDRESS_FILE
+        " -p " ADDRESS_MAIN_PID " -r " ADDRESS_VRRP_PID "\"\n"
+        "ExecStopPost=/bin/rm -f " ADDRESS_MAIN_PID " " ADDRESS_VRRP_PID "\n"
         "Restart=always\nRestartSec=1s\nTimeoutStopSec=10s\n\n"
         "[X-Fleet]\nGlobal=true\n"};
 

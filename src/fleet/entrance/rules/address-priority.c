@@ -12,42 +12,42 @@ enum {
         YIELD_SECONDS = 120,
 };
 
-void tenure_observe(Tenure *tenure, bool holds, bool is_disputed, Usec now) {
-        if (holds != tenure->holds)
-                *tenure = (Tenure){.holds = holds,
-                                   .needs_claim = true,
-                                   .not_before = now + SETTLE_MSEC * USEC_PER_MSEC,
-                                   .yields_until = tenure->yields_until};
-        tenure->needs_claim |= is_disputed;
+void address_priority_observe(AddressPriority *priority, bool holds, bool is_disputed, Usec now) {
+        if (holds != priority->holds)
+                *priority = (AddressPriority){.holds = holds,
+                                              .needs_claim = true,
+                                              .not_before = now + SETTLE_MSEC * USEC_PER_MSEC,
+                                              .yields_until = priority->yields_until};
+        priority->needs_claim |= is_disputed;
 }
 
-bool tenure_claim_is_due(const Tenure *tenure, Usec now) {
-        return tenure->holds && tenure->needs_claim && now >= tenure->not_before;
+bool address_priority_claim_is_due(const AddressPriority *priority, Usec now) {
+        return priority->holds && priority->needs_claim && now >= priority->not_before;
 }
 
-void tenure_begin_claim(Tenure *tenure) {
-        tenure->needs_claim = false; /* a dispute during this claim asks for another */
+void address_priority_begin_claim(AddressPriority *priority) {
+        priority->needs_claim = false; /* a dispute during this claim asks for another */
 }
 
-void tenure_end_claim(Tenure *tenure, bool has_succeeded, Usec now) {
+void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, Usec now) {
         if (has_succeeded) {
-                tenure->has_claimed = true;
-                tenure->failures = 0;
-                tenure->yields_until = 0;
-                tenure->not_before = now + REPEAT_SECONDS * USEC_PER_SEC;
+                priority->has_claimed = true;
+                priority->failures = 0;
+                priority->yields_until = 0;
+                priority->not_before = now + REPEAT_SECONDS * USEC_PER_SEC;
                 return;
         }
-        tenure->not_before =
-                now + (RETRY_SECONDS * USEC_PER_SEC << min_of(tenure->failures, (unsigned)RETRY_DOUBLINGS));
-        tenure->needs_claim = true;
-        tenure->failures++;
+        priority->not_before =
+                now + (RETRY_SECONDS * USEC_PER_SEC << min_of(priority->failures, (unsigned)RETRY_DOUBLINGS));
+        priority->needs_claim = true;
+        priority->failures++;
         /* After an earlier success the provider most likely still sends visitors here. */
-        if (tenure->failures >= YIELD_FAILURES && !tenure->has_claimed)
-                tenure->yields_until = now + YIELD_SECONDS * USEC_PER_SEC;
+        if (priority->failures >= YIELD_FAILURES && !priority->has_claimed)
+                priority->yields_until = now + YIELD_SECONDS * USEC_PER_SEC;
 }
 
-int tenure_weight(const Tenure *tenure, bool entrance_answers, bool has_majority, Usec now) {
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, Usec now) {
         if (!entrance_answers)
-                return TENURE_UNFIT;
-        return (has_majority ? WEIGHT_MAJORITY : 0) + (now >= tenure->yields_until ? WEIGHT_CAN_CLAIM : 0);
+                return ADDRESS_PRIORITY_UNFIT;
+        return (has_majority ? WEIGHT_MAJORITY : 0) + (now >= priority->yields_until ? WEIGHT_CAN_CLAIM : 0);
 }

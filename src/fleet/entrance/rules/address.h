@@ -48,25 +48,25 @@ json_t *entrance_address_summarize(const json_t *record, const json_t *machines,
 
 /* ---- address-priority.c: one machine and one address ---- */
 
-typedef struct Tenure {
+typedef struct AddressPriority {
         bool holds;
         bool has_claimed; /* a claim has succeeded since the address came here */
         bool needs_claim;
         unsigned failures; /* of claims in a row */
         Usec not_before;   /* of the next claim */
         Usec yields_until; /* so long it lets other machines try their claims */
-} Tenure;
+} AddressPriority;
 
-enum { TENURE_UNFIT = -254 }; /* the weight with which keepalived gives an address up */
+enum { ADDRESS_PRIORITY_UNFIT = -254 }; /* the weight with which keepalived gives an address up */
 
 /* `is_disputed`: another machine may have claimed the address since the last call. */
-void tenure_observe(Tenure *tenure, bool holds, bool is_disputed, Usec now);
-bool tenure_claim_is_due(const Tenure *tenure, Usec now);
-void tenure_begin_claim(Tenure *tenure);
-void tenure_end_claim(Tenure *tenure, bool has_succeeded, Usec now);
+void address_priority_observe(AddressPriority *priority, bool holds, bool is_disputed, Usec now);
+bool address_priority_claim_is_due(const AddressPriority *priority, Usec now);
+void address_priority_begin_claim(AddressPriority *priority);
+void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, Usec now);
 
 /* What the machine adds to its priority. Equal machines get equal weights, so none takes the address from another. */
-int tenure_weight(const Tenure *tenure, bool entrance_answers, bool has_majority, Usec now);
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, Usec now);
 
 /* ---- keepalived.c ---- */
 

@@ -18,7 +18,7 @@ static bool is_six(const char *address) {
         return strchr(address, ':');
 }
 
-/* The pulse outweighs all that tenure_weight() gives, since a fleet that hangs leaves a stale weight and stale routes. */
+/* The pulse outweighs all that address_priority_weight() gives, since a fleet that hangs leaves a stale weight and stale routes. */
 static void write_common(const KeepalivedSite *site, Buffer *to) {
         (void)buffer_printf(to,
                             "global_defs {\n"

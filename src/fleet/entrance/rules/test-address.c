@@ -53,45 +53,46 @@ static void test_an_address_in_use_keeps_its_script(void **state) {
 }
 
 /* Returns the time at which the last one has ended. */
-static Usec claim(Tenure *tenure, unsigned times, bool succeeds, Usec now) {
+static Usec claim(AddressPriority *priority, unsigned times, bool succeeds, Usec now) {
         for (unsigned i = 0; i < times; i++) {
-                assert_false(tenure_claim_is_due(tenure, now));
+                assert_false(address_priority_claim_is_due(priority, now));
                 now += 100 * USEC_PER_SEC;
-                assert_true(tenure_claim_is_due(tenure, now));
-                tenure_begin_claim(tenure);
-                tenure_end_claim(tenure, succeeds, now);
+                assert_true(address_priority_claim_is_due(priority, now));
+                address_priority_begin_claim(priority);
+                address_priority_end_claim(priority, succeeds, now);
         }
         return now;
 }
 
 static void test_a_dispute_during_a_claim_asks_for_another(void **state) {
-        Tenure tenure = {0};
+        AddressPriority priority = {0};
 
         (void)state;
-        tenure_observe(&tenure, false, true, 0);
-        assert_false(tenure_claim_is_due(&tenure, USEC_INFINITY));
-        tenure_observe(&tenure, true, false, 0);
-        tenure_begin_claim(&tenure);
-        tenure_observe(&tenure, true, true, 0);
-        tenure_end_claim(&tenure, true, 0);
-        (void)claim(&tenure, 1, true, 0);
-        assert_false(tenure_claim_is_due(&tenure, USEC_INFINITY));
+        address_priority_observe(&priority, false, true, 0);
+        assert_false(address_priority_claim_is_due(&priority, USEC_INFINITY));
+        address_priority_observe(&priority, true, false, 0);
+        address_priority_begin_claim(&priority);
+        address_priority_observe(&priority, true, true, 0);
+        address_priority_end_claim(&priority, true, 0);
+        (void)claim(&priority, 1, true, 0);
+        assert_false(address_priority_claim_is_due(&priority, USEC_INFINITY));
 }
 
 static void test_only_a_machine_that_has_never_claimed_yields(void **state) {
-        Tenure tenure = {0};
-        const int best = tenure_weight(&tenure, true, true, 0), lonely = tenure_weight(&tenure, true, false, 0);
+        AddressPriority priority = {0};
+        const int best = address_priority_weight(&priority, true, true, 0),
+                  lonely = address_priority_weight(&priority, true, false, 0);
         Usec now;
 
         (void)state;
-        tenure_observe(&tenure, true, false, 0);
-        now = claim(&tenure, 3, false, 0);
-        assert_in_range(tenure_weight(&tenure, true, true, now), lonely + 1, best - 1);
-        now = claim(&tenure, 1, true, now);
-        tenure_observe(&tenure, true, true, now);
-        now = claim(&tenure, 70, false, now);
-        assert_int_equal(tenure_weight(&tenure, true, true, now), best);
-        assert_int_equal(tenure_weight(&tenure, false, true, now), TENURE_UNFIT);
+        address_priority_observe(&priority, true, false, 0);
+        now = claim(&priority, 3, false, 0);
+        assert_in_range(address_priority_weight(&priority, true, true, now), lonely + 1, best - 1);
+        now = claim(&priority, 1, true, now);
+        address_priority_observe(&priority, true, true, now);
+        now = claim(&priority, 70, false, now);
+        assert_int_equal(address_priority_weight(&priority, true, true, now), best);
+        assert_int_equal(address_priority_weight(&priority, false, true, now), ADDRESS_PRIORITY_UNFIT);
 }
 
 static void test_foreign_text_stays_out_of_the_file(void **state) {
