@@ -388,14 +388,15 @@ static void keep_log(Entrance *entrance) {
         Error error = ERROR_NONE;
         json_t *errors;
 
-        if (entrance->logbook && !logbook_is_reachable())
-                entrance->logbook = logbook_free(entrance->logbook);
-        if (!entrance->logbook && entrance_may(entrance, &entrance->logging)) {
+        if (entrance->request_log && !request_log_is_reachable())
+                entrance->request_log = request_log_free(entrance->request_log);
+        if (!entrance->request_log && entrance_may(entrance, &entrance->logging)) {
                 entrance->has_files = true;
                 entrance_note(entrance, &entrance->logging, "keep the entrance's log",
-                              logbook_new(&entrance->config, &entrance->logbook, &error) < 0 ? error.text : NULL);
+                              request_log_new(&entrance->config, &entrance->request_log, &error) < 0 ? error.text
+                                                                                                     : NULL);
         }
-        errors = entrance->logbook ? logbook_run(entrance->logbook, entrance->now, &entrance->next) : NULL;
+        errors = entrance->request_log ? request_log_run(entrance->request_log, entrance->now, &entrance->next) : NULL;
         if (errors == entrance->errors || json_equal(errors, entrance->errors))
                 return;
         json_decref(entrance->errors);
@@ -406,7 +407,7 @@ static void keep_log(Entrance *entrance) {
 /* No key stays on a machine that no longer runs the entrance. */
 static void clear(Entrance *entrance) {
         entrance->loading = entrance_task_cancel(entrance->loading);
-        entrance->logbook = logbook_free(entrance->logbook);
+        entrance->request_log = request_log_free(entrance->request_log);
         address_service_set_list(entrance->address_service, NULL);
         entrance->has_files = false;
         entrance->load = (Attempt){0};
@@ -484,7 +485,7 @@ const json_t *entrance_state(const Entrance *entrance) {
 }
 
 void entrance_routes_changed(Entrance *entrance) {
-        logbook_routes_changed(entrance->logbook);
+        request_log_routes_changed(entrance->request_log);
         entrance->needs_plan = entrance->needs_steering = true;
         entrance->load.not_before = entrance->steer.not_before = 0;
         entrance->config.wake(entrance->config.userdata);
@@ -512,7 +513,7 @@ void entrance_close(Entrance *entrance) {
         entrance->closed = true;
         address_service_close(take_ptr(entrance->address_service));
         unfollow(entrance);
-        entrance->logbook = logbook_free(entrance->logbook);
+        entrance->request_log = request_log_free(entrance->request_log);
         entrance->report_call = store_call_cancel(entrance->report_call);
         entrance->loading = entrance_task_cancel(entrance->loading);
         entrance->steering = entrance_task_cancel(entrance->steering);

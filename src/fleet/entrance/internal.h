@@ -42,7 +42,7 @@ struct Entrance {
         json_t *report;         /* what the store should have, together with `holding`; NULL: nothing */
         bool needs_report;
         StoreCall *report_call;
-        Logbook *logbook;
+        RequestLog *request_log;
         Attempt logging;
         json_t *errors; /* the reason for each name whose visitors keep getting them; NULL: there is none */
 

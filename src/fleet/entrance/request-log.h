@@ -2,19 +2,19 @@
 /* Takes the records of this machine's HAProxy, writes the entrance's log, and finds the names that keep failing. */
 #include "fleet/entrance/entrance.h"
 
-typedef struct Logbook Logbook;
+typedef struct RequestLog RequestLog;
 
 /* Makes its sockets and opens the log. `config` is borrowed. */
-int logbook_new(const EntranceConfig *config, Logbook **ret, Error *error);
+int request_log_new(const EntranceConfig *config, RequestLog **ret, Error *error);
 
 /* Takes NULL, and returns NULL. The loop frees the rest in its next turn. */
-Logbook *logbook_free(Logbook *logbook);
+RequestLog *request_log_free(RequestLog *request_log);
 
 /* False: somebody has deleted a socket. */
-bool logbook_is_reachable(void);
+bool request_log_is_reachable(void);
 
 /* Takes NULL. */
-void logbook_routes_changed(Logbook *logbook);
+void request_log_routes_changed(RequestLog *request_log);
 
 /* Does what is due, and lowers *next to when more will be. Returns the borrowed result of entrance_faults_judge(). */
-json_t *logbook_run(Logbook *logbook, Usec now, Usec *next);
+json_t *request_log_run(RequestLog *request_log, Usec now, Usec *next);
