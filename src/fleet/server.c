@@ -54,7 +54,7 @@ struct FleetServer {
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
         LocalFence fence;     /* of the agent */
-        Roles roles;
+        Voters voters;
         LocalNetwork network; /* of the next */
         Networking *networking; /* of the agent and the API */
         SecretService *sealing;     /* of the agent and the API */
@@ -122,7 +122,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         if (cluster_update(&server->cluster, change, subject) < 0) /* it is done anew by cluster_picture() */
                 agent_touch_all(server->agent);
         agent_registry_changed(server->agent, change, subject);
-        roles_registry_changed(&server->roles, change);
+        voters_registry_changed(&server->voters, change);
         copying_registry_changed(server->copying, change);
         secret_service_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
@@ -324,7 +324,7 @@ static Usec server_next(const FleetServer *server) {
         Usec next = min_of(engine_next(server->engine), presence_next(server->presence));
 
         next = min_of(next, recorder_next(server->registry));
-        next = min_of(next, roles_next(&server->roles));
+        next = min_of(next, voters_next(&server->voters));
         if (!server_runs_agent(server))
                 return next;
         next = min_of(next, copying_next(server->copying));
@@ -365,7 +365,7 @@ static void server_run(FleetServer *server) {
                 server_note_partition(server, presence_is_partitioned(server->presence, now));
                 if (presence_is_troubled(server->presence, now))
                         engine_doubt(server->engine, now);
-                roles_run(&server->roles, now);
+                voters_run(&server->voters, now);
                 engine_note_regained(server->engine, presence_regained(server->presence, now));
                 engine_run(server->engine, now);
                 if (cluster_globals_have_changed(&server->cluster, server->settings->machine.id))
@@ -568,7 +568,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
         agent_enable_fence(server->agent, &server->fence.base, presence_registration(server->presence), &server->cluster);
-        server->roles = (Roles){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
+        server->voters = (Voters){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
                                                           supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
                                                           on_ports_changed, has_majority, server});
@@ -770,7 +770,7 @@ FleetServer *fleet_server_free(FleetServer *server) {
         (void)tls_context_free(server->store_tls);
         (void)tls_context_free(server->api_tls);
         local_fence_deinit(&server->fence);
-        roles_deinit(&server->roles);
+        voters_deinit(&server->voters);
         free(server);
         return NULL;
 }

@@ -8,13 +8,13 @@
 #define PAUSE (500 * USEC_PER_MSEC)
 #define ANSWER_TIME (5 * USEC_PER_SEC)
 
-void roles_deinit(Roles *roles) {
-        string_list_deinit(&roles->asked);
+void voters_deinit(Voters *voters) {
+        string_list_deinit(&voters->asked);
 }
 
-static void fail(Roles *roles) {
-        roles->is_asking = false;
-        roles->is_stale = true;
+static void fail(Voters *voters) {
+        voters->is_asking = false;
+        voters->is_stale = true;
 }
 
 static bool is_worker(const StoreNode *workers, const char *id) {
@@ -30,52 +30,52 @@ static bool is_worker(const StoreNode *workers, const char *id) {
 /* Only a daemon that never leads, or one in a cluster without workers, is not allowed to read the list. */
 static void on_workers(void *userdata, const StoreReply *reply) {
         _cleanup_string_list_ StringList trusted = {0};
-        Roles *roles = userdata;
+        Voters *voters = userdata;
 
         if (reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND && reply->code != STORE_UNAUTHORIZED) {
-                fail(roles);
+                fail(voters);
                 return;
         }
-        roles->is_asking = false;
-        for (size_t i = 0; i < roles->asked.length; i++)
-                if (!is_worker(reply->node, roles->asked.items[i]))
-                        roles->is_stale |= string_list_add(&trusted, roles->asked.items[i]) < 0;
-        registry_set_roles(roles->registry, roles->voters, &trusted);
-        roles->changed(roles->userdata);
+        voters->is_asking = false;
+        for (size_t i = 0; i < voters->asked.length; i++)
+                if (!is_worker(reply->node, voters->asked.items[i]))
+                        voters->is_stale |= string_list_add(&trusted, voters->asked.items[i]) < 0;
+        registry_set_roles(voters->registry, voters->count, &trusted);
+        voters->changed(voters->userdata);
 }
 
 static void on_members(HttpCall *call, int r, _unused_ const Error *failure) {
         const StoreRequest request = {.verb = STORE_GET, .key = WORKERS_KEY, .quorum = true};
         json_auto_t *answer = r < 0 ? NULL : json_loads(http_call_body(call).data ?: "", 0, NULL);
-        Roles *roles = http_call_userdata(call);
+        Voters *voters = http_call_userdata(call);
 
-        roles->voters = json_array_size(json_object_get(answer, "members"));
+        voters->count = json_array_size(json_object_get(answer, "members"));
         if (r < 0 || http_call_status(call) >= 500 ||
-            storeclient_send(roles->client, &request, on_workers, roles, NULL) < 0)
-                fail(roles);
+            storeclient_send(voters->client, &request, on_workers, voters, NULL) < 0)
+                fail(voters);
 }
 
-void roles_registry_changed(Roles *roles, RegistryChange change) {
-        roles->is_stale |= change == REGISTRY_LOADED || change == REGISTRY_MACHINE;
+void voters_registry_changed(Voters *voters, RegistryChange change) {
+        voters->is_stale |= change == REGISTRY_LOADED || change == REGISTRY_MACHINE;
 }
 
-Usec roles_next(const Roles *roles) {
-        return roles->is_stale && !roles->is_asking ? roles->not_before : USEC_INFINITY;
+Usec voters_next(const Voters *voters) {
+        return voters->is_stale && !voters->is_asking ? voters->not_before : USEC_INFINITY;
 }
 
-void roles_run(Roles *roles, Usec now) {
+void voters_run(Voters *voters, Usec now) {
         static const HttpCallOps ops = {.done = on_members};
 
-        if (now < roles_next(roles))
+        if (now < voters_next(voters))
                 return;
-        roles->not_before = now + PAUSE;
-        string_list_deinit(&roles->asked);
-        map_foreach (registry_machines(roles->registry), entry) {
+        voters->not_before = now + PAUSE;
+        string_list_deinit(&voters->asked);
+        map_foreach (registry_machines(voters->registry), entry) {
                 const RegistryMachine *machine = entry->value;
 
-                if (machine->listed && string_list_add(&roles->asked, machine->id) < 0)
+                if (machine->listed && string_list_add(&voters->asked, machine->id) < 0)
                         return;
         }
-        roles->is_asking = http_storeclient_get(roles->client, "/v2/members", ANSWER_TIME, &ops, roles) >= 0;
-        roles->is_stale = !roles->is_asking;
+        voters->is_asking = http_storeclient_get(voters->client, "/v2/members", ANSWER_TIME, &ops, voters) >= 0;
+        voters->is_stale = !voters->is_asking;
 }

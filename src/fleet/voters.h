@@ -3,7 +3,7 @@
 #include "fleet/registry/registry.h"
 
 /* Zero it, and set the first four. It must outlive the client. */
-typedef struct Roles {
+typedef struct Voters {
         Registry *registry;
         StoreClient *client; /* of http-storeclient.h */
         void (*changed)(void *userdata);
@@ -12,13 +12,13 @@ typedef struct Roles {
         bool is_stale, is_asking;
         Usec not_before;
         StringList asked; /* the machines that were listed when the question began */
-        size_t voters;
-} Roles;
+        size_t count;
+} Voters;
 
-void roles_deinit(Roles *roles);
+void voters_deinit(Voters *voters);
 
 /* A machine registers after it has joined, and loses its keys after it was removed. So it is enough to ask then. */
-void roles_registry_changed(Roles *roles, RegistryChange change);
+void voters_registry_changed(Voters *voters, RegistryChange change);
 
-void roles_run(Roles *roles, Usec now);
-Usec roles_next(const Roles *roles);
+void voters_run(Voters *voters, Usec now);
+Usec voters_next(const Voters *voters);
