@@ -36,12 +36,12 @@ static int find_bytes(const struct sockaddr *address, const uint8_t **ret) {
         return IN6_IS_ADDR_V4MAPPED(six) ? AF_INET : AF_INET6;
 }
 
-int fence_add_machine(StringList *fence) {
+int blocklist_add_machine(StringList *blocklist) {
         struct ifaddrs *all;
         int r = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(ranges); i++)
-                if (string_list_add(fence, ranges[i]) < 0)
+                if (string_list_add(blocklist, ranges[i]) < 0)
                         return -ENOMEM;
         if (getifaddrs(&all) < 0)
                 return -errno;
@@ -51,7 +51,7 @@ int fence_add_machine(StringList *fence) {
                 char text[INET6_ADDRSTRLEN];
 
                 if (family != AF_UNSPEC && inet_ntop(family, bytes, text, sizeof(text)))
-                        r = string_list_take(fence, str_printf("%s/%d", text, family == AF_INET ? 32 : 128));
+                        r = string_list_take(blocklist, str_printf("%s/%d", text, family == AF_INET ? 32 : 128));
         }
         freeifaddrs(all);
         return r;
@@ -75,7 +75,7 @@ static bool range_has(const char *range, int family, const uint8_t *bytes) {
         return true;
 }
 
-bool fence_blocks(const StringList *fence, const struct sockaddr *address) {
+bool blocklist_blocks(const StringList *blocklist, const struct sockaddr *address) {
         const uint8_t *bytes = NULL;
         const int family = find_bytes(address, &bytes);
 
@@ -84,16 +84,16 @@ bool fence_blocks(const StringList *fence, const struct sockaddr *address) {
         for (size_t i = 0; i < ARRAY_SIZE(ports); i++)
                 if (address_port((const struct sockaddr_storage *)(const void *)address) == ports[i])
                         return true;
-        for (size_t i = 0; i < fence->length; i++)
-                if (range_has(fence->items[i], family, bytes))
+        for (size_t i = 0; i < blocklist->length; i++)
+                if (range_has(blocklist->items[i], family, bytes))
                         return true;
         return false;
 }
 
-void fence_format_rules(const StringList *fence, Buffer *to) {
+void blocklist_format_rules(const StringList *blocklist, Buffer *to) {
         for (size_t i = 0; i < ARRAY_SIZE(ports); i++)
                 (void)buffer_printf(to, "tcp dport %u" REJECT, ports[i]);
-        for (size_t i = 0; i < fence->length; i++)
-                (void)buffer_printf(to, "%s daddr %s" REJECT, strchr(fence->items[i], ':') ? "ip6" : "ip",
-                                    fence->items[i]);
+        for (size_t i = 0; i < blocklist->length; i++)
+                (void)buffer_printf(to, "%s daddr %s" REJECT, strchr(blocklist->items[i], ':') ? "ip6" : "ip",
+                                    blocklist->items[i]);
 }

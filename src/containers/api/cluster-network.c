@@ -44,7 +44,7 @@ void api_cluster_network_put(ContainersApi *api, HttpRequest *request, const cha
                         : error_set(&error, -EIO, NO_BRIDGE);
 
         (void)argument;
-        fencing_renew(api->engine);
+        build_blocklist_renew(api->engine);
         if (r < 0) {
                 api_fail(request, r == -EINVAL || r == -EADDRINUSE ? 400 : 500,
                          error.text[0] ? error.text : strerror(-r));

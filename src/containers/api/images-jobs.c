@@ -208,9 +208,9 @@ void images_api_pull_confined(ImagesApi *api, HttpRequest *request, const char *
         _cleanup_free_ char *image = images_query(request, "image"), *tag = images_query(request, "t");
         _cleanup_free_ char *application = images_query(request, "application");
         _cleanup_free_ char *platform = images_query(request, "platform");
-        _cleanup_string_list_ StringList fence = {0};
+        _cleanup_string_list_ StringList blocklist = {0};
         const StringList none = {0};
-        const PullOptions options = {.name = image, .platform = platform, .peers = &none, .only_tag = tag, .fence = &fence};
+        const PullOptions options = {.name = image, .platform = platform, .peers = &none, .only_tag = tag, .blocklist = &blocklist};
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;
         int r;
@@ -222,7 +222,7 @@ void images_api_pull_confined(ImagesApi *api, HttpRequest *request, const char *
             image_access_judge(application, &none, image) != IMAGE_ACCESS_PUBLIC)
                 r = error_set(&error, -EINVAL, "an image of a registry and a tag of the application are needed");
         else
-                r = fencing_list(api->engine, &fence, &error);
+                r = build_blocklist_make(api->engine, &blocklist, &error);
         if (r >= 0)
                 r = image_pull_start(api->store, &options, &job_events, one, &one->job, &error);
         if (r < 0)

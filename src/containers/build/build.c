@@ -19,7 +19,7 @@ static void build_free(Build *build) {
                          build->pulled,   build->pull_platform,   build->taken_folder, build->application};
         StringList *lists[] = {&build->cache_from, &build->given,        &build->labels,   &build->contexts,
                                &build->peers,      &build->fresh_stages, &build->warnings, &build->allowed,
-                               &build->aliases,    &build->fence};
+                               &build->aliases,    &build->blocklist};
 
         build->driver->free(build);
         if (build->folder)
@@ -69,8 +69,8 @@ static int read_files(ImageJob *job, const Build *build, Buffer *text, Error *er
                 return buffer_append_string(text, build->text);
         r = file_make_folder(build->context, 0755, error);
         if (r >= 0 && build->remote)
-                return context_fetch(build->remote, build->context, &wanted, build->is_confined ? &build->fence : NULL,
-                                     build_progress, job, text, error);
+                return context_fetch(build->remote, build->context, &wanted,
+                                     build->is_confined ? &build->blocklist : NULL, build_progress, job, text, error);
         return r < 0 ? r : context_unpack(build->archive, build->context, &wanted, text, error);
 }
 

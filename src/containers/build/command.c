@@ -150,7 +150,7 @@ static int run(Build *build, Error *error) {
         r = engine_create_intermediate(build->engine, body, &container, error);
         if (r < 0)
                 return r;
-        container->is_fenced = build->is_confined;
+        container->has_blocklist = build->is_confined;
         build_say(build, " ---> Running in %.12s\n", container->id);
         memcpy(build->container, container->id, sizeof(build->container));
         return build_run_start(container, &events, build, error);

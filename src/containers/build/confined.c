@@ -30,10 +30,10 @@ int confined_prepare(Build *build, Error *error) {
                         return -ENOMEM;
                 (void)json_object_del(build->host_config, key);
         }
-        /* Packet sockets would bypass the fence. */
+        /* Packet sockets would bypass the blocklist. */
         if (json_object_set_new(build->host_config, "CapDrop", json_pack("[s]", "NET_RAW")) < 0)
                 return -ENOMEM;
-        return fencing_list(build->engine, &build->fence, error);
+        return build_blocklist_make(build->engine, &build->blocklist, error);
 }
 
 /* ---- images ---- */

@@ -3,7 +3,7 @@
 #include "containers/build/internal.h"
 #include "containers/build/plan.h"
 
-/* Lists the fence, and drops the host settings that the build may not choose, with a warning each. -EPERM for a network. */
+/* Lists the blocklist, and drops the host settings that the build may not choose, with a warning each. -EPERM for a network. */
 int confined_prepare(Build *build, Error *error);
 
 /* Finds the image that the Dockerfile names, or begins to fetch it. Returns as build_find_image() does; after 0, `done`

@@ -100,7 +100,7 @@ int context_unpack(int archive, const char *folder, const ContextDockerfile *wan
         return r < 0 ? r : drop_ignored(root, path + 1, error);
 }
 
-int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted, const StringList *fence,
+int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted, const StringList *blocklist,
                   int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Buffer *text,
                   Error *error) {
         _cleanup_free_ char *above = str_printf("%s/..", folder), *path = NULL, *called = NULL;
@@ -111,7 +111,7 @@ int context_fetch(const char *url, const char *folder, const ContextDockerfile *
                 return -ENOMEM;
         if (build_is_git(url) || !build_is_url(url))
                 return build_refuse(error, "the git repository %.200s as a context, unless you clone it first", url);
-        r = download_file(url, above, fence, progress, userdata, &called, &path, error);
+        r = download_file(url, above, blocklist, progress, userdata, &called, &path, error);
         if (r < 0)
                 return r;
         if (!tree_is_archive(path))

@@ -17,7 +17,7 @@ typedef struct ContextDockerfile {
  */
 int context_unpack(int archive, const char *folder, const ContextDockerfile *wanted, Buffer *text, Error *error);
 
-/* The same for what is at a URL: an archive, or a Dockerfile that has no context. `fence` and `progress`: see download_file(). */
-int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted, const StringList *fence,
+/* The same for what is at a URL: an archive, or a Dockerfile that has no context. `blocklist` and `progress`: see download_file(). */
+int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted, const StringList *blocklist,
                   int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Buffer *text,
                   Error *error);

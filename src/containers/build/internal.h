@@ -31,7 +31,7 @@ struct Build {
         bool no_cache, pull, keep, keep_failed, files_only;
         bool is_confined;
         StringList allowed, aliases;
-        StringList fence; /* of a confined build; it is listed again before each job that may connect */
+        StringList blocklist; /* of a confined build; it is listed again before each job that may connect */
 
         char *folder;  /* for all that is temporary */
         char *context; /* in that folder; NULL: the client is asked for it */

@@ -29,7 +29,7 @@ int perform_begin(Build *build, const Step *step, Image *image, Error *error) {
                 build->sources[i] = (Sources){.step = step,
                                               .input = &step->inputs[i],
                                               .folder = str_printf("%s/input-%zu", build->step_folder, i),
-                                              .fence = build->is_confined ? &build->fence : NULL,
+                                              .blocklist = build->is_confined ? &build->blocklist : NULL,
                                               .progress = build_progress};
                 if (!build->sources[i].folder)
                         return -ENOMEM;
@@ -78,7 +78,7 @@ static int find(ImageJob *job, void *input, Error *error) {
 }
 
 int perform_find(Build *build, BuildDone done, Error *error) {
-        const int r = build->is_confined ? fencing_list(build->engine, &build->fence, error) : 0;
+        const int r = build->is_confined ? build_blocklist_make(build->engine, &build->blocklist, error) : 0;
 
         return r < 0 ? r : build_work(build, find, done, error);
 }

@@ -246,8 +246,8 @@ static int add_url(Sources *sources, const char *url, Error *error) {
         const Step *step = sources->step;
         _cleanup_(source_deinit) Source source = {.outside = true};
         char sum[DIGEST_TEXT_MAX];
-        int r = download_file(url, sources->folder, sources->fence, sources->progress, sources->userdata, &source.name,
-                              &source.path, error);
+        int r = download_file(url, sources->folder, sources->blocklist, sources->progress, sources->userdata,
+                              &source.name, &source.path, error);
 
         if (r < 0)
                 return r;

@@ -24,11 +24,11 @@ typedef struct Sources {
         /* What is asked for. */
         const Step *step;
         const StepInput *input;
-        char *folder;            /* of its own, there */
-        char *root;              /* a context, or where `lower` is mounted */
-        char *lower;             /* an image's layers, see image_lower_directories(); NULL: it is a context */
-        bool remembers;          /* the context's files get a new inode when they change, so each may carry its sum */
-        const StringList *fence; /* for URLs; may be NULL */
+        char *folder;   /* of its own, there */
+        char *root;     /* a context, or where `lower` is mounted */
+        char *lower;    /* an image's layers, see image_lower_directories(); NULL: it is a context */
+        bool remembers; /* the context's files get a new inode when they change, so each may carry its sum */
+        const StringList *blocklist; /* for URLs; may be NULL */
         /* Called while something is fetched or read; below zero ends it. */
         int (*progress)(void *userdata, uint64_t current, uint64_t total);
         void *userdata;

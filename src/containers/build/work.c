@@ -176,12 +176,12 @@ int build_pull_anonymously(Build *build, const char *name, const char *platform,
         _cleanup_free_ char *tag = base_tag(build, name);
         const StringList none = {0};
         const PullOptions options = {
-                .name = name, .platform = platform, .peers = &none, .only_tag = tag, .fence = &build->fence};
+                .name = name, .platform = platform, .peers = &none, .only_tag = tag, .blocklist = &build->blocklist};
         int r;
 
         if (!tag || note_pull(build, name, platform, done) < 0)
                 return -ENOMEM;
-        r = fencing_list(build->engine, &build->fence, error);
+        r = build_blocklist_make(build->engine, &build->blocklist, error);
         if (r < 0)
                 return r;
         build->pulls_anonymously = true;

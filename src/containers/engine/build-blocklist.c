@@ -1,4 +1,4 @@
-/* Lists the networks of containers for a fence, and writes it into a container's network namespace. */
+/* Lists the networks of containers for a blocklist, and writes it into a container's network namespace. */
 #include "containers/engine/build-blocklist.h"
 
 #include <errno.h>
@@ -15,31 +15,31 @@
 #define TABLE "inet faering-fence"
 
 /* `network` may be NULL. */
-static int add_network(const ContainerNetwork *network, StringList *fence) {
+static int add_network(const ContainerNetwork *network, StringList *blocklist) {
         char subnet6[ADDRESS6_TEXT + 4];
 
         if (!network)
                 return 0;
-        if (string_list_add(fence, container_network_subnet(network)) < 0)
+        if (string_list_add(blocklist, container_network_subnet(network)) < 0)
                 return -ENOMEM;
         if (!container_network_ipv6(network))
                 return 0;
         subnet6_format(container_network_ipv6(network), subnet6);
-        return string_list_add(fence, subnet6);
+        return string_list_add(blocklist, subnet6);
 }
 
-int fencing_list(const Engine *engine, StringList *fence, Error *error) {
+int build_blocklist_make(const Engine *engine, StringList *blocklist, Error *error) {
         const ContainerNetwork *routed = engine->cluster ? cluster_network_routed(engine->cluster) : NULL;
         int r;
 
-        string_list_deinit(fence);
-        r = fence_add_machine(fence);
+        string_list_deinit(blocklist);
+        r = blocklist_add_machine(blocklist);
         if (r < 0)
                 return error_set_errno(error, r, "cannot list the addresses of this machine");
-        if (add_network(engine->network, fence) < 0 || add_network(routed, fence) < 0)
+        if (add_network(engine->network, blocklist) < 0 || add_network(routed, blocklist) < 0)
                 return -ENOMEM;
         map_foreach (&engine->networks, entry)
-                if (add_network(((const Network *)entry->value)->network, fence) < 0)
+                if (add_network(((const Network *)entry->value)->network, blocklist) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -69,18 +69,18 @@ static int apply_inside(void *rules, Error *error) {
         return nft_apply(buffer_string(rules), error);
 }
 
-int fencing_apply(const Container *container, Error *error) {
-        _cleanup_string_list_ StringList fence = {0};
+int build_blocklist_apply(const Container *container, Error *error) {
+        _cleanup_string_list_ StringList blocklist = {0};
         _cleanup_buffer_ Buffer rules = BUFFER_INIT;
         _cleanup_free_ char *path = NULL;
         _cleanup_close_ int inside = -1;
         int r;
 
-        if (!container->is_fenced || container->spec.network == NETWORK_NONE)
+        if (!container->has_blocklist || container->spec.network == NETWORK_NONE)
                 return 0;
         if (!container->has_network)
                 return error_set(error, -EPERM, "a build of a deploy key needs a network of its own");
-        r = fencing_list(container->engine, &fence, error);
+        r = build_blocklist_make(container->engine, &blocklist, error);
         if (r < 0)
                 return r;
         (void)buffer_append_string(&rules, "table " TABLE "\nflush table " TABLE "\ntable " TABLE " {\nchain output {\n"
@@ -89,7 +89,7 @@ int fencing_apply(const Container *container, Error *error) {
         r = format_name_servers(container, &rules, error);
         if (r < 0)
                 return r;
-        fence_format_rules(&fence, &rules);
+        blocklist_format_rules(&blocklist, &rules);
         (void)buffer_append_string(&rules, "}\n}\n");
         path = container_network_namespace(container->engine->network, container->id);
         if (!path || buffer_failed(&rules) < 0 || !buffer_string(&rules))
@@ -100,12 +100,12 @@ int fencing_apply(const Container *container, Error *error) {
         return net_namespace_run(inside, apply_inside, &rules, error);
 }
 
-void fencing_renew(Engine *engine) {
+void build_blocklist_renew(Engine *engine) {
         map_foreach (&engine->by_id, entry) {
                 Container *container = entry->value;
                 Error error = ERROR_NONE;
 
-                if (container->link && container->has_network && fencing_apply(container, &error) < 0)
+                if (container->link && container->has_network && build_blocklist_apply(container, &error) < 0)
                         (void)shim_link_signal(container->link, SIGKILL);
         }
 }

@@ -6,11 +6,11 @@
  */
 #include "containers/engine/engine.h"
 
-/* Replaces `fence` by what is to be blocked now: the machine, and the networks of containers. */
-int fencing_list(const Engine *engine, StringList *fence, Error *error);
+/* Replaces `blocklist` by what is to be blocked now: the machine, and the networks of containers. */
+int build_blocklist_make(const Engine *engine, StringList *blocklist, Error *error);
 
-/* Writes the rules if the container `is_fenced`. Its network and its resolv.conf must be there. */
-int fencing_apply(const Container *container, Error *error);
+/* Writes the rules if the container `has_blocklist`. Its network and its resolv.conf must be there. */
+int build_blocklist_apply(const Container *container, Error *error);
 
 /* Call it when the machine has got another network. A container whose rules cannot be written is killed. */
-void fencing_renew(Engine *engine);
+void build_blocklist_renew(Engine *engine);

@@ -80,7 +80,7 @@ typedef struct Container {
         bool stopped_by_hand;
         bool removing; /* goes when it has ended */
         bool intermediate; /* of a build that is under way: the next start of the engine removes it */
-        bool is_fenced;    /* see build-blocklist.h; only in memory, so only for one that is intermediate */
+        bool has_blocklist;    /* see build-blocklist.h; only in memory, so only for one that is intermediate */
         bool remove_volumes;
         bool unsynced;       /* it has CONTAINER_UNSYNCED_MARK */
         bool stop_sent;      /* its next end is a stop */

@@ -424,7 +424,7 @@ int container_prepare(Container *container, Error *error) {
         if (r >= 0)
                 r = write_host_files(container, &hosts, error);
         if (r >= 0)
-                r = fencing_apply(container, error);
+                r = build_blocklist_apply(container, error);
         if (r >= 0)
                 r = make_places(container, error);
         if (r >= 0)

@@ -583,7 +583,7 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *ret
                 return r;
         }
         container_network_update_firewall(engine->network);
-        fencing_renew(engine);
+        build_blocklist_renew(engine);
         network_emit(engine, network->id, "create", NULL);
         *ret_warning = network_ranges_warn(engine, &docker, network);
         *ret = take_ptr(network);

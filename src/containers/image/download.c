@@ -39,10 +39,10 @@ static bool is_cancelled(void *userdata) {
         return download->progress(download->userdata, download->current, download->total) < 0;
 }
 
-static int fetch(Download *download, const char *url, const StringList *fence, Error *error) {
+static int fetch(Download *download, const char *url, const StringList *blocklist, Error *error) {
         _cleanup_registry_config_ RegistryConfig config = {0};
         _cleanup_(exchange_client_deinit) ExchangeClient client = {
-                .proxies = &config.proxies, .fence = fence, .cancelled = is_cancelled, .userdata = download};
+                .proxies = &config.proxies, .blocklist = blocklist, .cancelled = is_cancelled, .userdata = download};
         Exchange exchange = {.may_downgrade = true,
                              .answer_seconds = SILENCE_SECONDS,
                              .pause_seconds = SILENCE_SECONDS,
@@ -77,7 +77,7 @@ static char *name_of(const char *url) {
                        : strdup("");
 }
 
-int download_file(const char *url, const char *folder, const StringList *fence,
+int download_file(const char *url, const char *folder, const StringList *blocklist,
                   int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, char **ret_name,
                   char **ret_path, Error *error) {
         _cleanup_free_ char *name = name_of(url), *path = str_printf("%s/download-XXXXXX", folder);
@@ -87,7 +87,7 @@ int download_file(const char *url, const char *folder, const StringList *fence,
 
         if (file < 0)
                 return error_set_errno(error, path && name ? -errno : -ENOMEM, "cannot make a file in %s", folder);
-        r = fetch(&download, url, fence, error);
+        r = fetch(&download, url, blocklist, error);
         if (r < 0)
                 return r;
         *ret_name = take_ptr(name);

@@ -26,7 +26,7 @@ typedef struct Hop {
         uint64_t position; /* in the request's body */
         Usec heard;        /* when bytes last moved; 0: it is not connected yet */
         bool fell_silent;
-        bool met_fence;
+        bool met_blocklist;
         char text[CURL_ERROR_SIZE];
 } Hop;
 
@@ -160,8 +160,8 @@ static int on_connected(void *userdata, _unused_ char *peer, _unused_ char *own,
 static curl_socket_t on_socket(void *userdata, _unused_ curlsocktype purpose, struct curl_sockaddr *address) {
         Hop *hop = userdata;
 
-        if (fence_blocks(hop->exchange->client->fence, &address->addr)) {
-                hop->met_fence = true;
+        if (blocklist_blocks(hop->exchange->client->blocklist, &address->addr)) {
+                hop->met_blocklist = true;
                 return CURL_SOCKET_BAD;
         }
         return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
@@ -229,7 +229,7 @@ static void set_request(CURL *curl, Hop *hop) {
         SET(NOPROGRESS, 0L);
         SET(XFERINFOFUNCTION, on_tick);
         SET(XFERINFODATA, hop);
-        if (exchange->client->fence) {
+        if (exchange->client->blocklist) {
                 SET(OPENSOCKETFUNCTION, on_socket);
                 SET(OPENSOCKETDATA, hop);
         }
@@ -281,26 +281,26 @@ static ExchangeFailure classify(const Hop *hop, CURLcode code) {
         }
 }
 
-static int fail_at_fence(const char *url, Error *error) {
+static int fail_at_blocklist(const char *url, Error *error) {
         return error_set(error, -EPERM, "%.*s leads to an address that a deploy key may not reach", shown_length(url),
                          url);
 }
 
 /* A proxy connects for us, so this can only go by what the name means here and now. */
-static bool is_origin_fenced(const Exchange *exchange) {
+static bool is_origin_blocked(const Exchange *exchange) {
         const char *host = strrchr(exchange->origin, '/') + 1;
         _cleanup_free_ char *name = slice_dup(host_name(host));
         struct addrinfo *found;
-        bool is_fenced = false;
+        bool is_blocked = false;
 
         if (!name)
                 return true;
         if (getaddrinfo(name, strrchr(host, ':') + 1, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found) != 0)
                 return false;
         for (const struct addrinfo *one = found; one; one = one->ai_next)
-                is_fenced |= fence_blocks(exchange->client->fence, one->ai_addr);
+                is_blocked |= blocklist_blocks(exchange->client->blocklist, one->ai_addr);
         freeaddrinfo(found);
-        return is_fenced;
+        return is_blocked;
 }
 
 static int fail(const Hop *hop, CURLcode code, const char *url, bool has_proxy) {
@@ -309,8 +309,8 @@ static int fail(const Hop *hop, CURLcode code, const char *url, bool has_proxy) 
         Exchange *exchange = hop->exchange;
         const int length = shown_length(url);
 
-        if (hop->met_fence && code == CURLE_COULDNT_CONNECT)
-                return fail_at_fence(url, hop->error);
+        if (hop->met_blocklist && code == CURLE_COULDNT_CONNECT)
+                return fail_at_blocklist(url, hop->error);
         exchange->failure = classify(hop, code);
         if (hop->fell_silent)
                 return error_set(hop->error, -EHOSTUNREACH, "%.*s does not answer%s: nothing came for %u seconds",
@@ -354,8 +354,8 @@ static int run_hop(Exchange *exchange, const char *url, Error *error) {
         bool complete;
         CURLcode code;
 
-        if (*proxy && client->fence && is_origin_fenced(exchange))
-                return fail_at_fence(url, error);
+        if (*proxy && client->blocklist && is_origin_blocked(exchange))
+                return fail_at_blocklist(url, error);
         exchange->refusal[0] = '\0';
         exchange->is_trusted = is_trusted(exchange);
         complete = add_header(&headers, exchange->is_trusted ? exchange->authorization : NULL);

@@ -13,7 +13,7 @@
 /* What the requests of one thread share. Strings are borrowed; zeroed is ready. */
 typedef struct ExchangeClient {
         const Proxies *proxies;            /* NULL: none */
-        const StringList *fence;           /* what it must not connect to (net/blocklist.h); NULL: nothing */
+        const StringList *blocklist;       /* what it must not connect to (net/blocklist.h); NULL: nothing */
         const char *authorities;           /* certificates in PEM; NULL: the system's */
         const char *cert_file, *key_file;  /* shown to the server; NULL: none */
         bool unverified;                   /* whoever answers is believed */
@@ -66,7 +66,7 @@ struct Exchange {
         char refusal[EXCHANGE_REFUSAL_MAX]; /* the beginning of the body of any other answer */
 };
 
-/* 0 with any status. -EHOSTUNREACH: no answer; -EPROTO: no TLS; -EPERM: the fence; -ECANCELED; -EREMOTEIO.
+/* 0 with any status. -EHOSTUNREACH: no answer; -EPROTO: no TLS; -EPERM: the blocklist; -ECANCELED; -EREMOTEIO.
  * `failure` says more. */
 int exchange_run(ExchangeClient *client, Exchange *exchange, const char *url, Error *error);
 

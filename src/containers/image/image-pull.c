@@ -40,7 +40,7 @@ typedef struct Pull {
         char platform[PLATFORM_TEXT_MAX]; /* "": this machine's */
         bool all_tags, lends, peers_are_outdated;
         bool is_anonymous; /* `full` is then the only tag that it gets */
-        StringList fence;
+        StringList blocklist;
         PullPin pin;
         char pin_tag[REFERENCE_TEXT_MAX]; /* `pin` points to it */
         DiskMargin margin;
@@ -68,7 +68,7 @@ static void pull_free(void *input) {
         Pull *pull = input;
 
         string_list_deinit(&pull->peers);
-        string_list_deinit(&pull->fence);
+        string_list_deinit(&pull->blocklist);
         free(pull->known);
         string_list_deinit(&pull->secrets);
         free(pull);
@@ -403,7 +403,7 @@ static RegistryOptions registry_options(ImageJob *job, const Pull *pull) {
         options.client = (ExchangeClient){
                 .connect_seconds = pull->present[0] ? PRESENT_CONNECT_SEC : 0, .cancelled = is_cancelled, .userdata = job};
         options.is_anonymous = pull->is_anonymous;
-        options.client.fence = pull->is_anonymous ? &pull->fence : NULL;
+        options.client.blocklist = pull->is_anonymous ? &pull->blocklist : NULL;
         return options;
 }
 
@@ -666,7 +666,7 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
                 r = take_pin(pull, &options->pin, error);
         pull->is_anonymous = options->only_tag != NULL;
         if (r >= 0)
-                r = string_list_add_all(&pull->fence, options->fence);
+                r = string_list_add_all(&pull->blocklist, options->blocklist);
         pull->peers_are_outdated = options->peers_are_outdated;
         pull->all_tags = options->all_tags && pull->reference.is_bare;
         if (r >= 0)

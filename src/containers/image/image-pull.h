@@ -37,10 +37,10 @@ typedef struct PullOptions {
         RegistryOptions credentials; /* username, password and tokens; the rest is ignored */
         /*
          * For a deploy key; NULL otherwise. The registry must then serve all of the image without a log-in, from outside
-         * of the fence, and the image gets only this tag, which is given in full. There must be no peers or credentials.
+         * of the blocklist, and the image gets only this tag, which is given in full. There must be no peers or credentials.
          */
         const char *only_tag;
-        const StringList *fence;
+        const StringList *blocklist;
 } PullOptions;
 
 /* Copies the options. Progress and end come through `events`: the last lines are docker's "Digest: …" and "Status: …". -EINVAL: not a name. */
