@@ -560,7 +560,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         local_machine_init(&server->host, server->loop, &server->volumes, server->others);
         agent_enable_healing(server->agent, &server->host.base);
         if (str_equals(server->files_dir, FILES_DIRECTORY)) /* applications run only under that daemon */
-                agent_enable_stays(server->agent);
+                agent_enable_containers(server->agent);
         local_network_init(&server->network, server->settings->state_dir, server->others);
         server->networking = networking_new(&server->settings->machine, server->registry, &server->network.base,
                                             server->settings->timing.grace, &networking_events, server);

@@ -489,7 +489,7 @@ void programs_daemon_starts(Machine *machine) {
         if (agent_enable_health(machine->agent, &probes, host) < 0)
                 abort();
         agent_enable_healing(machine->agent, &host->base);
-        agent_enable_stays(machine->agent);
+        agent_enable_containers(machine->agent);
 }
 
 void programs_daemon_ends(Machine *machine) {

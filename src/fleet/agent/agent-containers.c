@@ -2,7 +2,7 @@
  * Ends the containers of applications with their units. A container is a child of the engine, so it outlives a unit
  * that is stopped while the engine is away, and its files outlive every stop.
  *
- * A "stay" is the time for which a service's container is on this machine. While the unit is stopped here, or has no
+ * The agent has a record of each service's container on this machine. While the unit is stopped here, or has no
  * machine, the container must not run. Neither must it after the unit has failed or ended: a client that never reached
  * the engine has left the container of the text before. Once the unit is destroyed or placed elsewhere, the container
  * is removed.
@@ -24,7 +24,7 @@
 #define RETRY USEC_PER_SEC
 #define RETRY_IDLE (10 * USEC_PER_SEC) /* when no unit waits for the answer */
 
-struct Stay {
+struct AgentContainer {
         char *unit;
         char id[CONTAINER_ID_SIZE]; /* "": there is no container */
         StringList volumes;         /* that its unit has had here */
@@ -37,37 +37,37 @@ struct Stay {
         bool has_failed; /* the engine could not end the container; it is tried again after the next listing */
 };
 
-static Stay *find_stay(const Agent *agent, const char *unit) {
-        return map_get(&agent->stays.all, slice_from(unit));
+static AgentContainer *find_container(const Agent *agent, const char *unit) {
+        return map_get(&agent->containers.all, slice_from(unit));
 }
 
-/* Without memory there is no stay, and the next listing finds the container. */
-static Stay *make_stay(Agent *agent, const char *unit) {
-        Stay *stay = find_stay(agent, unit);
+/* Without memory there is no record, and the next listing finds the container. */
+static AgentContainer *make_container(Agent *agent, const char *unit) {
+        AgentContainer *container = find_container(agent, unit);
 
-        if (stay)
-                return stay;
-        stay = calloc(1, sizeof(*stay));
-        if (!stay)
+        if (container)
+                return container;
+        container = calloc(1, sizeof(*container));
+        if (!container)
                 return NULL;
-        stay->unit = strdup(unit);
-        if (stay->unit && map_put(&agent->stays.all, slice_from(stay->unit), stay, NULL) >= 0)
-                return stay;
-        free(stay->unit);
-        free(stay);
+        container->unit = strdup(unit);
+        if (container->unit && map_put(&agent->containers.all, slice_from(container->unit), container, NULL) >= 0)
+                return container;
+        free(container->unit);
+        free(container);
         return NULL;
 }
 
-static void stay_free(Stay *stay) {
-        string_list_deinit(&stay->volumes);
-        free(stay->unit);
-        free(stay);
+static void container_free(AgentContainer *container) {
+        string_list_deinit(&container->volumes);
+        free(container->unit);
+        free(container);
 }
 
-static void note_volumes(Stay *stay, const StringList *volumes) {
+static void note_volumes(AgentContainer *container, const StringList *volumes) {
         for (size_t i = 0; i < volumes->length; i++)
-                if (!string_list_contains(&stay->volumes, volumes->items[i]))
-                        (void)string_list_add(&stay->volumes, volumes->items[i]);
+                if (!string_list_contains(&container->volumes, volumes->items[i]))
+                        (void)string_list_add(&container->volumes, volumes->items[i]);
 }
 
 static bool is_service(const char *name, const char *text) {
@@ -100,17 +100,17 @@ static bool rests(const AgentUnit *unit) {
         return !unit || !unit->loaded || (!unit->start_asked && has_no_process(unit)) || has_given_up(unit);
 }
 
-static bool needs_ending(const Stay *stay) {
-        return stay->is_known && *stay->id && (stay->runs || stay->has_left);
+static bool needs_ending(const AgentContainer *container) {
+        return container->is_known && *container->id && (container->runs || container->has_left);
 }
 
-static bool is_settled(const Stay *stay) {
-        return stay->is_known && !needs_ending(stay);
+static bool is_settled(const AgentContainer *container) {
+        return container->is_known && !needs_ending(container);
 }
 
 /* A container that has stopped and cannot be removed now keeps nobody waiting, but for the unit's next start here. */
-static bool has_ended(const Stay *stay) {
-        return is_settled(stay) || (stay->is_known && !stay->runs && stay->has_failed);
+static bool has_ended(const AgentContainer *container) {
+        return is_settled(container) || (container->is_known && !container->runs && container->has_failed);
 }
 
 static bool is_elsewhere(const Agent *agent, const char *name) {
@@ -123,21 +123,21 @@ static bool is_elsewhere(const Agent *agent, const char *name) {
 }
 
 /* The mark stays if the unit comes back before the engine does. */
-static void follow(Agent *agent, Stay *stay) {
-        const AgentUnit *unit = agent_unit(agent, stay->unit);
+static void follow(Agent *agent, AgentContainer *container) {
+        const AgentUnit *unit = agent_unit(agent, container->unit);
 
         if (!rests(unit))
-                stay->is_asked = stay->is_known = false;
-        if (is_elsewhere(agent, stay->unit))
-                stay->has_left = true;
-        else if (is_settled(stay) || (!rests(unit) && !stay->must_end))
-                stay->has_left = false;
+                container->is_asked = container->is_known = false;
+        if (is_elsewhere(agent, container->unit))
+                container->has_left = true;
+        else if (is_settled(container) || (!rests(unit) && !container->must_end))
+                container->has_left = false;
 }
 
 /* ---- asking the engine ---- */
 
-static void touch(Agent *agent, const Stay *stay) {
-        AgentUnit *unit = agent_unit(agent, stay->unit);
+static void touch(Agent *agent, const AgentContainer *container) {
+        AgentUnit *unit = agent_unit(agent, container->unit);
 
         if (!unit || !unit->loaded)
                 return;
@@ -146,191 +146,193 @@ static void touch(Agent *agent, const Stay *stay) {
 }
 
 static void end_call(Agent *agent, const char *problem) {
-        AgentStays *stays = &agent->stays;
+        AgentContainers *containers = &agent->containers;
 
-        stays->is_asking = false;
-        stays->ending = NULL;
-        stays->has_changed = true;
+        containers->is_asking = false;
+        containers->ending = NULL;
+        containers->has_changed = true;
         agent->events->wake(agent->userdata);
         if (!problem)
                 return;
-        stays->next = agent->host->now(agent->host) + (stays->all.length > 0 ? RETRY : RETRY_IDLE);
-        if (stays->problem && str_equals(stays->problem, problem))
+        containers->next = agent->host->now(agent->host) + (containers->all.length > 0 ? RETRY : RETRY_IDLE);
+        if (containers->problem && str_equals(containers->problem, problem))
                 return;
-        free(stays->problem);
-        stays->problem = strdup(problem);
-        if (!stays->is_dormant)
+        free(containers->problem);
+        containers->problem = strdup(problem);
+        if (!containers->is_dormant)
                 agent_note(agent, "containers of applications may outlast their units until this is mended: %s",
                            problem);
-        map_foreach (&stays->all, entry)
+        map_foreach (&containers->all, entry)
                 touch(agent, entry->value);
 }
 
 /* A unit that an earlier release has loaded gets the file here. If that fails, it still has its container to go by. */
-static void note_host(Agent *agent, Stay *stay, InstanceHost host) {
-        AgentUnit *unit = agent_unit(agent, stay->unit);
-        const bool is_news = !str_equals(stay->host.text, host.text);
+static void note_host(Agent *agent, AgentContainer *container, InstanceHost host) {
+        AgentUnit *unit = agent_unit(agent, container->unit);
+        const bool is_news = !str_equals(container->host.text, host.text);
 
-        stay->host = host;
+        container->host = host;
         if (!is_news || !unit || !unit->loaded || str_equals(host.text, instance_host_of_unit(unit->name).text))
                 return;
-        (void)agent_stay_put_host(unit);
-        touch(agent, stay);
+        (void)agent_container_put_host(unit);
+        touch(agent, container);
 }
 
 static void on_listed(void *userdata, const ServiceListing *listing) {
         Agent *agent = userdata;
-        AgentStays *stays = &agent->stays;
+        AgentContainers *containers = &agent->containers;
 
-        stays->is_dormant = listing->is_dormant;
+        containers->is_dormant = listing->is_dormant;
         end_call(agent, listing->problem);
         if (!listing->is_whole)
                 return;
-        stays->is_complete = true;
-        stays->is_provisional = listing->problem;
-        map_foreach (&stays->all, entry) {
-                Stay *stay = entry->value;
+        containers->is_complete = true;
+        containers->is_provisional = listing->problem;
+        map_foreach (&containers->all, entry) {
+                AgentContainer *container = entry->value;
 
-                stay->is_known = stay->is_asked;
-                stay->id[0] = '\0';
-                stay->has_failed = stays->is_provisional;
-                if (stay->must_end || stay->has_left)
-                        touch(agent, stay);
+                container->is_known = container->is_asked;
+                container->id[0] = '\0';
+                container->has_failed = containers->is_provisional;
+                if (container->must_end || container->has_left)
+                        touch(agent, container);
         }
         for (size_t i = 0; i < listing->count; i++) {
-                const ServiceContainer *container = &listing->containers[i];
-                Stay *stay = make_stay(agent, container->unit);
+                const ServiceContainer *listed = &listing->containers[i];
+                AgentContainer *container = make_container(agent, listed->unit);
 
-                if (!stay)
+                if (!container)
                         continue;
-                TEXT_COPY(stay->id, container->id);
-                stay->runs = container->runs;
-                note_host(agent, stay, container->host);
+                TEXT_COPY(container->id, listed->id);
+                container->runs = listed->runs;
+                note_host(agent, container, listed->host);
         }
 }
 
 static void on_ended(void *userdata, const char *problem) {
         Agent *agent = userdata;
-        Stay *stay = agent->stays.ending;
+        AgentContainer *container = agent->containers.ending;
 
-        assert(stay);
-        if (!problem && stay->runs)
-                agent_note(agent, "the container of %s has outlasted its unit, and was stopped", stay->unit);
-        if (!problem && !stay->runs)
-                stay->id[0] = '\0';
-        stay->has_failed = problem;
-        stay->runs &= stay->has_failed;
-        touch(agent, stay);
+        assert(container);
+        if (!problem && container->runs)
+                agent_note(agent, "the container of %s has outlasted its unit, and was stopped", container->unit);
+        if (!problem && !container->runs)
+                container->id[0] = '\0';
+        container->has_failed = problem;
+        container->runs &= container->has_failed;
+        touch(agent, container);
         end_call(agent, problem);
 }
 
 static void list_containers(Agent *agent) {
-        AgentStays *stays = &agent->stays;
+        AgentContainers *containers = &agent->containers;
 
-        map_foreach (&stays->all, entry) {
-                Stay *stay = entry->value;
+        map_foreach (&containers->all, entry) {
+                AgentContainer *container = entry->value;
 
-                stay->is_asked = rests(agent_unit(agent, stay->unit));
+                container->is_asked = rests(agent_unit(agent, container->unit));
         }
-        stays->next = 0;
-        stays->is_asking = true;
+        containers->next = 0;
+        containers->is_asking = true;
         if (agent->host->list_services(agent->host, on_listed, agent) < 0)
                 end_call(agent, "out of memory");
 }
 
-static void end_container(Agent *agent, Stay *stay) {
-        agent->stays.is_asking = true;
-        agent->stays.ending = stay;
-        if (agent->host->end_service(agent->host, stay->id, !stay->runs, on_ended, agent) < 0)
+static void end_container(Agent *agent, AgentContainer *container) {
+        agent->containers.is_asking = true;
+        agent->containers.ending = container;
+        if (agent->host->end_service(agent->host, container->id, !container->runs, on_ended, agent) < 0)
                 on_ended(agent, "out of memory");
 }
 
-/* Whether the engine must be asked about it. Sets *ret_is_over if the stay can be forgotten. */
-static bool is_in_doubt(Agent *agent, const Stay *stay, bool *ret_is_over) {
-        const AgentUnit *unit = agent_unit(agent, stay->unit);
+/* Whether the engine must be asked about it. Sets *ret_is_over if the record can be forgotten. */
+static bool is_in_doubt(Agent *agent, const AgentContainer *container, bool *ret_is_over) {
+        const AgentUnit *unit = agent_unit(agent, container->unit);
         const bool is_loaded = unit && unit->loaded;
 
-        if (agent->stays.is_complete)
-                *ret_is_over = !is_loaded && stay->is_known && !*stay->id && !agent->stays.is_provisional;
+        if (agent->containers.is_complete)
+                *ret_is_over =
+                        !is_loaded && container->is_known && !*container->id && !agent->containers.is_provisional;
         else /* a machine without an engine would collect the names of all units that ever were */
-                *ret_is_over = !is_loaded && !registry_unit(agent->registry, stay->unit);
-        if (stay->has_failed)
+                *ret_is_over = !is_loaded && !registry_unit(agent->registry, container->unit);
+        if (container->has_failed)
                 return true;
-        return !stay->is_known && rests(unit) &&
-               (stay->must_end || stay->has_left || !is_loaded || has_given_up(unit) || is_held(unit));
+        return !container->is_known && rests(unit) &&
+               (container->must_end || container->has_left || !is_loaded || has_given_up(unit) || is_held(unit));
 }
 
-void agent_tend_stays(Agent *agent) {
-        AgentStays *stays = &agent->stays;
+void agent_tend_containers(Agent *agent) {
+        AgentContainers *containers = &agent->containers;
         _cleanup_string_list_ StringList over = {0};
-        const bool is_due = stays->next > 0 && agent->now >= stays->next;
-        bool has_doubt = !stays->is_complete || stays->is_provisional;
-        Stay *first = NULL;
+        const bool is_due = containers->next > 0 && agent->now >= containers->next;
+        bool has_doubt = !containers->is_complete || containers->is_provisional;
+        AgentContainer *first = NULL;
 
-        if (!stays->is_enabled || stays->is_asking || agent->leaving || !(stays->has_changed || is_due))
+        if (!containers->is_enabled || containers->is_asking || agent->leaving || !(containers->has_changed || is_due))
                 return;
-        stays->has_changed = false;
-        stays->next = is_due ? 0 : stays->next;
-        map_foreach (&stays->all, entry) {
-                Stay *stay = entry->value;
+        containers->has_changed = false;
+        containers->next = is_due ? 0 : containers->next;
+        map_foreach (&containers->all, entry) {
+                AgentContainer *container = entry->value;
                 bool is_over;
 
-                follow(agent, stay);
-                has_doubt |= is_in_doubt(agent, stay, &is_over);
+                follow(agent, container);
+                has_doubt |= is_in_doubt(agent, container, &is_over);
                 if (is_over)
-                        (void)string_list_add(&over, stay->unit);
-                if (!first && needs_ending(stay) && !stay->has_failed)
-                        first = stay;
+                        (void)string_list_add(&over, container->unit);
+                if (!first && needs_ending(container) && !container->has_failed)
+                        first = container;
         }
         for (size_t i = 0; i < over.length; i++)
-                stay_free(map_remove(&stays->all, slice_from(over.items[i])));
+                container_free(map_remove(&containers->all, slice_from(over.items[i])));
         if (first)
                 end_container(agent, first);
         else if (!has_doubt)
-                free(take_ptr(stays->problem));
-        else if (stays->next == 0)
+                free(take_ptr(containers->problem));
+        else if (containers->next == 0)
                 list_containers(agent);
 }
 
 /* ---- what the agent asks and tells ---- */
 
-bool agent_stay_delays_unload(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired) {
+bool agent_container_delays_unload(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired) {
         Agent *agent = unit->agent;
-        Stay *stay = find_stay(agent, unit->name);
+        AgentContainer *container = find_container(agent, unit->name);
 
-        if (!stay && agent->stays.is_enabled && unit->loaded && is_service(unit->name, agent_unit_text(unit)))
-                stay = make_stay(agent, unit->name);
-        if (!stay)
+        if (!container && agent->containers.is_enabled && unit->loaded && is_service(unit->name, agent_unit_text(unit)))
+                container = make_container(agent, unit->name);
+        if (!container)
                 return false;
-        agent->stays.has_changed = true;
-        note_volumes(stay, &unit->volumes);
-        if (!desired && !stay->must_end) /* somebody may have started the container by hand */
-                stay->is_asked = stay->is_known = false;
+        agent->containers.has_changed = true;
+        note_volumes(container, &unit->volumes);
+        if (!desired && !container->must_end) /* somebody may have started the container by hand */
+                container->is_asked = container->is_known = false;
         if (!desired || (wanted->desired == UNIT_LOADED && unit->start_asked) || has_lost_client(unit))
-                stay->must_end = true;
-        else if (is_settled(stay) || (wanted->desired == UNIT_LAUNCHED && unit->in_flight != TASK_STOP))
-                stay->must_end = false;
-        follow(agent, stay);
-        if (desired || has_ended(stay) || agent->leaving || agent->stays.is_dormant || !unit->loaded ||
+                container->must_end = true;
+        else if (is_settled(container) || (wanted->desired == UNIT_LAUNCHED && unit->in_flight != TASK_STOP))
+                container->must_end = false;
+        follow(agent, container);
+        if (desired || has_ended(container) || agent->leaving || agent->containers.is_dormant || !unit->loaded ||
             !str_equals(unit->state.load, "loaded"))
                 return false;
         unit->start_asked |= !has_no_process(unit); /* what its timer has started must stop, too */
         return true;
 }
 
-bool agent_stay_holds(const AgentUnit *unit) {
-        const Stay *stay = find_stay(unit->agent, unit->name);
+bool agent_container_holds(const AgentUnit *unit) {
+        const AgentContainer *container = find_container(unit->agent, unit->name);
 
-        return stay && !is_settled(stay) && (stay->has_left || stay == unit->agent->stays.ending);
+        return container && !is_settled(container) &&
+               (container->has_left || container == unit->agent->containers.ending);
 }
 
 /* A unit is unloaded without the engine's answer when it gets a new text, and when its daemon is stopped for good. */
-bool agent_stays_may_write(const Agent *agent, const char *volume) {
-        map_foreach (&agent->stays.all, entry) {
-                const Stay *stay = entry->value;
+bool agent_containers_may_write(const Agent *agent, const char *volume) {
+        map_foreach (&agent->containers.all, entry) {
+                const AgentContainer *container = entry->value;
 
-                if (!agent->stays.is_dormant && (!stay->is_known || stay->runs) &&
-                    string_list_contains(&stay->volumes, volume))
+                if (!agent->containers.is_dormant && (!container->is_known || container->runs) &&
+                    string_list_contains(&container->volumes, volume))
                         return true;
         }
         return false;
@@ -346,15 +348,15 @@ static InstanceHost known_host(const AgentUnit *unit) {
 
 /* NULL unless the unit has a container here whose host name the cluster has not recorded. */
 static const InstanceHost *find_unrecorded_host(const AgentUnit *unit) {
-        const Stay *stay = find_stay(unit->agent, unit->name);
+        const AgentContainer *container = find_container(unit->agent, unit->name);
 
-        if (!stay || !*stay->id || stay->has_left || !*stay->host.text ||
-            str_equals(stay->host.text, known_host(unit).text))
+        if (!container || !*container->id || container->has_left || !*container->host.text ||
+            str_equals(container->host.text, known_host(unit).text))
                 return NULL;
-        return &stay->host;
+        return &container->host;
 }
 
-bool agent_stay_put_host(AgentUnit *unit) {
+bool agent_container_put_host(AgentUnit *unit) {
         const InstanceHost *own = find_unrecorded_host(unit);
         const InstanceHost host = own ? *own : known_host(unit);
 
@@ -362,60 +364,61 @@ bool agent_stay_put_host(AgentUnit *unit) {
                agent_put_file(unit, UNIT_CLIENT_HOST_FILE, host.text);
 }
 
-void agent_stay_describe(const AgentUnit *unit, StateRecord *record) {
-        const AgentStays *stays = &unit->agent->stays;
-        const Stay *stay = find_stay(unit->agent, unit->name);
+void agent_container_describe(const AgentUnit *unit, StateRecord *record) {
+        const AgentContainers *containers = &unit->agent->containers;
+        const AgentContainer *container = find_container(unit->agent, unit->name);
         const InstanceHost *host = find_unrecorded_host(unit);
 
         record->host_name = host ? host->text : NULL;
-        if (!stay || !(stay->must_end || has_lost_client(unit)) || has_ended(stay) || stays->is_dormant ||
-            !has_no_process(unit))
+        if (!container || !(container->must_end || has_lost_client(unit)) || has_ended(container) ||
+            containers->is_dormant || !has_no_process(unit))
                 return;
         record->active = "deactivating";
         record->sub = SUB_CONTAINER;
         record->launched = true;
         record->interrupted = false;
-        record->progress = stays->problem ? PROGRESS_CONTAINER : NULL;
-        record->text = stays->problem ? stays->problem : "";
+        record->progress = containers->problem ? PROGRESS_CONTAINER : NULL;
+        record->text = containers->problem ? containers->problem : "";
 }
 
 /* Before the first listing, any service may have a container here. */
-void agent_stays_follow(Agent *agent, const char *name) {
+void agent_containers_follow(Agent *agent, const char *name) {
         const RegistryUnit *unit = registry_unit(agent->registry, name);
         _cleanup_string_list_ StringList volumes = {0};
-        Stay *stay = find_stay(agent, name);
+        AgentContainer *container = find_container(agent, name);
 
-        if (!stay && agent->stays.is_enabled && !agent->stays.is_complete && unit && is_service(name, unit->text))
-                stay = make_stay(agent, name);
-        if (!stay)
+        if (!container && agent->containers.is_enabled && !agent->containers.is_complete && unit &&
+            is_service(name, unit->text))
+                container = make_container(agent, name);
+        if (!container)
                 return;
-        if (!agent->stays.is_complete && unit && unit->text && !is_elsewhere(agent, name) &&
+        if (!agent->containers.is_complete && unit && unit->text && !is_elsewhere(agent, name) &&
             unit_text_volumes(slice_from(unit->text), name, &volumes) >= 0)
-                note_volumes(stay, &volumes);
-        follow(agent, stay);
-        agent->stays.has_changed = true;
+                note_volumes(container, &volumes);
+        follow(agent, container);
+        agent->containers.has_changed = true;
 }
 
-void agent_stays_meet(Agent *agent) {
-        agent->stays.has_changed = true;
+void agent_containers_meet(Agent *agent) {
+        agent->containers.has_changed = true;
         map_foreach (registry_units(agent->registry), entry) {
                 const char *name = ((const RegistryUnit *)entry->value)->name;
                 const RegistryState *told = registry_state(agent->registry, agent->machine, name);
-                Stay *stay;
+                AgentContainer *container;
 
-                agent_stays_follow(agent, name);
-                stay = find_stay(agent, name);
-                if (stay && told && str_equals(told->record.sub, SUB_CONTAINER))
-                        stay->must_end = true;
+                agent_containers_follow(agent, name);
+                container = find_container(agent, name);
+                if (container && told && str_equals(told->record.sub, SUB_CONTAINER))
+                        container->must_end = true;
         }
 }
 
-void agent_stays_close(Agent *agent) {
-        if (agent->stays.is_asking)
+void agent_containers_close(Agent *agent) {
+        if (agent->containers.is_asking)
                 agent->host->cancel_services(agent->host);
-        map_foreach (&agent->stays.all, entry)
-                stay_free(entry->value);
-        map_deinit(&agent->stays.all);
-        free(agent->stays.problem);
-        agent->stays = (AgentStays){0};
+        map_foreach (&agent->containers.all, entry)
+                container_free(entry->value);
+        map_deinit(&agent->containers.all);
+        free(agent->containers.problem);
+        agent->containers = (AgentContainers){0};
 }

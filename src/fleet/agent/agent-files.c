@@ -132,7 +132,7 @@ static int unpack_fetched(AgentUnit *unit, SecretJob *job) {
                 bundles[i] = wire_get_bytes(&wire, SIZE_MAX);
         r = unpack_prepare(job->config->files_dir, &job->error)
                     ?: unpack(directory, bundles, job->words.length, has_owner ? &owner : NULL, &job->error);
-        if (r < 0 || has_owner || agent_stay_put_host(unit))
+        if (r < 0 || has_owner || agent_container_put_host(unit))
                 return r;
         return error_set(&job->error, -EIO, "cannot write the container's host name into %s", directory);
 }

@@ -8,7 +8,7 @@
 
 typedef struct Attempt Attempt; /* attempt.h */
 typedef struct UnitFiles UnitFiles; /* agent-files.c */
-typedef struct Stay Stay; /* agent-containers.c */
+typedef struct AgentContainer AgentContainer; /* agent-containers.c */
 
 /* Why a unit that is to be launched is not started: see agent-needs.c. */
 typedef struct AgentHold {
@@ -131,18 +131,18 @@ typedef struct AgentDisks {
 } AgentDisks;
 
 /* See agent-containers.c. */
-typedef struct AgentStays {
-        Map all; /* unit name → Stay */
+typedef struct AgentContainers {
+        Map all; /* unit name → AgentContainer */
         bool is_enabled;
         bool is_complete; /* the engine has listed its containers once */
         bool is_provisional; /* the last listing is from the engine's files, and the engine may yet start a container late */
         bool is_dormant;  /* see ServiceListing */
         bool is_asking;
         bool has_changed;
-        Stay *ending;  /* whose container is being stopped or removed */
+        AgentContainer *ending;  /* whose container is being stopped or removed */
         char *problem; /* of the last question that has failed, while there is a doubt; may be NULL */
         Usec next;     /* when to ask again after a failure; 0: there was none */
-} AgentStays;
+} AgentContainers;
 
 struct Agent {
         const char *machine;
@@ -173,7 +173,7 @@ struct Agent {
         Networking *networking; /* NULL: the keys of the network have no effect */
         Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;
-        AgentStays stays;
+        AgentContainers containers;
         AgentPaths paths;
         AgentFence fence;
         List waiting;       /* AgentUnit, by hold.link */

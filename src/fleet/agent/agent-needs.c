@@ -209,7 +209,7 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
                 unit->network.ticket = 0;
                 return true;
         }
-        if (agent_stay_holds(unit))
+        if (agent_container_holds(unit))
                 return wait_for(unit, unit->name, strdup(PROGRESS_CONTAINER));
         if (agent_fence_holds(unit, &progress))
                 return wait_for(unit, unit->name, progress);

@@ -61,7 +61,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         agent_stop_describe(unit, &record);
         agent_hold_describe(unit, &record);
         agent_files_describe(unit, &record);
-        agent_stay_describe(unit, &record);
+        agent_container_describe(unit, &record);
         agent_network_describe(unit, &record);
         agent_ports_describe(unit, &record);
         record.is_slow = record.progress && *record.progress && agent_run_is_slow(unit);

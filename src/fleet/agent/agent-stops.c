@@ -12,7 +12,7 @@
 #include "fleet/registry/recorder.h"
 
 static bool is_of_application(const AgentUnit *unit) {
-        return unit->agent->stays.is_enabled && *recorder_application_of(agent_unit_text(unit)).text;
+        return unit->agent->containers.is_enabled && *recorder_application_of(agent_unit_text(unit)).text;
 }
 
 static bool has_client(const AgentUnit *unit) {

@@ -67,7 +67,7 @@ bool agent_uses_volume(const Agent *agent, const char *name) {
                 if (unit->loaded && string_list_contains(&unit->volumes, name))
                         return true;
         }
-        return agent_stays_may_write(agent, name);
+        return agent_containers_may_write(agent, name);
 }
 
 /* ---- the disks ---- */

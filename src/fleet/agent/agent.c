@@ -206,7 +206,7 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         desired = at < comparison->n_desired ? &comparison->desired[at] : NULL;
         agent_network_follow(here);
         agent_files_steer(here, desired);
-        delays_unload = agent_stay_delays_unload(here, wanted, desired);
+        delays_unload = agent_container_delays_unload(here, wanted, desired);
         agent_attempt_steer(here, desired); /* first, or it would take a hold for a wish to stop the unit */
         agent_hold_steer(here, wanted, desired);
         delays_stop = agent_network_delays_stop(here, wanted, desired);
@@ -350,7 +350,7 @@ void agent_run(Agent *agent, Usec now) {
         if (touched_any(&agent->touched))
                 agent_look(agent);
         agent_tend_fence(agent); /* for units that have just got their addresses */
-        agent_tend_stays(agent);
+        agent_tend_containers(agent);
         if (agent->networking && agent->met && registry_is_loaded(agent->registry))
                 networking_run(agent->networking, now);
         if (agent->health)
@@ -378,8 +378,8 @@ Usec agent_next(const Agent *agent) {
         if (agent->host && !agent->leaving) {
                 again = min_of(again, agent->disks.next);
                 again = min_of(again, agent->attempts_next);
-                if (agent->stays.next && !agent->stays.is_asking)
-                        again = min_of(again, agent->stays.next);
+                if (agent->containers.next && !agent->containers.is_asking)
+                        again = min_of(again, agent->containers.next);
         }
         again = min_of(again, agent->ports ? health_next(agent->ports) : USEC_INFINITY);
         again = min_of(again, agent->roles ? health_next(agent->roles) : USEC_INFINITY);
@@ -462,7 +462,7 @@ static void agent_meet(Agent *agent) {
                 }
         if (!agent->met)
                 agent_adopt_files(agent);
-        agent_stays_meet(agent);
+        agent_containers_meet(agent);
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry) {
@@ -525,7 +525,7 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 touched_add(&agent->touched, subject);
                 agent_hold_changed(agent, subject);
                 if (subject && change != REGISTRY_STATE)
-                        agent_stays_follow(agent, subject);
+                        agent_containers_follow(agent, subject);
                 break;
         case REGISTRY_LEASE:
         case REGISTRY_COPY:
@@ -561,8 +561,8 @@ void agent_enable_healing(Agent *agent, AgentMachine *host) {
         agent->host = host;
 }
 
-void agent_enable_stays(Agent *agent) {
-        agent->stays.is_enabled = true;
+void agent_enable_containers(Agent *agent) {
+        agent->containers.is_enabled = true;
 }
 
 Agent *agent_free(Agent *agent) {

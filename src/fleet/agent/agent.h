@@ -82,7 +82,7 @@ void agent_enable_healing(Agent *agent, AgentMachine *host);
 
 /* After that, and before agent_start(): also ends the containers of applications with their units. Only one daemon of a
  * machine may do this. */
-void agent_enable_stays(Agent *agent);
+void agent_enable_containers(Agent *agent);
 
 /* Cancels what is under way for both. Call it before the supervisor is closed. */
 void agent_disable_healing(Agent *agent);

@@ -83,7 +83,7 @@ void agent_drop_attempt(AgentUnit *unit) {
 void agent_disable_healing(Agent *agent) {
         while (!list_is_empty(&agent->attempts))
                 agent_drop_attempt(container_of(agent->attempts.next, Attempt, link)->unit);
-        agent_stays_close(agent);
+        agent_containers_close(agent);
         if (agent->host && agent->host->close_files)
                 agent->host->close_files(agent->host);
         agent->host = NULL;

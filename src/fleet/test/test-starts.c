@@ -157,7 +157,7 @@ static int stage_begin(void **state) {
         cluster_init(&stage.cluster, stage.bench.registry);
         assert_int_equal(agent_new("m1", stage.bench.registry, &events, runs_global, &stage, &stage.agent), 0);
         agent_enable_healing(stage.agent, &stage.host);
-        agent_enable_stays(stage.agent);
+        agent_enable_containers(stage.agent);
         stage.supervisor = fake_supervisor_new(&agent_supervisor_events, stage.agent);
         assert_non_null(stage.supervisor);
         agent_start(stage.agent, fake_supervisor_base(stage.supervisor));
