@@ -23,7 +23,7 @@ static const struct {
 
 /* ---- refusals ---- */
 
-static const json_t *model_of(const ReachCheck *check, const char *service) {
+static const json_t *model_of(const KeyCheck *check, const char *service) {
         return check->project && service ? json_object_get(json_object_get(check->project->model, "services"), service)
                                          : NULL;
 }
@@ -36,7 +36,7 @@ static bool means(const ComposeProject *project, const char *kind, const char *w
 }
 
 /* Puts the place of the entry before the text, or else that of the key, or else that of the service. */
-static void point_to_line(const ReachCheck *check, Refusal refusal, const char *text, Error *error) {
+static void point_to_line(const KeyCheck *check, Refusal refusal, const char *text, Error *error) {
         const ComposeProject *project = check->project;
         const json_t *node = model_of(check, refusal.service), *item;
         const char *key = refusal.key, *entry = refusal.entry ? refusal.entry : "", *name;
@@ -65,7 +65,7 @@ static void point_to_line(const ReachCheck *check, Refusal refusal, const char *
                              text);
 }
 
-int reach_refuse(const ReachCheck *check, Refusal refusal, Error *error, const char *format, ...) {
+int key_refuse(const KeyCheck *check, Refusal refusal, Error *error, const char *format, ...) {
         const char *app = check->app->name, *name = check->key->name;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         va_list arguments;
@@ -106,7 +106,7 @@ static bool is_open_to_new(const Use *use) {
         return !(use->flags & (USE_GRANTED | USE_ROOT)) || (use->flags & USE_COPIABLE);
 }
 
-static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *error) {
+static int check_uses(const KeyCheck *check, const Pairing *pairing, Error *error) {
         const Uses *wanted = pairing->wanted, *granted = pairing->granted;
 
         for (const Use *use = wanted->items; use && use < wanted->items + wanted->length; use++) {
@@ -114,20 +114,19 @@ static int check_uses(const ReachCheck *check, const Pairing *pairing, Error *er
                     (use->network && (!check->shared || !string_list_contains(check->shared, use->network))) ||
                     (uses_have(granted, use->identity) && (!pairing->is_new || (use->flags & USE_COPIABLE))))
                         continue;
-                return reach_refuse(check,
-                                    (Refusal){pairing->service, use->key, use->entry, NULL, use->flags & USE_ROOT},
-                                    error, "give %s %s, which the last deploy with full access has not given to it",
-                                    pairing->service, use->phrase);
+                return key_refuse(check, (Refusal){pairing->service, use->key, use->entry, NULL, use->flags & USE_ROOT},
+                                  error, "give %s %s, which the last deploy with full access has not given to it",
+                                  pairing->service, use->phrase);
         }
         for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
                     (!pairing->is_new || is_open_to_new(use)))
-                        return reach_refuse(
-                                check, (Refusal){pairing->service, use->key, use->entry, NULL, false}, error,
-                                pairing->is_new ? "add %s without %s, since it must be restricted like one of the "
-                                                  "other services"
-                                                : "run %s without %s, which the last deploy with full access has set",
-                                pairing->service, use->phrase);
+                        return key_refuse(check, (Refusal){pairing->service, use->key, use->entry, NULL, false}, error,
+                                          pairing->is_new
+                                                  ? "add %s without %s, since it must be restricted like one of the "
+                                                    "other services"
+                                                  : "run %s without %s, which the last deploy with full access has set",
+                                          pairing->service, use->phrase);
         return 0;
 }
 
@@ -140,7 +139,7 @@ static void write_amount(Amount which, uint64_t amount, Buffer *to) {
                 (void)buffer_printf(to, "%" PRIu64 "m", amount / MIB + (amount % MIB > 0));
 }
 
-static int check_amount(const ReachCheck *check, const Pairing *pairing, Amount which, Error *error) {
+static int check_amount(const KeyCheck *check, const Pairing *pairing, Amount which, Error *error) {
         const DeployBounds *set = &check->key->bounds;
         const uint64_t bounds[AMOUNTS] = {set->memory, set->millicpus, 0, set->memory, set->millicpus, FREE_STOP_SEC};
         const uint64_t wanted = pairing->wanted->amounts[which], granted = pairing->granted->amounts[which];
@@ -157,19 +156,19 @@ static int check_amount(const ReachCheck *check, const Pairing *pairing, Amount 
                         refusal.key = amounts[which].keys[i];
         write_amount(which, most, &limit);
         if (wanted == AMOUNT_UNLIMITED)
-                return reach_refuse(check, refusal, error, "run %s without a %s, which may be %s at most",
-                                    pairing->service, amounts[which].noun, text_of(&limit));
+                return key_refuse(check, refusal, error, "run %s without a %s, which may be %s at most",
+                                  pairing->service, amounts[which].noun, text_of(&limit));
         if (amounts[which].option) {
                 (void)buffer_printf(&option, "%s ", amounts[which].option);
                 write_amount(which, wanted, &option);
                 refusal.option = text_of(&option);
         }
-        return reach_refuse(check, refusal, error, "raise the %s of %s above %s", amounts[which].noun, pairing->service,
-                            text_of(&limit));
+        return key_refuse(check, refusal, error, "raise the %s of %s above %s", amounts[which].noun, pairing->service,
+                          text_of(&limit));
 }
 
 /* `old` may be NULL, and then stands for a service with Docker's defaults. */
-static int check_against(const ReachCheck *check, const char *service, const Uses *wanted, const Service *old,
+static int check_against(const KeyCheck *check, const char *service, const Uses *wanted, const Service *old,
                          Error *error) {
         _cleanup_uses_ Uses granted = {.amounts = {AMOUNT_UNLIMITED, AMOUNT_UNLIMITED, AMOUNT_UNLIMITED}};
         const Pairing pairing = {service, wanted, &granted, !old || !str_equals(old->name, service)};
@@ -184,7 +183,7 @@ static int check_against(const ReachCheck *check, const char *service, const Use
 }
 
 /* A new service gets nothing from outside, and must be restricted like one of the granted services, whichever that is. */
-static int check_service(const ReachCheck *check, const Service *service, Error *error) {
+static int check_service(const KeyCheck *check, const Service *service, Error *error) {
         const Service *old = version_service(check->granted.version, service->name);
         _cleanup_uses_ Uses wanted = {0};
         int r = 0;
@@ -212,7 +211,7 @@ static uint64_t count_instances(const Application *app, const Version *version) 
 }
 
 /* What runs now may stay, also if another key or a higher bound has allowed it. */
-static int check_instances(const ReachCheck *check, Error *error) {
+static int check_instances(const KeyCheck *check, Error *error) {
         const Application *app = check->app;
         const uint64_t total = count_instances(app, check->wanted.version), bound = check->key->bounds.instances;
         const uint64_t before =
@@ -231,20 +230,19 @@ static int check_instances(const ReachCheck *check, Error *error) {
                 const bool has_scale = json_object_get(model_of(check, service->name), "scale");
                 const Refusal refusal = {service->name, has_scale ? "scale" : "deploy", "replicas", option, false};
 
-                if (!granted && !running && new_services > max_of(bound, (uint64_t)REACH_NEW_SERVICES))
-                        return reach_refuse(check, refusal, error, "add more than %" PRIu64 " services",
-                                            max_of(bound, (uint64_t)REACH_NEW_SERVICES));
+                if (!granted && !running && new_services > max_of(bound, (uint64_t)KEY_NEW_SERVICES))
+                        return key_refuse(check, refusal, error, "add more than %" PRIu64 " services",
+                                          max_of(bound, (uint64_t)KEY_NEW_SERVICES));
                 if (bound == 0 && has > (granted ? had : max_of(had, 1U)))
-                        return reach_refuse(check, refusal, error, "raise the instances of %s to %u", service->name,
-                                            has);
+                        return key_refuse(check, refusal, error, "raise the instances of %s to %u", service->name, has);
                 if (bound > 0 && has > had && total > max_of(bound, before))
-                        return reach_refuse(check, refusal, error, "raise the instances of all services to %" PRIu64,
-                                            total);
+                        return key_refuse(check, refusal, error, "raise the instances of all services to %" PRIu64,
+                                          total);
         }
         return 0;
 }
 
-int reach_check_version(const ReachCheck *check, Error *error) {
+int key_check_version(const KeyCheck *check, Error *error) {
         int r = check_instances(check, error);
 
         if (r < 0)
@@ -259,14 +257,14 @@ int reach_check_version(const ReachCheck *check, Error *error) {
         }
         if (!check->shared)
                 return 0;
-        r = reach_check_shared(check, error);
+        r = key_check_shared(check, error);
         if (r < 0)
                 return r;
-        r = reach_check_data(check, error);
-        return r < 0 ? r : reach_check_extent(check, error);
+        r = key_check_data(check, error);
+        return r < 0 ? r : key_check_extent(check, error);
 }
 
-int reach_find_root(ReachVersion version, Error *why) {
+int key_find_root(KeyVersion version, Error *why) {
         version_foreach (version.version, service) {
                 _cleanup_uses_ Uses uses = {0};
 

@@ -10,69 +10,68 @@
 
 /* ---- what a container can reach ---- */
 
-static bool lies_in(const ReachMount *inner, const ReachMount *outer) {
+static bool lies_in(const KeyMount *inner, const KeyMount *outer) {
         return volume_contains(outer->target, inner->target) && !str_equals(outer->target, inner->target);
 }
 
 /* Whether another mount lies over this path, which starts at the target of `mount`. */
-static bool is_covered(const ReachMounts *mounts, const ReachMount *mount, const char *path) {
-        reach_mounts_foreach (mounts, cover)
+static bool is_covered(const KeyMounts *mounts, const KeyMount *mount, const char *path) {
+        key_mounts_foreach (mounts, cover)
                 if (lies_in(cover, mount) && volume_contains(cover->target + strlen(mount->target), path))
                         return true;
         return false;
 }
 
 /* A subpath can be a link to anywhere in its volume. So another subpath, even a deeper one, needs a grant for all of that. */
-static bool is_within(const ReachMounts *wanted, const ReachMount *mount, const ReachMounts *granted,
-                      const ReachMount *grant) {
+static bool is_within(const KeyMounts *wanted, const KeyMount *mount, const KeyMounts *granted, const KeyMount *grant) {
         const bool is_same_part = str_equals(mount->part, grant->part);
 
         if (!str_equals(mount->source, grant->source) || (!is_same_part && *grant->part) ||
             mount->access > grant->access || mount->below > grant->below)
                 return false;
-        reach_mounts_foreach (granted, cover)
+        key_mounts_foreach (granted, cover)
                 if (lies_in(cover, grant) &&
                     (!is_same_part || !is_covered(wanted, mount, cover->target + strlen(grant->target))))
                         return false;
         return true;
 }
 
-static bool is_granted(const ReachMounts *wanted, const ReachMount *mount, const ReachMounts *granted) {
-        reach_mounts_foreach (granted, grant)
+static bool is_granted(const KeyMounts *wanted, const KeyMount *mount, const KeyMounts *granted) {
+        key_mounts_foreach (granted, grant)
                 if (is_within(wanted, mount, granted, grant))
                         return true;
         return false;
 }
 
 /* Without its driver_opts, a network share would pass for a volume of the application's own. */
-static bool has_lost_options(const ReachCheck *check, const ReachMount *mount) {
+static bool has_lost_options(const KeyCheck *check, const KeyMount *mount) {
         version_foreach (mount->options || mount->needs_grant ? NULL : check->granted.version, service)
-                if (reach_volume_options(json_object_get(check->granted.containers, service->name), mount->source))
+                if (key_volume_options(json_object_get(check->granted.containers, service->name), mount->source))
                         return true;
         return false;
 }
 
 /* A service that is unchanged itself can gain something through another one. */
-static int check_reach(const ReachCheck *check, const Service *service, Error *error) {
-        _cleanup_reach_mounts_ ReachMounts wanted = {0}, granted = {0}, running = {0};
+static int check_reach(const KeyCheck *check, const Service *service, Error *error) {
+        _cleanup_key_mounts_ KeyMounts wanted = {0}, granted = {0}, running = {0};
         const bool is_unchanged = service_equals(service, version_service(check->running.version, service->name));
         const bool is_new = !version_service(check->granted.version, service->name);
 
-        if (reach_mounts_list(check->wanted, service->name, &wanted) < 0 ||
-            reach_mounts_list(check->granted, service->name, &granted) < 0 ||
-            (is_unchanged && reach_mounts_list(check->running, service->name, &running) < 0))
+        if (key_mounts_list(check->wanted, service->name, &wanted) < 0 ||
+            key_mounts_list(check->granted, service->name, &granted) < 0 ||
+            (is_unchanged && key_mounts_list(check->running, service->name, &running) < 0))
                 return -ENOMEM;
-        reach_mounts_foreach (&wanted, mount) {
+        key_mounts_foreach (&wanted, mount) {
                 const Refusal refusal = {.service = service->name, .key = "volumes", .entry = mount->target};
 
                 if (is_granted(&wanted, mount, &running))
                         continue;
                 if (has_lost_options(check, mount))
-                        return reach_refuse(check, refusal, error, "give %s the volume %s without its driver_opts",
-                                            service->name, mount->source);
+                        return key_refuse(check, refusal, error, "give %s the volume %s without its driver_opts",
+                                          service->name, mount->source);
                 /* check.c has left a new service nothing from outside but the time zone. */
                 if (mount->needs_grant && !is_new && !is_granted(&wanted, mount, &granted))
-                        return reach_refuse(
+                        return key_refuse(
                                 check, refusal, error,
                                 "give %s more of %s than the last deploy with full access has. The mount at %s "
                                 "must keep its subpath, its mode, and the mounts that cover parts of it",
@@ -83,57 +82,56 @@ static int check_reach(const ReachCheck *check, const Service *service, Error *e
 
 /* ---- where its data is ---- */
 
-static bool is_data(const ReachMount *mount) {
+static bool is_data(const KeyMount *mount) {
         return mount && mount->is_lasting && mount->access == MOUNT_WRITES;
 }
 
 /* What the container's path is in the mount's source. NULL without memory. */
-static char *place_of(const ReachMount *mount, const char *path) {
+static char *place_of(const KeyMount *mount, const char *path) {
         return str_printf("%s%s%s", mount->source, mount->part, path + strlen(mount->target));
 }
 
-static int check_path(const ReachCheck *check, const char *service, const ReachMounts *running,
-                      const ReachMounts *wanted, const char *path, Error *error) {
-        const ReachMount *old = reach_mounts_find(running, path), *mount = reach_mounts_find(wanted, path);
+static int check_path(const KeyCheck *check, const char *service, const KeyMounts *running, const KeyMounts *wanted,
+                      const char *path, Error *error) {
+        const KeyMount *old = key_mounts_find(running, path), *mount = key_mounts_find(wanted, path);
         _cleanup_free_ char *before = NULL, *after = NULL;
 
         if (!is_data(old))
                 return 0;
         if (!version_service(check->wanted.version, service))
-                return reach_refuse(check, (Refusal){0}, error, "remove %s, which has data", service);
+                return key_refuse(check, (Refusal){0}, error, "remove %s, which has data", service);
         before = place_of(old, path);
         after = is_data(mount) && mount->below >= old->below ? place_of(mount, path) : strdup("");
         if (!before || !after)
                 return -ENOMEM;
         if (str_equals(before, after))
                 return 0;
-        return reach_refuse(
-                check, (Refusal){.service = service, .key = "volumes", .entry = path}, error,
-                "take the data at %s away from %s. That path must stay writable, and lead to the same files", path,
-                service);
+        return key_refuse(check, (Refusal){.service = service, .key = "volumes", .entry = path}, error,
+                          "take the data at %s away from %s. That path must stay writable, and lead to the same files",
+                          path, service);
 }
 
 /* An unnamed volume belongs to one instance. A key may take back the instances that keys have added. */
-static int check_instances(const ReachCheck *check, const Service *old, const ReachMount *mount, Error *error) {
+static int check_instances(const KeyCheck *check, const Service *old, const KeyMount *mount, Error *error) {
         const unsigned had = application_replicas(check->app, old);
         const unsigned has = application_replicas(check->app, version_service(check->wanted.version, old->name));
         const unsigned granted = application_replicas(check->app, version_service(check->granted.version, old->name));
 
         if (!is_data(mount) || has >= had || (has > 0 && (has >= granted || !strstr(mount->source, APP_INSTANCE))))
                 return 0;
-        return reach_refuse(check, (Refusal){.service = old->name}, error,
-                            "remove instance %u of %s, which has data at %s", has + 1, old->name, mount->target);
+        return key_refuse(check, (Refusal){.service = old->name}, error,
+                          "remove instance %u of %s, which has data at %s", has + 1, old->name, mount->target);
 }
 
 /* What a path leads to changes only at a mount point, so those of both sides stand for all paths. */
-static int check_data(const ReachCheck *check, const Service *old, Error *error) {
-        _cleanup_reach_mounts_ ReachMounts running = {0}, wanted = {0};
+static int check_data(const KeyCheck *check, const Service *old, Error *error) {
+        _cleanup_key_mounts_ KeyMounts running = {0}, wanted = {0};
         int r;
 
-        if (reach_mounts_list(check->running, old->name, &running) < 0 ||
-            reach_mounts_list(check->wanted, old->name, &wanted) < 0)
+        if (key_mounts_list(check->running, old->name, &running) < 0 ||
+            key_mounts_list(check->wanted, old->name, &wanted) < 0)
                 return -ENOMEM;
-        reach_mounts_foreach (&running, mount) {
+        key_mounts_foreach (&running, mount) {
                 r = check_path(check, old->name, &running, &wanted, mount->target, error);
                 if (r < 0)
                         return r;
@@ -141,7 +139,7 @@ static int check_data(const ReachCheck *check, const Service *old, Error *error)
                 if (r < 0)
                         return r;
         }
-        reach_mounts_foreach (&wanted, mount) {
+        key_mounts_foreach (&wanted, mount) {
                 r = check_path(check, old->name, &running, &wanted, mount->target, error);
                 if (r < 0)
                         return r;
@@ -149,7 +147,7 @@ static int check_data(const ReachCheck *check, const Service *old, Error *error)
         return 0;
 }
 
-int reach_check_extent(const ReachCheck *check, Error *error) {
+int key_check_extent(const KeyCheck *check, Error *error) {
         version_foreach (check->wanted.version, service) {
                 const int r = check_reach(check, service, error);
 

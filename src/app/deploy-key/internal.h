@@ -1,6 +1,6 @@
 #pragma once
 /* What the files of this folder share. */
-#include "app/deploy-key/reach.h"
+#include "app/deploy-key/check.h"
 
 typedef enum UseFlags {
         USE_GRANTED = 1 << 0,  /* the service must have had it before */
@@ -45,7 +45,7 @@ void uses_deinit(Uses *uses);
 #define _cleanup_uses_ _cleanup_(uses_deinit)
 
 /* uses.c: fills the zeroed `uses`. With `is_granted` it adds those that these imply. -ENOMEM. */
-int uses_list(ReachVersion version, const Service *service, bool is_granted, Uses *uses);
+int uses_list(KeyVersion version, const Service *service, bool is_granted, Uses *uses);
 
 static inline bool uses_have(const Uses *uses, const char *identity) {
         return map_get(&uses->identities, slice_from(identity)) != NULL;
@@ -68,13 +68,13 @@ typedef struct Refusal {
 } Refusal;
 
 /* check.c: the format continues "the key NAME cannot ". Returns -EPERM. */
-int reach_refuse(const ReachCheck *check, Refusal refusal, Error *error, const char *format, ...) _printf_(4, 5);
+int key_refuse(const KeyCheck *check, Refusal refusal, Error *error, const char *format, ...) _printf_(4, 5);
 
 /* shared.c: what the version as a whole gives to other applications, and takes from the cluster. */
-int reach_check_shared(const ReachCheck *check, Error *error);
+int key_check_shared(const KeyCheck *check, Error *error);
 
 /* extent.c: no mount may show more than was granted, or lead a service away from its data. */
-int reach_check_extent(const ReachCheck *check, Error *error);
+int key_check_extent(const KeyCheck *check, Error *error);
 
 /* data.c: no data may be left behind, and no copies may get weaker. */
-int reach_check_data(const ReachCheck *check, Error *error);
+int key_check_data(const KeyCheck *check, Error *error);

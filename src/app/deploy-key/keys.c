@@ -159,7 +159,7 @@ static int check_service(const ComposeProject *project, const json_t *service, c
         return check_inside(project, build, "context", archive, error);
 }
 
-int reach_check_project(const ComposeProject *project, const char *archive, Error *error) {
+int key_check_project(const ComposeProject *project, const char *archive, Error *error) {
         static const char *const kinds[] = {"configs", "secrets"};
         const json_t *value;
         const char *name;

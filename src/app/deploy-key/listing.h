@@ -13,7 +13,7 @@ typedef struct UseListing {
 } UseListing;
 
 /* It has no `uses` yet. */
-UseListing uses_listing_of(ReachVersion version, const Service *service);
+UseListing uses_listing_of(KeyVersion version, const Service *service);
 
 /* The service that has the container "APP.SERVICE.N", which ":MODE" may follow. NULL: the version has none. */
 const Service *uses_find_service(const Version *version, const char *container);

@@ -1,4 +1,4 @@
-app_reach_sources = files(
+app_deploy_key_sources = files(
   'check.c',
   'data.c',
   'extent.c',
@@ -12,8 +12,8 @@ app_reach_sources = files(
   'uses-networks.c',
   'uses.c',
 )
-libapp_reach = static_library('app-reach', app_reach_sources, include_directories: source_root, dependencies: [app_dep])
-app_reach_dep = declare_dependency(link_with: libapp_reach, dependencies: [app_dep])
+libapp_deploy_key = static_library('app-deploy-key', app_deploy_key_sources, include_directories: source_root, dependencies: [app_dep])
+app_deploy_key_dep = declare_dependency(link_with: libapp_deploy_key, dependencies: [app_dep])
 
-unit_tests += [{'folder': 'app/deploy-key', 'dependencies': [app_reach_dep], 'names': ['extent', 'loss', 'reach']}]
-fuzzers += [{'name': 'app-reach', 'dependencies': [app_reach_dep]}]
+unit_tests += [{'folder': 'app/deploy-key', 'dependencies': [app_deploy_key_dep], 'names': ['extent', 'loss', 'check']}]
+fuzzers += [{'name': 'app-deploy-key', 'dependencies': [app_deploy_key_dep]}]

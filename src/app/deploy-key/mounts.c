@@ -14,32 +14,32 @@
 typedef struct MountWalk {
         UseListing listing;
         MountAccess most;
-        ReachMounts *mounts;
+        KeyMounts *mounts;
         json_t *visited; /* the services, as keys */
 } MountWalk;
 
-static void mount_deinit(ReachMount *mount) {
+static void mount_deinit(KeyMount *mount) {
         free(mount->source);
         free(mount->part);
         free(mount->target);
 }
 
-void reach_mounts_deinit(ReachMounts *mounts) {
+void key_mounts_deinit(KeyMounts *mounts) {
         for (size_t i = 0; i < mounts->length; i++)
                 mount_deinit(&mounts->items[i]);
         free(mounts->items);
 }
 
-const ReachMount *reach_mounts_find(const ReachMounts *mounts, const char *path) {
-        const ReachMount *found = NULL;
+const KeyMount *key_mounts_find(const KeyMounts *mounts, const char *path) {
+        const KeyMount *found = NULL;
 
-        reach_mounts_foreach (mounts, mount)
+        key_mounts_foreach (mounts, mount)
                 if (volume_contains(mount->target, path) && (!found || strlen(mount->target) >= strlen(found->target)))
                         found = mount;
         return found;
 }
 
-const json_t *reach_volume_options(const json_t *container, const char *volume) {
+const json_t *key_volume_options(const json_t *container, const char *volume) {
         const json_t *body;
         size_t i;
 
@@ -64,13 +64,13 @@ static char *clean_part(const char *subpath) {
         return strstr(subpath, "..") ? str_printf("/%s", subpath) : clean_path(subpath);
 }
 
-static void classify(const UseListing *listing, ReachMount *mount) {
+static void classify(const UseListing *listing, KeyMount *mount) {
         const char *source = mount->source;
 
         if (!*source)
                 return;
         if (!volume_is_path(source)) {
-                mount->options = reach_volume_options(listing->container, source);
+                mount->options = key_volume_options(listing->container, source);
                 mount->is_lasting = !str_equals(json_text(mount->options, "type"), "tmpfs");
                 mount->needs_grant = !uses_is_own_volume(listing, source) || (mount->options && mount->is_lasting);
         } else if (uses_is_of_project(listing, source)) {
@@ -82,7 +82,7 @@ static void classify(const UseListing *listing, ReachMount *mount) {
 }
 
 /* Returns whether the target is free. A tmpfs there is dropped, since the engine mounts all other kinds over it. */
-static bool make_way(ReachMounts *mounts, const char *target) {
+static bool make_way(KeyMounts *mounts, const char *target) {
         for (size_t i = mounts->length; i-- > 0;) {
                 if (!str_equals(mounts->items[i].target, target))
                         continue;
@@ -100,17 +100,17 @@ static int add_mount(const MountWalk *walk, const json_t *request) {
         const bool is_tmpfs = str_equals(json_text(request, "Type"), "tmpfs");
         const bool is_inherited = json_object_size(walk->visited) > 1;
         _cleanup_(mount_deinit)
-                ReachMount mount = {.source = strdup(is_tmpfs ? "" : json_text(request, "Source")),
-                                    .part = clean_part(json_text(json_object_get(request, "VolumeOptions"), "Subpath")),
-                                    .target = clean_path(json_text(request, "Target")),
-                                    .access = json_flag(request, "ReadOnly") ? MOUNT_READS : walk->most};
-        ReachMounts *mounts = walk->mounts;
-        const ReachMount *same;
+                KeyMount mount = {.source = strdup(is_tmpfs ? "" : json_text(request, "Source")),
+                                  .part = clean_part(json_text(json_object_get(request, "VolumeOptions"), "Subpath")),
+                                  .target = clean_path(json_text(request, "Target")),
+                                  .access = json_flag(request, "ReadOnly") ? MOUNT_READS : walk->most};
+        KeyMounts *mounts = walk->mounts;
+        const KeyMount *same;
 
         if (!request || !mount.source || !mount.part || !mount.target ||
             array_reserve(&mounts->items, &mounts->capacity, mounts->length + 1) < 0)
                 return -ENOMEM;
-        same = reach_mounts_find(mounts, mount.target);
+        same = key_mounts_find(mounts, mount.target);
         if (is_tmpfs && (is_inherited || (same && str_equals(same->target, mount.target))))
                 return 0;
         if (!is_tmpfs && !make_way(mounts, mount.target) && is_inherited)
@@ -120,7 +120,7 @@ static int add_mount(const MountWalk *walk, const json_t *request) {
                 mount.below = MOUNT_HIDDEN;
         classify(&walk->listing, &mount);
         mounts->items[mounts->length++] = mount;
-        mount = (ReachMount){0};
+        mount = (KeyMount){0};
         return 0;
 }
 
@@ -157,7 +157,7 @@ static int add_own(const MountWalk *walk) {
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): it visits each service once
-static int add_service(ReachVersion version, const Service *service, MountWalk walk) {
+static int add_service(KeyVersion version, const Service *service, MountWalk walk) {
         const json_t *value;
         size_t i;
 
@@ -177,7 +177,7 @@ static int add_service(ReachVersion version, const Service *service, MountWalk w
         return 0;
 }
 
-int reach_mounts_list(ReachVersion version, const char *service, ReachMounts *mounts) {
+int key_mounts_list(KeyVersion version, const char *service, KeyMounts *mounts) {
         json_auto_t *visited = json_object();
 
         return add_service(version, version_service(version.version, service),

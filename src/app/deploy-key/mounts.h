@@ -6,7 +6,7 @@
 typedef enum MountAccess { MOUNT_HIDDEN, MOUNT_READS, MOUNT_WRITES } MountAccess;
 
 /* It owns its texts. */
-typedef struct ReachMount {
+typedef struct KeyMount {
         char *source; /* a volume or a path; "" for a tmpfs */
         char *part;   /* "/SUBPATH" of a volume, or "" */
         char *target; /* without a slash at its end */
@@ -15,26 +15,26 @@ typedef struct ReachMount {
         const json_t *options; /* the volume's driver_opts, or NULL */
         bool needs_grant;      /* the files are not the application's alone */
         bool is_lasting;       /* what is written there is data */
-} ReachMount;
+} KeyMount;
 
 /* Zeroed is empty. */
-typedef struct ReachMounts {
-        ReachMount *items;
+typedef struct KeyMounts {
+        KeyMount *items;
         size_t length, capacity;
-} ReachMounts;
+} KeyMounts;
 
-void reach_mounts_deinit(ReachMounts *mounts);
-#define _cleanup_reach_mounts_ _cleanup_(reach_mounts_deinit)
+void key_mounts_deinit(KeyMounts *mounts);
+#define _cleanup_key_mounts_ _cleanup_(key_mounts_deinit)
 
-#define reach_mounts_foreach(mounts, mount)                                                                            \
-        for (const ReachMount *mount = (mounts)->items; (mount) && (mount) < (mounts)->items + (mounts)->length;       \
+#define key_mounts_foreach(mounts, mount)                                                                              \
+        for (const KeyMount *mount = (mounts)->items; (mount) && (mount) < (mounts)->items + (mounts)->length;         \
              (mount)++)
 
 /* Fills the zeroed `mounts`. A service that the version lacks has none. -ENOMEM. */
-int reach_mounts_list(ReachVersion version, const char *service, ReachMounts *mounts);
+int key_mounts_list(KeyVersion version, const char *service, KeyMounts *mounts);
 
 /* The mount that the container sees at this path, or NULL. */
-const ReachMount *reach_mounts_find(const ReachMounts *mounts, const char *path);
+const KeyMount *key_mounts_find(const KeyMounts *mounts, const char *path);
 
 /* The driver_opts that a container.json gives to the volume, or NULL. */
-const json_t *reach_volume_options(const json_t *container, const char *volume);
+const json_t *key_volume_options(const json_t *container, const char *volume);

@@ -5,7 +5,7 @@
 #include "base/deploy-keys.h"
 #include "base/json.h"
 
-static bool concerns_others(const ReachCheck *check, const char *network) {
+static bool concerns_others(const KeyCheck *check, const char *network) {
         return !is_named_after(check->app->name, network, '_') || string_list_contains(check->shared, network);
 }
 
@@ -16,15 +16,15 @@ static const char *find_member(const Version *version, const char *network) {
         return NULL;
 }
 
-static int refuse_network(const ReachCheck *check, const char *network, Error *error) {
+static int refuse_network(const KeyCheck *check, const char *network, Error *error) {
         const Refusal refusal = {
                 .service = find_member(check->wanted.version, network), .key = "networks", .entry = network};
 
-        return reach_refuse(check, refusal, error, "change the settings of the shared network %s", network);
+        return key_refuse(check, refusal, error, "change the settings of the shared network %s", network);
 }
 
 /* An application that has a network as external takes its settings from the one that defines it, or else the defaults. */
-static int check_networks(const ReachCheck *check, Error *error) {
+static int check_networks(const KeyCheck *check, Error *error) {
         json_t *granted = check->granted.version ? check->granted.version->networks : NULL;
         json_t *wanted = check->wanted.version->networks;
         const json_t *body;
@@ -48,7 +48,7 @@ static bool has_image(const Version *version, const ServiceImage *image) {
 }
 
 /* A key's public image has only the application's own tag. Any other may be one that an administrator has since taken away. */
-static bool may_return_to(const ReachCheck *check, const ServiceImage *image) {
+static bool may_return_to(const KeyCheck *check, const ServiceImage *image) {
         if (image->is_built || has_image(check->granted.version, image) || has_image(check->app->current, image) ||
             (str_starts_with(check->wanted.version->by, DEPLOY_KEY_BY) && !service_image_is_pinned(image)))
                 return true;
@@ -59,7 +59,7 @@ static bool may_return_to(const ReachCheck *check, const ServiceImage *image) {
 }
 
 /* The engine judges the images of a draft while it gets them. */
-static int check_images(const ReachCheck *check, Error *error) {
+static int check_images(const KeyCheck *check, Error *error) {
         version_foreach (check->project ? NULL : check->wanted.version, service) {
                 const Slice repository = app_image_repository(service->image.name);
                 _cleanup_free_ char *option = NULL;
@@ -69,7 +69,7 @@ static int check_images(const ReachCheck *check, Error *error) {
                 option = str_printf("image %.*s", (int)repository.length, repository.data);
                 if (!option)
                         return -ENOMEM;
-                return reach_refuse(
+                return key_refuse(
                         check, (Refusal){.option = option}, error,
                         "give %s the image %s, whose repository the last deploy with full access has not used",
                         service->name, service->image.name);
@@ -77,7 +77,7 @@ static int check_images(const ReachCheck *check, Error *error) {
         return 0;
 }
 
-int reach_check_shared(const ReachCheck *check, Error *error) {
+int key_check_shared(const KeyCheck *check, Error *error) {
         const int r = check_networks(check, error);
 
         return r < 0 ? r : check_images(check, error);

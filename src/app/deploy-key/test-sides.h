@@ -1,6 +1,6 @@
 #pragma once
 /* For tests: drafts the two sides of a check from projects of app/compose/test-disk.h, and checks them as a deploy does. */
-#include "app/deploy-key/reach.h"
+#include "app/deploy-key/check.h"
 #include "app/draft/test-project.h"
 
 typedef struct Side {
@@ -45,8 +45,8 @@ static inline int side_draft(Slice text, Side *side, Error *error) {
         return 0;
 }
 
-static inline ReachVersion side_version(const Side *side) {
-        return (ReachVersion){side->draft.version, side->containers};
+static inline KeyVersion side_version(const Side *side) {
+        return (KeyVersion){side->draft.version, side->containers};
 }
 
 static inline int side_check_after(const Side *granted, const Side *running, const Side *wanted, DeployBounds bounds,
@@ -54,12 +54,12 @@ static inline int side_check_after(const Side *granted, const Side *running, con
         char name[] = "ci";
         const DeployKey key = {.name = name, .bounds = bounds};
         const Application app = {.name = wanted->project.name, .current = running->draft.version};
-        const ReachCheck check = {
+        const KeyCheck check = {
                 &key,   &app, side_version(granted), side_version(running), side_version(wanted), &wanted->project,
                 shared, NULL};
-        const int r = reach_check_project(&wanted->project, "/project", error);
+        const int r = key_check_project(&wanted->project, "/project", error);
 
-        return r < 0 ? r : reach_check_version(&check, error);
+        return r < 0 ? r : key_check_version(&check, error);
 }
 
 static inline int side_check(const Side *granted, const Side *wanted, DeployBounds bounds, const StringList *shared,

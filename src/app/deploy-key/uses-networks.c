@@ -134,7 +134,7 @@ static UseListing find_holder(const UseListing *listing) {
                         other = uses_find_service(listing->version, mode + strlen("container:"));
                 if (!other)
                         break;
-                holder = uses_listing_of((ReachVersion){listing->version, listing->containers}, other);
+                holder = uses_listing_of((KeyVersion){listing->version, listing->containers}, other);
         }
         return holder;
 }

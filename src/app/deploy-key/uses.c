@@ -292,7 +292,7 @@ const Service *uses_find_service(const Version *version, const char *container) 
         return end ? map_get(&version->by_name, (Slice){name, (size_t)(end - name)}) : NULL;
 }
 
-UseListing uses_listing_of(ReachVersion version, const Service *service) {
+UseListing uses_listing_of(KeyVersion version, const Service *service) {
         UseListing listing = {.version = version.version, .service = service, .containers = version.containers};
 
         listing.container = json_object_get(version.containers, service->name);
@@ -302,7 +302,7 @@ UseListing uses_listing_of(ReachVersion version, const Service *service) {
         return listing;
 }
 
-int uses_list(ReachVersion version, const Service *service, bool is_granted, Uses *uses) {
+int uses_list(KeyVersion version, const Service *service, bool is_granted, Uses *uses) {
         UseListing listing = uses_listing_of(version, service);
 
         listing.is_granted = is_granted;

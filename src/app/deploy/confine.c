@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "app/deploy-key/reach.h"
+#include "app/deploy-key/check.h"
 #include "app/deploy/keys.h"
 #include "app/deploy/neighbours.h"
 #include "app/draft/diff.h"
@@ -72,7 +72,7 @@ static int read_granted(App *app, Confinement *confinement, Error *root) {
                         number, app->name);
         if (read_containers(app, confinement->granted, NULL, &confinement->containers) != 0)
                 return UI_FAILED;
-        return reach_find_root((ReachVersion){confinement->granted, confinement->containers}, root) < 0
+        return key_find_root((KeyVersion){confinement->granted, confinement->containers}, root) < 0
                        ? app_out_of_memory(app)
                        : 0;
 }
@@ -101,7 +101,7 @@ int confinement_read(App *app, Confinement *confinement) {
         return string_list_add_all(&confinement->images, &app->key->images) < 0 ? app_out_of_memory(app) : 0;
 }
 
-/* `shared` as in ReachCheck. */
+/* `shared` as in KeyCheck. */
 static int check(App *app, const Confinement *confinement, const Version *version, const Project *project,
                  const StringList *shared) {
         Error error = {.text = "out of memory"};
@@ -109,15 +109,15 @@ static int check(App *app, const Confinement *confinement, const Version *versio
 
         if (read_containers(app, version, project ? project->draft.work : NULL, &containers) != 0)
                 return UI_FAILED;
-        if (reach_check_version(&(ReachCheck){.key = app->key,
-                                              .app = &app->state,
-                                              .granted = {confinement->granted, confinement->containers},
-                                              .running = {app->state.current, confinement->running},
-                                              .wanted = {version, containers},
-                                              .project = project ? &project->compose : NULL,
-                                              .shared = shared,
-                                              .images = &confinement->images},
-                                &error) < 0)
+        if (key_check_version(&(KeyCheck){.key = app->key,
+                                          .app = &app->state,
+                                          .granted = {confinement->granted, confinement->containers},
+                                          .running = {app->state.current, confinement->running},
+                                          .wanted = {version, containers},
+                                          .project = project ? &project->compose : NULL,
+                                          .shared = shared,
+                                          .images = &confinement->images},
+                              &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         return 0;
 }
@@ -143,7 +143,7 @@ static int rename_new_volumes(App *app, const Version *version) {
 int confinement_check_project(App *app, const Confinement *confinement, Project *project) {
         Error error = ERROR_NONE;
 
-        if (reach_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, &error) < 0)
+        if (key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (rename_new_volumes(app, project->draft.version) != 0 ||
             project_redraft(

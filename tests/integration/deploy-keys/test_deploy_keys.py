@@ -1,4 +1,4 @@
-"""What a deploy key may do with its application, through a real sshd. src/app/deploy-key/test-reach.c has each line of the lists."""
+"""What a deploy key may do with its application, through a real sshd. src/app/deploy-key/test-check.c has each line of the lists."""
 import json
 import subprocess
 import sys

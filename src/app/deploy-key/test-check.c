@@ -128,7 +128,7 @@ static void test_each_use_needs_a_grant(void **state) {
                 if (grants[i].danger == ROOT)
                         expect((Case){with, moved, .refusal = "cannot"});
                 draft_side(with, &side);
-                if (reach_find_root(side_version(&side), &why) != (grants[i].danger == ROOT))
+                if (key_find_root(side_version(&side), &why) != (grants[i].danger == ROOT))
                         fail_msg("%s: %s", grants[i].line, why.text);
         }
 }
@@ -445,12 +445,12 @@ static void test_keys_off_the_list_are_refused(void **state) {
         draft_side(WEB, &side);
         service = json_object_get(json_object_get(side.project.model, "services"), "web");
         assert_int_equal(json_object_set_new(service, "later", json_string("x")), 0);
-        assert_int_equal(reach_check_project(&side.project, "/project", &error), -EPERM);
+        assert_int_equal(key_check_project(&side.project, "/project", &error), -EPERM);
         assert_non_null(strstr(error.text, "later is not on the list"));
         host = json_object_get(json_object_get(json_object_get(side.containers, "web"), "create"), "HostConfig");
-        assert_int_equal(reach_find_root(side_version(&side), &error), 0);
+        assert_int_equal(key_find_root(side_version(&side), &error), 0);
         assert_int_equal(json_object_set_new(host, "Later", json_string("x")), 0);
-        assert_int_equal(reach_find_root(side_version(&side), &error), 1);
+        assert_int_equal(key_find_root(side_version(&side), &error), 1);
 }
 
 int main(void) {

@@ -11,28 +11,28 @@
 #include "app/model/deploy-key.h"
 
 /* Without a bound on instances, a key may add so many services, with one instance each. */
-enum { REACH_NEW_SERVICES = 5 };
+enum { KEY_NEW_SERVICES = 5 };
 
-typedef struct ReachVersion {
+typedef struct KeyVersion {
         const Version *version;   /* may be NULL */
         const json_t *containers; /* service → its container.json */
-} ReachVersion;
+} KeyVersion;
 
 /* All is borrowed. */
-typedef struct ReachCheck {
+typedef struct KeyCheck {
         const DeployKey *key;
         const Application *app;
-        ReachVersion granted, running, wanted;
+        KeyVersion granted, running, wanted;
         const ComposeProject *project; /* that the wanted version is drafted from; NULL for a rollback */
         /* The networks that others are in, too. NULL: this is a first look at a draft, which lacks its images and units. */
         const StringList *shared;
         const StringList *images; /* whose repositories the key may use; only a rollback needs them */
-} ReachCheck;
+} KeyCheck;
 
 /* Refuses the keys that are not on the list, and the paths that lie outside of the folder `archive`. */
-int reach_check_project(const ComposeProject *project, const char *archive, Error *error);
+int key_check_project(const ComposeProject *project, const char *archive, Error *error);
 
-int reach_check_version(const ReachCheck *check, Error *error);
+int key_check_version(const KeyCheck *check, Error *error);
 
 /* 1 if a service has something by which it can become root on its machine. `why` then says what. -ENOMEM. */
-int reach_find_root(ReachVersion version, Error *why);
+int key_find_root(KeyVersion version, Error *why);
