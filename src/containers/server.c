@@ -10,9 +10,9 @@
 #include "containers/api/keep.h"
 #include "containers/image/image-serve.h"
 #include "containers/peers/image-replication.h"
-#include "daemon/worker-check.h"
 #include "net/own-address.h"
 #include "os/file.h"
+#include "store/client/worker-check.h"
 
 struct ContainersServer {
         uv_loop_t *loop;

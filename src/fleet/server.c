@@ -4,7 +4,7 @@
 
 #include "base/files-paths.h"
 #include "base/log.h"
-#include "daemon/worker-check.h"
+#include "store/client/worker-check.h"
 #include "fleet/entrance/rules/settings.h"
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"

@@ -8,6 +8,7 @@ storeclient_sources = files(
   'store-link.c',
   'storeclient.c',
   'wait.c',
+  'worker-check.c',
 )
 libstoreclient = static_library('storeclient', storeclient_sources, include_directories: source_root,
                                 dependencies: [net_dep])

@@ -1,4 +1,4 @@
-#include "daemon/worker-check.h"
+#include "store/client/worker-check.h"
 
 typedef struct Asked {
         const WorkerCheck *check;
