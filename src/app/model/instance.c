@@ -2,20 +2,8 @@
 #include "app/model/instance.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "base/json.h"
-
-AppName instance_service_of(const char *app, const char *unit, unsigned *ret_number) {
-        const char *service = unit + min_of(strlen(app) + 1, strlen(unit));
-        const size_t length = strcspn(service, "@");
-        AppName name;
-
-        (void)snprintf(name.text, sizeof(name.text), "%.*s", (int)length, service);
-        if (ret_number)
-                *ret_number = service[length] ? (unsigned)strtoul(service + length + 1, NULL, 10) : 0;
-        return name;
-}
 
 /* `row` may be NULL. */
 static Instance read_instance(const char *app, const json_t *row) {
@@ -50,7 +38,7 @@ static Instance read_instance(const char *app, const json_t *row) {
 
         (void)unit_state_from_string(desired, &instance.desired, NULL);
         instance.service = instance_service_of(app, instance.unit, &instance.number);
-        instance.is_one_off = instance.number == 0 || instance.number > APP_REPLICAS_MAX;
+        instance.is_one_off = app_number_is_one_off(instance.number);
         return instance;
 }
 

@@ -65,9 +65,6 @@ const Instance *instances_find(const Instances *instances, const char *unit);
         for (const Instance *instance = (instances)->items;                                                            \
              instance && instance < (instances)->items + (instances)->length; instance++)
 
-/* The service and the number in the name of one of the application's units. `ret_number` may be NULL. */
-AppName instance_service_of(const char *app, const char *unit, unsigned *ret_number);
-
 /* unit_verdict(), held against what the cluster wants of the unit and has recorded of it. */
 UnitVerdict instance_verdict(const Instance *instance, ServiceKind kind);
 

@@ -1,18 +1,16 @@
 #pragma once
 /*
- * The names that an application's parts have in the cluster, and small helpers for its JSON records. The name of an
- * application has no dot, so a dot behind it keeps the names of two applications apart.
+ * The names that an application's parts have in the cluster, and small helpers for its JSON records. Those that fleet
+ * must know, too, are in fleet/unit/app-names.h.
  */
 #include <jansson.h>
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "fleet/unit/app-names.h"
 
 enum {
-        APP_FORMAT = 1, /* of heads, versions and container.json (docs/formats/applications.md) */
-        APP_NAME_MAX = 63,
-        APP_SERVICE_MAX = 63,
-        APP_REPLICAS_MAX = 1000,
+        APP_FORMAT = 1,          /* of heads, versions and container.json (docs/formats/applications.md) */
         APP_CONFLICTS_MAX = 100, /* in that label; the unit's log has all */
         APP_DIGEST_TEXT = 25,
 };
@@ -39,24 +37,8 @@ enum {
 /* It stands for the number of the instance in the names of volumes, and in that of the cluster network. */
 #define APP_INSTANCE "%i"
 
-typedef struct AppName {
-        char text[APP_NAME_MAX + APP_SERVICE_MAX + 32];
-} AppName;
-
-/* -EINVAL with `error`. */
-int app_name_check(const char *name, Error *error);
-
-/* "shop-web@2.service", or "shop.web-ui@2.service" for a service with a dash. Instance 0 gives the template. */
-AppName app_unit_name(const char *app, const char *service, unsigned instance, const char *type);
-
 /* "shop-web@%i.service". */
 AppName app_unit_pattern(const char *app, const char *service);
-
-/* "shop.web.2". Instance 0 gives "shop.web", which is also the name of the service's bundle. */
-AppName app_container_name(const char *app, const char *service, unsigned instance);
-
-/* The unit of the container with that name. False: the name is not that of an instance of the application. */
-bool app_unit_of_container(const char *app, const char *container, AppName *ret);
 
 /* "shop.folder": the volume with the data beside the Compose file. */
 AppName app_folder_volume(const char *app);

@@ -22,7 +22,7 @@ static bool is_selected(void *userdata, const char *unit) {
         unsigned number;
         const AppName service = instance_service_of(app->name, unit, &number);
 
-        if (number == 0 || number > APP_REPLICAS_MAX ||
+        if (app_number_is_one_off(number) ||
             !str_equals(unit, app_unit_name(app->name, service.text, number, "service").text) ||
             (selection->instance > 0 && selection->instance != number) ||
             (selection->services.length > 0 && !string_list_contains(&selection->services, service.text)))

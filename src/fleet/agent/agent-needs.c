@@ -8,11 +8,11 @@
  * that it waits for, and that unit's agent answers by writing its state again if it is too old.
  */
 
-#include "app/model/names.h"
 #include "base/app-labels.h"
 #include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/registry/runs.h"
+#include "fleet/unit/app-names.h"
 #include "fleet/unit/verdict.h"
 
 typedef struct UnitText {
@@ -113,7 +113,7 @@ static bool is_one_off(const RegistryUnit *unit) {
 
         if (str_parse_u64(unit_name_split(slice_from(unit->name)).instance, UINT32_MAX, &number) < 0)
                 return false;
-        return number > APP_REPLICAS_MAX && unit->text && strstr(unit->text, APPLICATION_UNIT_MARK);
+        return app_number_is_one_off((unsigned)number) && unit->text && strstr(unit->text, APPLICATION_UNIT_MARK);
 }
 
 /* The name of a unit that is not as far as the need asks; NULL: all are, or the holder of their main role is. */

@@ -30,7 +30,7 @@ fleet_agent_sources = files(
   'touched.c',
   'transient.c',
 )
-fleet_agent_dependencies = [app_model_dep, fleet_reconcile_dep, fleet_disk_dep, fleet_network_dep, fleet_recovery_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
+fleet_agent_dependencies = [fleet_unit_dep, fleet_reconcile_dep, fleet_disk_dep, fleet_network_dep, fleet_recovery_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)

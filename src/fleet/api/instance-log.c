@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "app/model/names.h"
 #include "base/app-labels.h"
 #include "base/array.h"
 #include "base/json.h"
@@ -13,6 +12,7 @@
 #include "containers/shim/engine-files.h"
 #include "containers/shim/log-file.h"
 #include "containers/shim/protocol.h"
+#include "fleet/unit/app-names.h"
 #include "os/folder.h"
 
 enum { JOINED_MAX = 1 << 20 }; /* a longer line comes in pieces */

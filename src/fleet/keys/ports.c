@@ -5,9 +5,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "app/model/names.h"
 #include "base/app-keys.h"
 #include "base/pass-files.h"
+#include "fleet/unit/app-names.h"
 
 enum { CONNECTIONS_MAX = 64, FILES_OF_PORT = 3 * CONNECTIONS_MAX };
 

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "app/model/instance.h"
 #include "base/array.h"
 #include "base/guarded.h"
 #include "base/json-write.h"
@@ -16,6 +15,7 @@
 #include "fleet/network/tunnel-mtu.h"
 #include "fleet/registry/host-names.h"
 #include "fleet/registry/volumes.h"
+#include "fleet/unit/app-names.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 

@@ -1,4 +1,5 @@
 fleet_unit_sources = files(
+  'app-names.c',
   'application-keys.c',
         'container-use.c',
   'docker-call.c',

@@ -7,7 +7,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "app/model/names.h"
 #include "base/app-labels.h"
 #include "base/array.h"
 #include "base/json.h"
@@ -16,6 +15,7 @@
 #include "containers/shim/engine-files.h"
 #include "fleet/agent/local/local-containers.h"
 #include "fleet/agent/local/local-machine.h"
+#include "fleet/unit/app-names.h"
 
 #define LIST_TARGET "/containers/json?all=1&filters=%7B%22label%22:%5B%22" APPLICATION_LABEL "%22%5D%7D"
 #define LIST_TIMEOUT (10 * USEC_PER_SEC)
