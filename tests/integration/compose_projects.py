@@ -1,4 +1,4 @@
-"""Compose projects for comparing readers: generated ones, and those of tests/compose/cases.txt."""
+"""Compose projects for comparing readers: generated ones, and those of tests/data/compose/cases.txt."""
 import json
 import os
 import random
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from stock import program
 
-CASES = Path(__file__).resolve().parent.parent / "compose/cases.txt"
+CASES = Path(__file__).resolve().parent.parent / "data/compose/cases.txt"
 NEWEST = os.environ.get("FAERING_COMPOSE")
 OUR_LABELS = {"com.docker.compose." + name for name in ("project", "service", "oneoff", "network", "volume")}
 

@@ -188,7 +188,7 @@ class Generator:
 
 def read_written() -> list[Case]:
     """What follows a "#" among the options is a comment."""
-    cases = [text.splitlines() for text in (ROOT / "tests/containers/written-dockerfiles").read_text().split("###")[1:]]
+    cases = [text.splitlines() for text in (ROOT / "tests/data/containers/written-dockerfiles").read_text().split("###")[1:]]
     return [Case(lines[1:], lines[0].split("#")[0].split()) for lines in cases]
 
 

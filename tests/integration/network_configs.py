@@ -13,7 +13,7 @@ CARDS = {"ens3": "52:54:00:12:34:03", "ens4": "52:54:00:12:34:04", "ens5": "52:5
 SERVED = ["ens3", "ens6"]
 DRIVER = "veth"
 FORMATS = ["version-1", "version-2", "openstack"]
-WRITTEN = Path(__file__).resolve().parents[1] / "network"
+WRITTEN = Path(__file__).resolve().parents[1] / "data/network"
 ANSWERS = WRITTEN / "answers.txt"
 RECORDED = range(1, 61)
 

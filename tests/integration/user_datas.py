@@ -21,8 +21,8 @@ IMAGE = ("useradd -m -s /bin/bash -G sudo debian; cd /home/debian; mkdir -m 700 
          "chmod 600 .ssh/*; chown -R debian: .ssh")
 GZIP_HEADER = b"\x1f\x8b\x08\0\0\0\0\0\0\3"  # Python's own differs between versions
 FEATURES = ("accounts", "files", "commands", "parts", "problems")
-WRITTEN = ROOT / "tests/user-data/written"
-ANSWERS = ROOT / "tests/user-data/answers.jsonl"
+WRITTEN = ROOT / "tests/data/user-data/written"
+ANSWERS = ROOT / "tests/data/user-data/answers.jsonl"
 RECORDED_SEEDS = 30
 
 

@@ -1,5 +1,5 @@
 /* What a comparison with Compose cannot show: places, encodings, limits, and the requests that differ on purpose. The
- * meaning of files is tested with tests/compose/cases.txt. */
+ * meaning of files is tested with tests/data/compose/cases.txt. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

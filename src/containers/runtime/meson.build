@@ -34,7 +34,7 @@ libcontainer_runtime = static_library('container-runtime', container_runtime_sou
                                       dependencies: container_runtime_dependencies)
 container_runtime_dep = declare_dependency(link_with: libcontainer_runtime, dependencies: container_runtime_dependencies)
 
-test_containers_dep = declare_dependency(compile_args: ['-DTEST_CONTAINERS="@0@/tests/containers"'.format(meson.project_source_root())])
+test_containers_dep = declare_dependency(compile_args: ['-DTEST_CONTAINERS="@0@/tests/data/containers"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'containers/runtime', 'dependencies': [container_runtime_dep, image_dep, test_containers_dep],
                 'names': ['bundle', 'copy-tree', 'host-files', 'place', 'seccomp', 'spec', 'spec-discard', 'ulimits', 'user']}]
 fuzzers += [

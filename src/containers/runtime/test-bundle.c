@@ -1,4 +1,4 @@
-/* Each create object tests/containers/NAME.json must give the configuration tests/containers/NAME.oci.json. */
+/* Each create object tests/data/containers/NAME.json must give the configuration tests/data/containers/NAME.oci.json. */
 #include "containers/runtime/bundle.h"
 
 #include <dirent.h>

@@ -23,7 +23,7 @@ fleet_schedule_dep = declare_dependency(link_with: libfleet_schedule, dependenci
 
 fleet_schedule_test_dep = declare_dependency(
   dependencies: [fleet_schedule_dep],
-  compile_args: ['-DTEST_SCRIPTS="@0@/tests/schedule"'.format(meson.project_source_root())])
+  compile_args: ['-DTEST_SCRIPTS="@0@/tests/data/schedule"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/schedule', 'dependencies': [fleet_schedule_test_dep], 'names': [
   'forecast', 'move', 'script', 'schedule',
 ]}]

@@ -1,5 +1,5 @@
 /*
- * Runs the scripts of tests/schedule. A script is a row of cases that share one cluster. A case is commands, a line "----", what
+ * Runs the scripts of tests/data/schedule. A script is a row of cases that share one cluster. A case is commands, a line "----", what
  * they print, and a blank line. Commands:
  *
  *   machine ID ADDRESS [key=value …]      a machine comes, or changes

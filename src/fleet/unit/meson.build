@@ -33,7 +33,7 @@ fleet_unit_dep = declare_dependency(link_with: libfleet_unit, dependencies: [uni
 
 fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
-  compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
+  compile_args: ['-DTEST_UNITS="@0@/tests/data/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
   'application-keys', 'container-use', 'glob', 'guarded', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
 ]}]

@@ -21,9 +21,9 @@ tree_sources = files(
 libtree = static_library('store-tree', tree_sources, include_directories: source_root, dependencies: base_dep)
 tree_dep = declare_dependency(link_with: libtree, include_directories: source_root, dependencies: base_dep)
 
-# The golden scripts: tests/tree/README.md.
+# The golden scripts: tests/data/tree/README.md.
 tree_scripts_dep = declare_dependency(
-  compile_args: '-DTREE_SCRIPTS="@0@"'.format(meson.project_source_root() / 'tests' / 'tree'))
+  compile_args: '-DTREE_SCRIPTS="@0@"'.format(meson.project_source_root() / 'tests/data/tree'))
 
 unit_tests += [{'folder': 'store/tree', 'priority': 1, 'dependencies': [tree_dep, tree_scripts_dep], 'names': [
   'children', 'command', 'export', 'history', 'hub', 'path', 'scripts', 'snapshot', 'tree', 'view',

@@ -1,4 +1,4 @@
-/* Runs the golden scripts in tests/tree; tests/tree/README.md has the commands. */
+/* Runs the golden scripts in tests/data/tree; tests/data/tree/README.md has the commands. */
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>

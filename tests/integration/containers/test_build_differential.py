@@ -68,7 +68,7 @@ def make_theirs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Builder]:
 
 @pytest.mark.parametrize("route", [pytest.param(route, marks=[] if route == "written" else pytest.mark.variant) for route in RECORDED])
 def test_images_are_those_that_dockerd_has_built(ours: Builder, route: str):
-    lines = (ROOT / f"tests/containers/dockerfiles-{route}.txt").read_text().splitlines()[1:]
+    lines = (ROOT / f"tests/data/containers/dockerfiles-{route}.txt").read_text().splitlines()[1:]
     assert len(lines) == RECORDED[route]
     for seed, text, answer in map(str.split, lines):
         case = generate(int(seed), route)
@@ -102,6 +102,6 @@ def test_images_are_those_that_dockerd_builds(ours: Builder, theirs: Builder, ro
     if os.environ.get("FAERING_RECORD"):
         version = theirs.engine.json("GET", "/version")["Version"]
         head = f"# The seed, a sum of its Dockerfile, and a sum of the image that dockerd {version} has built; see test_build_differential.py.\n"
-        (ROOT / f"tests/containers/dockerfiles-{route}.txt").write_text(head + "".join(lines[:RECORDED[route]]))
+        (ROOT / f"tests/data/containers/dockerfiles-{route}.txt").write_text(head + "".join(lines[:RECORDED[route]]))
     if faults:
         pytest.fail("\n\n".join(faults), pytrace=False)

@@ -225,7 +225,7 @@ def test_answers_have_the_fields_of_dockerd(docker: Docker) -> None:
     found = {name + path for name, route in routes.items() for path in members(json.loads(docker.engine.request("GET", route, version="v1.45")[1]))}
     found = {path for path in found if not path.startswith("network.Options.") and "KernelMemoryTCP" not in path}
     docker("rm", "-f", "fields")
-    golden = ROOT / "tests/containers/dockerd-fields.txt"
+    golden = ROOT / "tests/data/containers/dockerd-fields.txt"
     if os.environ.get("UPDATE_GOLDEN") and isinstance(docker.engine, Dockerd):
         golden.write_text("".join(f"{path}\n" for path in sorted(found)))
     assert set(golden.read_text().split()) - found == set()

@@ -10,7 +10,7 @@ import pytest
 from fleets import METADATA, WAIT_SECONDS, Fleet, for_these, wait_for
 from stores import ROOT
 
-PROBE = json.loads((ROOT / "tests/fleet-api/probe.json").read_text())
+PROBE = json.loads((ROOT / "tests/data/fleet-api/probe.json").read_text())
 OPTIONS = [{"section": "Service", "name": "ExecStart", "value": "/bin/sleep 1000"}]
 
 

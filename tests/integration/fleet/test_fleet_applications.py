@@ -1,6 +1,6 @@
 """The keys that applications are made of, and trials, with real daemons.
 
-Placement is tried in detail in tests/schedule, and faults at every moment in tests/sim-fleet.
+Placement is tried in detail in tests/data/schedule, and faults at every moment in tests/sim-fleet.
 """
 import json
 import shutil

@@ -6,7 +6,7 @@ import pytest
 from fleets import BUILD, Fleet
 from stores import ROOT
 
-UNITS = ROOT / "tests/units"
+UNITS = ROOT / "tests/data/units"
 GOOD = "[Service]\nExecStart=/bin/sleep 1000\n"
 ACCEPTED = sorted(path.name for path in UNITS.iterdir() if "." in path.name and not path.name.startswith("bad-"))
 

@@ -9,7 +9,7 @@ from fleets import METADATA, RECORDED_IDS, WAIT_SECONDS, Fleet, for_these, wait_
 from stores import ROOT
 from waiting import wait_until
 
-COMMANDS = json.loads((ROOT / "tests/fleet-api/fleetctl.json").read_text())
+COMMANDS = json.loads((ROOT / "tests/data/fleet-api/fleetctl.json").read_text())
 POLL_SECONDS = 0.05  # fleetctl asks every 0.25 s
 SOMEWHERE = "somewhere"
 

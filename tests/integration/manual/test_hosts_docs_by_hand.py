@@ -45,7 +45,7 @@ def test_tls(reader: HostsReader) -> None:
 def test_coming_from(reader: HostsReader) -> None:
     """The imported store on m1 then stands for the etcd of m2's fleet; test_fleet_scenarios.py runs fleet on a real one."""
     one, two = reader.host("m1"), reader.host("m2")
-    shutil.copytree(ROOT / "tests/import/etcd-3.4", one.path("/var/lib/etcd"))
+    shutil.copytree(ROOT / "tests/data/import/etcd-3.4", one.path("/var/lib/etcd"))
     two.ok("systemctl", "start", "faering-containers")
     import_image(two)
     two.ok("docker", "tag", "bb", "busybox")

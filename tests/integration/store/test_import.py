@@ -8,7 +8,7 @@ from etcd_imports import run_import, start_imported, without_times
 from stores import BUILD, ROOT, Cluster
 
 # What etcd 3.4.23 left behind, without the room that it made beforehand; keys.json is its last answer.
-ETCD = ROOT / "tests/import/etcd-3.4"
+ETCD = ROOT / "tests/data/import/etcd-3.4"
 
 
 def test_the_data_directory_of_an_etcd_is_taken_over_with_its_indexes(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Requests whose answers by etcd 3.4.23 were recorded (tests/v2/README.md): one member, and a follower of three, answer alike."""
+"""Requests whose answers by etcd 3.4.23 were recorded (tests/data/v2/README.md): one member, and a follower of three, answer alike."""
 import hashlib
 import http.client
 import json
@@ -12,7 +12,7 @@ import urllib.parse
 import pytest
 from stores import ROOT, Cluster, Store
 
-RECORDINGS = ROOT / "tests/v2"
+RECORDINGS = ROOT / "tests/data/v2"
 HEADERS = ("Content-Type", "X-Etcd-Index", "X-Raft-Index", "X-Raft-Term", "X-Etcd-Cluster-Id")
 LEADER_ONLY = ("GET /v2/stats/leader", "GET /v2/stats/self")  # a follower has rates to tell, and no followers
 INDEX_KEYS = ("createdIndex", "modifiedIndex", "index", "X-Etcd-Index")
