@@ -127,7 +127,7 @@ def test_steps_run_each_file_once_on_each_build(monkeypatch):
     for step in steps:
         if not step.name.startswith(("unit-", "simulations")):
             step.run(Report())
-    files = [str(file.relative_to(ROOT)) for file in ROOT.glob("tests/*/test_*.py")]
+    files = [str(file.relative_to(ROOT)) for file in ROOT.glob("tests/**/test_*.py")]
     assert sorted(ran) == sorted([("release", file) for file in files] + [("sanitizers", file) for file in files if "/integration/" in file])
     assert len({step.name for step in steps}) == len(steps)
 
