@@ -6,6 +6,7 @@
 #include "data/offsite/schedule.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
+#include "monitoring/status/offsite.h"
 
 enum { NOW = 1800000000, KEEP = 30 * 24 * 3600 };
 

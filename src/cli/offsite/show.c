@@ -7,6 +7,7 @@
 #include "cli/offsite/verbs.h"
 #include "client/fleet/copies.h"
 #include "data/offsite/settings.h"
+#include "monitoring/status/offsite.h"
 
 /* Prints what needs attention, and returns how much that is. */
 static int print_verdict(const Offsite *offsite) {

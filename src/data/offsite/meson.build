@@ -13,9 +13,8 @@ offsite_sources = files(
   'snapshots.c',
   'verify.c',
 )
-offsite_dependencies = [app_deploy_dep, fleet_disk_dep, status_model_dep]
+offsite_dependencies = [app_deploy_dep, fleet_disk_dep]
 liboffsite = static_library('offsite', offsite_sources, include_directories: source_root, dependencies: offsite_dependencies)
 offsite_dep = declare_dependency(link_with: liboffsite, dependencies: offsite_dependencies)
 
 unit_tests += [{'folder': 'data/offsite', 'dependencies': [offsite_dep], 'names': ['offsite']}]
-fuzzers += [{'name': 'offsite', 'dependencies': [offsite_dep]}]

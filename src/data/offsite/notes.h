@@ -47,6 +47,12 @@ int offsite_notes_add(json_t *notes, const char *path, const char *value);
 /* A setting as the options take it, without rounding: "150min", "30d". */
 CopiesText offsite_interval(int64_t seconds);
 
+/* A number of a record, cut to a range in which sums do not overflow. */
+int64_t offsite_number(const json_t *object, const char *key);
+
+/* Whether the note is of a run with the present settings. `note` may be NULL. */
+bool offsite_is_current(const json_t *request, const json_t *note);
+
 /* Whether the note is of a run with the present settings that began after the latest request. */
 bool offsite_has_answered(const json_t *request, const json_t *note);
 
@@ -56,8 +62,8 @@ int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, in
 /* When the repository of the present settings has last passed a proof, in seconds since 1970. 0: never. */
 int64_t offsite_proof_time(const json_t *notes, int64_t now);
 
+/* The same for trial restores alone. */
+int64_t offsite_verified_time(const json_t *notes, int64_t now);
+
 /* Whether saving is paused because the cluster was restored. Its volumes and images may then still be off-site only. */
 bool offsite_is_paused(const json_t *notes);
-
-/* Appends what needs attention to `problems`, as docs/status.md has them, and other sentences to `remarks`. -ENOMEM. */
-int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks);

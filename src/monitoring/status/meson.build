@@ -13,6 +13,7 @@ status_sources = files(
   'machines.c',
   'network.c',
   'next-attempt.c',
+  'offsite.c',
   'problems.c',
   'recovery.c',
   'resources.c',
@@ -25,3 +26,4 @@ libstatus = static_library('status', status_sources, include_directories: source
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 
 unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['next-attempt', 'report']}]
+fuzzers += [{'name': 'offsite', 'dependencies': [status_dep]}]

@@ -10,6 +10,7 @@
 #include "monitoring/status/amounts.h"
 #include "monitoring/status/backup-record.h"
 #include "monitoring/status/judge.h"
+#include "monitoring/status/offsite.h"
 #include "monitoring/status/report.h"
 
 void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next) {

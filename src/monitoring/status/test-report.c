@@ -7,8 +7,10 @@
 #include <cmocka.h>
 
 #include "base/json.h"
+#include "data/offsite/notes.h"
 #include "monitoring/status/backup-record.h"
 #include "monitoring/status/model/fact.h"
+#include "monitoring/status/offsite.h"
 #include "monitoring/status/report.h"
 
 enum { NOW = 1800000000, HOUR = 3600 };
@@ -543,6 +545,75 @@ static void test_each_fact_that_cannot_be_read_is_named(void **state) {
         }
 }
 
+#define GOOD "{\"settings\":\"s\",\"machine\":\"m1\",\"time\":9000,\"began\":9000"
+#define M2_KEY OFFSITE_MACHINE_KEYS "/id2/" OFFSITE_NOTE_NAME
+
+static void test_what_needs_attention_off_site(void **state) {
+        static const struct {
+                const char *cluster, *m2, *wanted;
+                size_t problems;
+        } cases[] = {
+                {GOOD "}", NULL, "The last off-site run was 16 min ago", 0},
+                {GOOD ",\"uncopied\":[\"a\",\"b\"]}", NULL, "for lack of a copy: a, b", 0},
+                {NULL, NULL, "for the cluster's backup is overdue", 1},
+                {GOOD ",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", NULL, "for the copies on m2 is overdue", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", GOOD "}", "The last off-site run", 0},
+                {GOOD ",\"check\":{\"since\":9000}}", NULL, "no off-site proof yet", 0},
+                {GOOD ",\"check\":{\"since\":1,\"time\":9400}}", NULL, "proof was 10 min ago", 0},
+                {GOOD ",\"check\":{\"time\":9400,\"failure\":\"away\"}}", NULL, "could not run: away", 0},
+                {GOOD ",\"check\":{\"since\":1,\"ended\":9999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"since\":1,\"time\":99999,\"failure\":\"away\"}}", NULL, "proof is overdue", 1},
+                {GOOD ",\"check\":{\"time\":9400,\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 1},
+                {"{\"settings\":\"old\",\"check\":{\"damage\":\"a pack\"}}", NULL, "is damaged: a pack", 2},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":6,\"damage\":\"it differs\"}}", "has failed: it differs", 1},
+                {GOOD "}", GOOD ",\"verify\":{\"request\":4,\"damage\":\"before a pass\"}}", "The last", 0},
+                {"[]", NULL, "state/cluster is damaged", 1},
+                {GOOD "}", "rubbish", "id2/offsite is damaged", 1},
+                {GOOD ",\"untrusted\":{\"w 1\":[\"db\"]}}", NULL, "allow-secrets 'w 1'", 1},
+                {GOOD ",\"away\":[\"a\"]}", NULL, "was away: a", 0},
+                {GOOD ",\"refused\":true}", NULL, "is append-only", 0},
+                {GOOD ",\"pruneFailure\":\"stuck\"}", NULL, "The last off-site run was", 1},
+                {GOOD ",\"pruneFailure\":\"stuck\",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 2},
+                {GOOD ",\"refused\":true,\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"failure\":\"repository is already locked\"}", NULL, "waits, because", 0},
+                {"{\"settings\":\"s\",\"time\":1,\"failure\":\"repository is already locked\"}", NULL, "has failed", 1},
+                {GOOD "}", GOOD ",\"failure\":\"denied\"}", "denied", 1},
+                {GOOD "}", "{\"settings\":\"s\",\"began\":1,\"failure\":\"of a removed machine\"}", "The last", 0},
+                {GOOD ",\"untrusted\":{\"w1\":[\"db\"]}}", NULL, "copies of db are not saved off-site: they are on w1",
+                 1},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *notes = json_object(), *verdict = json_pack("[[], []]");
+                _cleanup_free_ char *text = NULL;
+
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_SETTINGS_KEY,
+                                                   "{\"format\":1,\"every\":3600,\"checkEvery\":3600}"),
+                                 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_REQUEST_KEY, "{\"settings\":\"s\",\"since\":1}"), 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_VERIFIED_KEY,
+                                                   "{\"settings\":\"old\",\"request\":5,\"time\":9999}"),
+                                 0);
+                assert_true(!cases[i].cluster || offsite_notes_add(notes, OFFSITE_CLUSTER_KEY, cases[i].cluster) == 0);
+                assert_true(!cases[i].m2 || offsite_notes_add(notes, M2_KEY, cases[i].m2) == 0);
+                assert_int_equal(offsite_judge(notes, 10000, json_array_get(verdict, 0), json_array_get(verdict, 1)),
+                                 0);
+                text = json_dumps(verdict, 0);
+                if (!strstr(text, cases[i].wanted) || json_array_size(json_array_get(verdict, 0)) != cases[i].problems)
+                        fail_msg("case %zu: %s", i, text);
+        }
+}
+
+static void test_a_failed_question_about_off_site_saving_is_a_problem(void **state) {
+        json_auto_t *notes = json_pack("{s:s}", "unread", "timed out"), *problems = json_array();
+
+        (void)state;
+        assert_int_equal(offsite_judge(notes, 10000, problems, NULL), 0);
+        assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "is not known: timed out"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_each_fact_that_cannot_be_read_is_named),
@@ -568,6 +639,8 @@ int main(void) {
                 cmocka_unit_test(test_errors_of_a_name_are_reported_once),
                 cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
                 cmocka_unit_test(test_each_machine_must_reach_the_holder_of_a_role),
+                cmocka_unit_test(test_what_needs_attention_off_site),
+                cmocka_unit_test(test_a_failed_question_about_off_site_saving_is_a_problem),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
