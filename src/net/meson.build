@@ -1,4 +1,3 @@
-libuv = dependency('libuv')
 # llhttp where it is installed (Debian 13), else http-parser (Debian 12): see http-library.h.
 http_library = dependency('libllhttp', version: '>=9.2', required: false)
 http_library_source = 'http-library-llhttp.c'
