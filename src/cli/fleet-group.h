@@ -58,7 +58,7 @@ static inline const Ui *fleet_ui(const FleetGroup *group) {
 #define fleet_complain_after(group, old_beginning, text, ...)                                                          \
         fleet_complain_either(group, old_beginning text, text, ##__VA_ARGS__)
 
-/* For the result of a function of fleetclient that got group->error. 0, or the exit code after saying why. */
+/* For the result of a function of client/fleet that got group->error. 0, or the exit code after saying why. */
 int fleet_check(FleetGroup *group, int r);
 
 /* fleet_client_send() and its common cases. 0, or the exit code after saying why. */

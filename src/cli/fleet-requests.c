@@ -1,4 +1,4 @@
-/* The requests of fleetclient as verbs want them: a failure is printed, and becomes the exit code. */
+/* The requests of client/fleet as verbs want them: a failure is printed, and becomes the exit code. */
 #include "base/json.h"
 #include "cli/fleet-group.h"
 #include "client/fleet/names.h"

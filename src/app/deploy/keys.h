@@ -1,5 +1,5 @@
 #pragma once
-/* The deploy keys in the store. Each read needs a majority. Functions return a negative errno or a code of fleetclient, with `error`. */
+/* The deploy keys in the store. Each read needs a majority. Functions return a negative errno or a code of client/fleet, with `error`. */
 #include "app/model/deploy-key.h"
 #include "client/fleet/client.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The variables that the cluster keeps sealed for an application's deploys (docs/formats/deploy-keys.md). Functions return a
- * negative errno or a code of fleetclient, with `error`.
+ * negative errno or a code of client/fleet, with `error`.
  */
 #include "client/fleet/client.h"
 
