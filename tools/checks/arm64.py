@@ -1,8 +1,7 @@
 """Cross-compiles the unit tests for arm64, and runs them under qemu-user."""
-import json
 import platform
 
-from .builds import BUILDS, Build, make
+from .builds import BUILDS, Build, introspect, make
 from .commands import CORES, ROOT
 from .report import Report
 from .suites import run_meson_tests, run_program
@@ -32,6 +31,5 @@ def check_arm64(report: Report) -> None:
         return
     for name, reason in NOT_EMULATED.items():
         report.skip(f"{name} ({ARM64.name})", reason)
-    tests = json.loads((ARM64.folder / "meson-info/intro-tests.json").read_text())
-    names = [test["name"] for test in tests if "faering:unit" in test["suite"] and test["name"] not in NOT_EMULATED]
+    names = [test["name"] for test in introspect(ARM64, "tests") if "faering:unit" in test["suite"] and test["name"] not in NOT_EMULATED]
     run_meson_tests(report, ARM64, "unit", CORES, {"FUZZ_MUTATIONS": "200"}, options=[f"--timeout-multiplier={SLOWER}", *names])

@@ -1,4 +1,4 @@
-/* The system headers that most files use. The script "precompiling" beside this file precompiles them. */
+/* The system headers that most files use. The script "compile" beside this file precompiles them. */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
