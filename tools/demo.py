@@ -17,14 +17,17 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import demo_images
-from hostimage.common import RELEASE_OPTIONS, Failure
+from checks import builds, commands
+from checks.report import Report
+from hostimage.common import Failure
 
 ROOT = Path(__file__).resolve().parent.parent
-BUILD = Path(os.environ.get("FAERING_BUILD") or ROOT / "build")
+BUILD = Path(os.environ.get("FAERING_BUILD") or builds.QUICK.folder)
 FILES = ROOT / "data/examples/demo"
 FAERING = BUILD / "src/cli/faering"
 LOCAL = Path("/var/lib/faering/local")
@@ -76,22 +79,30 @@ def wait_for(what: str, seconds: float, look) -> None:
 # ---- building ----
 
 def build() -> None:
+    """The programs are compiled while the images' packages are downloaded."""
     if os.environ.get("FAERING_BUILD"):
+        make_images()
         return
-    say("Building release binaries")
-    begun = time.monotonic()
-    if not (BUILD / "build.ninja").exists():
-        run("meson", "setup", *RELEASE_OPTIONS, "-Dwerror=false", str(BUILD), str(ROOT), quiet=True)
-    progress = None if sys.stdout.isatty() else subprocess.DEVNULL
-    if subprocess.run(["ninja", "-C", str(BUILD)], stdout=progress).returncode:
-        raise Failure("the build failed: run ninja -C build to see why")
-    note(f"built in {time.monotonic() - begun:.0f} s")
+    say("Building the programs, without optimisation")
+    os.environ["FAERING_CFLAGS"] = "-Wno-error"  # a newer compiler may have new warnings
+    report = Report()
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            if pool.submit(builds.configure, report, builds.QUICK).result():
+                compiling = pool.submit(builds.make, report, builds.QUICK, builds.product)
+                make_images(report.say)
+                compiling.result()
+        except BaseException:
+            commands.interrupt()
+            raise
+    if report.failures:
+        raise Failure("the build has failed")
 
 
-def make_images() -> None:
+def make_images(tell: Callable[[str], None] = print) -> None:
     if all(demo_images.archive_of(image, BUILD).exists() for image in demo_images.DEMO):
         return
-    say("Making two images from Debian's packages, which are downloaded but not installed")
+    tell("   Two images are made from Debian's packages, which are downloaded but not installed.")
     demo_images.make(demo_images.DEMO, BUILD)
 
 
@@ -277,10 +288,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="demo", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keep", action="store_true", help="leave the machines running, and say how to use them")
     keep = parser.parse_args().keep
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for number in (signal.SIGHUP, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
     try:
         build()
-        make_images()
         begun = time.monotonic()
         try:
             show_all()

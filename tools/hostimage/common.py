@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASE_OPTIONS = ("-Doptimization=2", "-Ddebug=false")  # of meson, for the host image, the demo and ./check; the Debian packages also have -O2
+RELEASE_OPTIONS = ("-Doptimization=2", "-Ddebug=false")  # of meson, for the host image and ./check; the Debian packages also have -O2
 IMAGE = ROOT / "image"
 MIB = 1 << 20
 DEBIAN_RELEASES = {"bookworm": "12", "trixie": "13"}  # those that Faering runs on
