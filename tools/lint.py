@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Lints the files that are newer than commit 8773d4b: tools/lint.py [BUILD]
+"""Lints the files that are newer than commit 8773d4b: tools/lint.py [--deep] [BUILD]
 
 C: clang-format and clang-tidy (settings: .clang-format, .clang-tidy), for which BUILD, a configured build folder, says how
 files are compiled. Python: pylint, and mypy for all but the tests. Shell: shellcheck's warnings and errors. The dashboard's
 JavaScript: ESLint and tsc, with the settings in its folder. The versions that are called, and the messages that count, are the same on
 Debian 12 and 13. Files that clang-tidy has passed are noted in ~/.cache/faering/lint, so that a fresh clone does not wait for them again.
+The static analyzer takes most of the time, so it follows fewer paths through a long function than it can. With --deep it has its own limit.
 
 tools/lint-exempt lists the older files by their paths of today. After moving one, `tools/lint.py --moved` writes the list anew
 from git's history, which only renames and removals since that commit can change.
@@ -28,6 +29,7 @@ DASHBOARD = "data/dashboard"
 INPUTS = ("tests/cloud-config/", "tests/fuzz/corpus/")  # scripts that are test data
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "faering/lint"
 FORMAT, TIDY = "clang-format-19", "clang-tidy-19"
+SHALLOW = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]  # its own limit is 225,000
 # By name: what "all" means differs between pylint 2.16 (Debian 12) and 3.3 (Debian 13).
 PYLINT = ("syntax-error,undefined-variable,used-before-assignment,no-member,no-value-for-parameter,too-many-function-args,"
           "unexpected-keyword-arg,not-callable,return-outside-function,function-redefined,bad-format-string,unreachable,"
@@ -96,16 +98,16 @@ def describe_tools() -> bytes:
     return packages + (ROOT / "meson.build").read_bytes()
 
 
-def tidy(path: Path, build: Path, new: set[Path]) -> str:
+def tidy(path: Path, build: Path, new: set[Path], depth: list[str]) -> str:
     """What clang-tidy has to say. It takes seconds a file, so one that passed is not looked at again until it changes."""
     seen: dict[Path, bytes] = {ROOT / ".clang-tidy": (ROOT / ".clang-tidy").read_bytes()}
     with_headers(ROOT / path, seen)
     names = sorted(str(one.relative_to(ROOT)) for one in seen if one.suffix == ".h" and one.relative_to(ROOT) in new)
     headers = "|".join(f"/{re.escape(name)}$" for name in names) or "^$"
-    passed = CACHE / hashlib.sha256(b"\0".join([describe_tools(), bytes(path), headers.encode(), *seen.values()])).hexdigest()
+    passed = CACHE / hashlib.sha256(b"\0".join([describe_tools(), bytes(path), headers.encode(), *map(str.encode, depth), *seen.values()])).hexdigest()
     if passed.exists():
         return ""
-    done = subprocess.run([TIDY, "-p", str(build), "--quiet", f"--header-filter={headers}", str(path),
+    done = subprocess.run([TIDY, "-p", str(build), "--quiet", f"--header-filter={headers}", str(path), *depth,
                            "--extra-arg=-Wno-unknown-warning-option"],  # the build may be gcc's
                           cwd=ROOT, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -128,12 +130,12 @@ def run(*command: str) -> str:
     return done.stdout + done.stderr if done.returncode else ""
 
 
-def lint(files: list[Path], scripts: list[str], build: Path) -> list[str]:
+def lint(files: list[Path], scripts: list[str], build: Path, depth: list[str]) -> list[str]:
     c_files = [path for path in files if path.suffix in (".c", ".h")]
     python = [str(path) for path in files if path not in c_files]
     typed = [path for path in python if not path.startswith("tests/")]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        jobs = [pool.submit(tidy, path, build, set(c_files)) for path in c_files if path.suffix == ".c" and can_compile(path, build)]
+        jobs = [pool.submit(tidy, path, build, set(c_files), depth) for path in c_files if path.suffix == ".c" and can_compile(path, build)]
         if c_files:
             jobs.append(pool.submit(run, FORMAT, "--dry-run", "--Werror", *map(str, c_files)))
         jobs.append(pool.submit(run, "shellcheck", "--severity=warning", *scripts))
@@ -160,7 +162,8 @@ def main() -> int:
         return 1
     files = [path for path in find_sources() if str(path) not in exempt]
     scripts = find_scripts()
-    said = lint(files, scripts, Path(sys.argv[1] if len(sys.argv) > 1 else "build").resolve())
+    folders = [word for word in sys.argv[1:] if word != "--deep"]
+    said = lint(files, scripts, Path(folders[0] if folders else "build").resolve(), [] if "--deep" in sys.argv else SHALLOW)
     for text in said:
         print(text)
     if said:
