@@ -8,6 +8,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tests/soak"), str(ROOT / "tools")]
+pytest.register_assert_rewrite("service_endings", "soak_runs", "upgrades")  # so that a failed assertion shows its values
 
 
 def pytest_configure(config: pytest.Config) -> None:

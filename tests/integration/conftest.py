@@ -15,6 +15,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
+# A failed assertion shows its values in the shared modules, too.
+pytest.register_assert_rewrite(*({file.stem for file in Path(__file__).parent.glob("*.py")} - set(sys.modules)))
+
 import sanitizers
 
 HANGS_SECONDS = 600  # four times what the longest takes beside the others
@@ -34,7 +37,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "full: repeats another test with more seeds, larger sizes or an older release")
-    config.addinivalue_line("markers", "variant: one more case of a feature that another test shows from end to end")
+    config.addinivalue_line("markers", "variant: one more case of a feature, which guards neither data, access, exit codes nor the status in a new way")
     config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
 
 
