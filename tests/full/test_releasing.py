@@ -20,7 +20,7 @@ VERSION, IMAGE_VERSION = "0.0.7", 7
 NOTE_ALL_STEPS = """
 from checks import full, report, steps
 for step in full.all_steps():
-    steps.run_step(report.Report(), steps.Step(step.name, report.Report.succeed, step.uses), full.NOTES)
+    steps.run_step(report.Report(), steps.Step(step.name, report.Report.succeed, step.uses, step.owns), full.NOTES)
 """
 
 
@@ -65,11 +65,11 @@ def test_nothing_is_built_without_a_step_or_with_a_wrong_key(work: Path):
         assert done.returncode == 1 and "building" not in done.stdout and set(work.iterdir()) == before, done
         return done.stderr
 
-    note = work / "clone/build-check/passed/fleet"
+    note = work / "clone/build-check/passed/store"
     note.rename(work / "note")
     said = refusal("first", "update.pem")
     (work / "note").rename(note)
-    assert said.endswith("runs them:\n  fleet: it has not passed yet\n")
+    assert said.endswith("runs them:\n  store: it has not passed yet\n")
     assert "cannot sign" in refusal("third", "update.pem")
     assert "several keys" in refusal("key", "update.pem")
     assert "not a private Ed25519 key" in refusal("first", "public.pem")

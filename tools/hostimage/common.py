@@ -42,6 +42,15 @@ def git(root: Path, *arguments: str) -> str:
     return run("git", "-c", f"safe.directory={root}", "--no-optional-locks", *arguments, cwd=root)
 
 
+def uncommitted(root: Path) -> str:
+    """A line for each file that differs from the last commit."""
+    return git(root, "status", "--short", "--untracked-files=normal")
+
+
+def version_of(root: Path) -> str:
+    return (root / "debian/changelog").read_text(encoding="utf-8").split()[1].strip("()")
+
+
 def put(path: Path, data: str | bytes, mode: int = 0o644) -> None:
     """Makes a new file, so that nothing is written through a link."""
     path.parent.mkdir(parents=True, exist_ok=True)

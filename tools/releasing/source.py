@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from checks.steps import SETTINGS, Step, state_of
-from hostimage.common import Failure, git, run
+from hostimage.common import Failure, git, run, uncommitted, version_of
 
 
 @dataclass(frozen=True)
@@ -30,10 +30,9 @@ class Source:
 
 
 def read_source(root: Path) -> Source:
-    if changed := git(root, "status", "--short", "--untracked-files=normal"):
+    if changed := uncommitted(root):
         raise Failure(f"a release is made of a commit, but these files differ from the last one. Commit or remove them:\n{changed.rstrip()}")
-    version = (root / "debian/changelog").read_text(encoding="utf-8").split()[1].strip("()")
-    return Source(root, git(root, "rev-parse", "HEAD").strip(), version)
+    return Source(root, git(root, "rev-parse", "HEAD").strip(), version_of(root))
 
 
 def check_version(source: Source) -> None:
