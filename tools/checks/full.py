@@ -1,5 +1,5 @@
-"""The steps of ./check full. Together they run all that ./check does, and no test twice on the same build."""
-import re
+"""The steps of ./check full. Together they run all tests, and none twice on the same build. steps.py explains exact and candidate steps."""
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -7,35 +7,38 @@ from . import sources
 from .arm64 import check_arm64
 from .builds import BUILDS, GCC_SANITIZERS, RELEASE, SANITIZERS, Build, make, programs
 from .commands import CORES, ROOT
+from .features import parts, tests_of
 from .report import Report
 from .steps import Step
-from .suites import WORKERS, files_in, prepare_pytest, run_meson_tests, run_pytest, simulate
+from .suites import WORKERS, files_in, lint, prepare_pytest, run_files, run_meson_tests, simulate
 
 NOTES = BUILDS / "passed"
-# The integration tests in pieces that should take 20 minutes or less on two cores. A file belongs to the first piece that matches its name after "test_".
-PIECES = {
-    "hosts-postgres": r"hosts_(docs_)?postgres",
-    "manual": r"(hosts_)?docs|entrance_docs|demo|manual",
-    "host-image": r"host_|hosts_(update|install|assemble)",
-    "hosts-fleet": r"hosts_(fleet|healing|failover|endings|embedded|events|volumes|copies|deploy|applications|sealed)",
-    "hosts-cluster": r"hosts_(cluster|clients|addresses|ipv6|network|secure|safety|people|settings)",
-    "hosts-recovery": r"hosts_recovery",
-    "hosts-other": r"hosts_",
-    "copies-faults": r"copies_faults",
-    "copies-databases": r"copies_databases",
-    "copies": r"copies|volume",
-    "applications": r"deploy|dry_runs",
-    "local-machines": r"entrance|sealed|machines",
-    "fleet": r"fleet",
-    "containers": r"container|engine",
-    "images": r"image|build|registr|stock_(?!etcd)|compose",
-    "store-and-rest": r"",
+PACKAGING = "debian data/systemd data/sysusers.d data/after-install.sh meson.build tools/build-debs tools/package tools/packages"
+HOST_IMAGE = "image tools/hostimage tools/build-image"
+# The candidate steps among the files of tests/full and tests/image, and what each owns besides its test. All other files are exact steps.
+CANDIDATES = {
+    "full-any-plug": "data/examples/postgres src/fleet/keys src/fleet/recovery "
+                     "tests/bench/any-plug tests/bench/any_plug_faults.py tests/bench/any_plug_shop.py",
+    "full-arm64": f"{PACKAGING} tools/arm64.py",
+    "full-build-debs": PACKAGING,
+    "full-cloud-init": "src/host/boot",
+    "full-debian13": "src/net",
+    "full-debian13-endings": "src/units/supervisor/systemd src/fleet/agent",
+    "full-deploy-key-packages": f"{PACKAGING} src/cli/gate src/app/deploy-key",
+    "full-fallback-application": f"{PACKAGING} docs/formats src/app/model",
+    "full-network": "src/host/boot tests/data/network",
+    "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
+    "full-setup-packages": f"{PACKAGING} setup data/setup",
+    "full-setup-repository": "setup data/setup tools/sign-repository",
+    "full-site": "docs mkdocs.yml",
+    "full-soak": "tests/soak src/store src/fleet src/data",
+    "full-soak-deploys": "tests/soak src/app/deploy src/app/rollout",
+    "full-stock-kernel": "src/containers/network src/containers/runtime",
+    "full-stock-limits": "src/containers/runtime",
+    "image-installer": f"{HOST_IMAGE} src/host/installer src/cli/host",
+    "image-old-machine": f"{HOST_IMAGE} src/host/update",
+    "image-updates": f"{HOST_IMAGE} src/host/update tools/publish-image",
 }
-ONLY_FULL = {"hosts-postgres"}  # all their tests are marked `full`
-
-
-def piece_of(file: Path) -> str:
-    return next(name for name, pattern in PIECES.items() if re.match(pattern, file.name.removeprefix("test_")))
 
 
 def unit_tests(build: Build, suites: list[str], report: Report) -> None:
@@ -49,28 +52,44 @@ def simulations(build: Build, seeds: tuple[int, int, int], report: Report) -> No
         simulate(report, build, *seeds)
 
 
-def pytest_step(name: str, build: Build, files: list[Path], *options: str, workers: int = 1) -> Step:
+def lint_deeply(report: Report) -> None:
+    if make(report, SANITIZERS, programs):
+        lint(report, "--deep")
+
+
+def pytest_step(name: str, build: Build, files: list[Path], *options: str, workers: int = 1, owns: Callable[[], list[Path]] | None = None) -> Step:
     def run(report: Report) -> None:
         if make(report, build, programs) and prepare_pytest(report):
-            run_pytest(report, name, build, *(str(file.relative_to(ROOT)) for file in files), *options, workers=workers)
+            run_files(report, name, build, files, *options, workers=workers)
 
-    return Step(name, run, lambda: sources.of_tests(files))
+    return Step(name, run, lambda: sources.of_tests(files), owns)
+
+
+def file_step(file: Path) -> Step:
+    """A candidate also owns the modules beside its test that this imports."""
+    name = f"{file.parent.name}-{file.stem.removeprefix('test_').replace('_', '-')}"
+
+    def owns() -> list[Path]:
+        return [*sources.below(CANDIDATES[name]), *sorted(module for module in sources.modules_of([file], ROOT) if module.parent == file.parent)]
+
+    return pytest_step(name, RELEASE, [file], owns=owns if name in CANDIDATES else None)
 
 
 def all_steps() -> list[Step]:
-    """The quick ones come first."""
-    pieces = {name: [file for file in files_in("integration") if piece_of(file) == name] for name in PIECES}
-    return [
+    """The exact ones come first, and of each class the quick ones."""
+    named_parts = {part.replace("/", "-"): part for part in parts()}
+    steps = [
         Step("unit-sanitizers", partial(unit_tests, SANITIZERS, ["unit"]), sources.of_programs),
         Step("unit-release", partial(unit_tests, RELEASE, ["unit", "damage"]), sources.of_programs),
         Step("unit-gcc-sanitizers", partial(unit_tests, GCC_SANITIZERS, ["unit"]), sources.of_programs),
-        Step("unit-arm64", check_arm64, sources.of_programs),
+        Step("unit-arm64", check_arm64, sources.of_programs, partial(sources.below, "src/base src/os meson.build tools/arm64.py")),
         Step("simulations", partial(simulations, RELEASE, (2000, 5000, 2000)), sources.of_programs),
         Step("simulations-sanitizers", partial(simulations, SANITIZERS, (100, 100, 50)), sources.of_programs),
-        *(pytest_step(name, RELEASE, files, "--full", workers=WORKERS) for name, files in pieces.items() if files),
+        Step("lint-deep", lint_deeply, sources.of_programs, partial(sources.below, ".clang-tidy tools/lint.py")),
+        *(pytest_step(name, RELEASE, tests_of(part), "--full", workers=WORKERS) for name, part in named_parts.items()),
         # Only these find faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
-        *(pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--full" if name in ONLY_FULL else "--variants", workers=CORES + 1)
-          for name, files in pieces.items() if files),
-        *(pytest_step(f"{folder}-{file.stem.removeprefix('test_').replace('_', '-')}", RELEASE, [file])
-          for folder in ("full", "image") for file in files_in(folder)),
+        *(pytest_step(f"{name}-sanitizers", SANITIZERS, tests_of(part), "--variants", workers=CORES + 1,
+                      owns=partial(sources.of_feature, part.partition("/")[0])) for name, part in named_parts.items()),
+        *(file_step(file) for folder in ("full", "image") for file in files_in(folder)),
     ]
+    return sorted(steps, key=lambda step: step.owns is not None)

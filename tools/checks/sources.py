@@ -7,6 +7,7 @@ from pathlib import Path
 from hostimage.common import git
 
 from .commands import ROOT
+from .features import feature_of
 
 MANUAL = ("docs/", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "mkdocs.yml")
 PYTEST_FOLDERS = ("tests/integration/", "tests/full/", "tests/image/", "tests/soak/")
@@ -31,11 +32,21 @@ def of_programs(root: Path = ROOT) -> list[Path]:
     return [root / name for name in all_files(root) if not is_module(name) and not name.startswith(MANUAL)]
 
 
+def below(places: str) -> list[Path]:
+    """The files at or below these paths."""
+    starts = tuple(f"{place}/" for place in places.split())
+    return [ROOT / name for name in all_files(ROOT) if f"{name}/".startswith(starts)]
+
+
+def of_feature(feature: str) -> list[Path]:
+    return [ROOT / name for name in all_files(ROOT) if feature_of(name) == feature]
+
+
 def modules_of(tests: Iterable[Path], root: Path) -> dict[Path, str]:
     """The tests, their conftest.py, and all modules that these name; each with its code."""
     modules = [root / name for name in all_files(root) if is_module(name)]
     found: dict[Path, str] = {}
-    waiting = [file for test in tests for file in (test, test.with_name("conftest.py"))]
+    waiting = [file for test in tests for file in (test, *(folder / "conftest.py" for folder in test.parents if folder.is_relative_to(root)))]
     while waiting:
         file = waiting.pop()
         if file not in found and file.exists():

@@ -4,10 +4,10 @@ import re
 import shlex
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from .builds import BUILDS, RELEASE, Build
+from .builds import BUILDS, QUICK, SANITIZERS, Build
 from .commands import CORES, ROOT, run, shown
 from .report import Report
 
@@ -22,10 +22,10 @@ BOOTS_MACHINES = re.compile(r"test_(host_image|hosts_|demo|entrance|machines|dep
 EVENT = "check-event "  # see pytest_events.py
 
 
-def run_program(report: Report, what: str, command: list[str | Path], env: dict[str, str] | None = None) -> bool:
+def run_program(report: Report, what: str, command: list[str | Path], env: dict[str, str] | None = None, jobs: float = CORES) -> bool:
     """One program that passes or fails as a whole."""
     with report.step(what):
-        code, output = run(command, env)
+        code, output = run(command, env, jobs=jobs)
     if code:
         report.fail(what, output, shown(command))
     else:
@@ -33,17 +33,24 @@ def run_program(report: Report, what: str, command: list[str | Path], env: dict[
     return not code
 
 
-def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, cluster_seeds: int) -> None:
-    """Half of the store's seeds have an odd number of voters, as the clusters of `faering cluster` do."""
+def lint(report: Report, *options: str, jobs: float = CORES) -> None:
+    """The build with sanitizers says how clang compiles each file."""
+    run_program(report, "lint and type check", [sys.executable, ROOT / "tools/lint.py", *options, SANITIZERS.folder], jobs=jobs)
+
+
+def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, cluster_seeds: int, *,
+             features: Collection[str] | None = None, jobs: float = CORES) -> None:
+    """Half of the store's seeds have an odd number of voters, as the clusters of `faering cluster` do. `features`: only the simulations of these."""
     half = store_seeds // 2
-    for name, program, arguments in (("store", "sim/sim-store", [f"1-{half}"]),
-                                     ("store, odd voters", "sim/sim-store", [f"{half + 1}-{store_seeds}", "--odd-voters"]),
-                                     ("fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"]),
-                                     ("deploys", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 2}", "--deploys"]),
-                                     ("recovery", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 3}", "--recovery"]),
-                                     ("faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
-        run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
-                    [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS)
+    for feature, name, program, arguments in (("store", "store", "sim/sim-store", [f"1-{half}"]),
+                                              ("store", "store, odd voters", "sim/sim-store", [f"{half + 1}-{store_seeds}", "--odd-voters"]),
+                                              ("fleet", "fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"]),
+                                              ("app", "deploys", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 2}", "--deploys"]),
+                                              ("data", "recovery", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 3}", "--recovery"]),
+                                              ("cluster", "faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
+        if features is None or feature in features:
+            run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
+                        [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS, jobs)
 
 
 def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES, env: dict[str, str] | None = None, *,
@@ -93,16 +100,16 @@ def files_in(folder: str) -> list[Path]:
 
 def compile_tests(report: Report) -> None:
     """Otherwise all workers do that at the same time, which takes most of their start. A fault of a file is reported when they collect it."""
-    command, env = pytest_command(RELEASE)
+    command, env = pytest_command(QUICK)
     with report.step("compiling the integration tests"):
         run([*command, "--collect-only", "-qq", "tests/integration"], {**env, "PYTHONDONTWRITEBYTECODE": ""})
 
 
 def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers: int = WORKERS) -> None:
     command, env = pytest_command(build)
-    repeat = "sudo ./check" if build is RELEASE else f"sudo ./check --build {build.name}"
+    repeat = "sudo ./check" if build is QUICK else f"sudo ./check --build {build.name}"
     failures = 0
-    logs = build.folder / "meson-logs" / re.sub(r"\W+", "-", what)
+    logs = build.folder / "meson-logs" / re.sub(r"\W+", "-", what)[:200]
     with (report.step(what) as progress, tempfile.TemporaryDirectory(prefix="check-") as folder,
           logs.with_suffix(".costs").open("w", buffering=1) as costs):
         def take(line: str) -> bool:
@@ -128,3 +135,8 @@ def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers
                            {**env, "PYTHONPATH": str(ROOT / "tools")}, take, workers)
     if code and not (code == 1 and failures):
         report.fail(f"running {what}", output, f"{repeat} {arguments[0]}")
+
+
+def run_files(report: Report, what: str, build: Build, files: Sequence[Path], *options: str, workers: int = WORKERS) -> None:
+    assert files, "without a file, pytest would run all"
+    run_pytest(report, what, build, *(str(file.relative_to(ROOT)) for file in files), *options, workers=workers)
