@@ -122,10 +122,10 @@ def test_steps_run_each_file_once_on_each_build(monkeypatch):
     ran = []
     monkeypatch.setattr(full, "make", lambda *_, **__: True)
     monkeypatch.setattr(full, "prepare_pytest", lambda _: True)
-    monkeypatch.setattr(full, "run_pytest", lambda _, __, build, *words, **___: ran.extend((build.name, word) for word in words if word[0] != "-"))
+    monkeypatch.setattr(suites, "run_pytest", lambda _, __, build, *words, **___: ran.extend((build.name, word) for word in words if word[0] != "-"))
     steps = full.all_steps()
     for step in steps:
-        if not step.name.startswith(("unit-", "simulations")):
+        if not step.name.startswith(("unit-", "simulations", "lint-")):
             step.run(Report())
     files = [str(file.relative_to(ROOT)) for file in ROOT.glob("tests/**/test_*.py")]
     assert sorted(ran) == sorted([("release", file) for file in files] + [("sanitizers", file) for file in files if "/integration/" in file])
@@ -134,6 +134,8 @@ def test_steps_run_each_file_once_on_each_build(monkeypatch):
 
 @pytest.mark.parametrize(("words", "said"), [("full unit-arm64 nothing", "there is no step nothing; the steps are:\n  unit-sanitizers\n"),
                                              ("stress", "stress needs files"), ("stress tests/integration/test_none.py", "stress needs files"),
+                                             ("store nothing", "The features and their parts are: app "), ("changed a b", "takes one commit"),
+                                             ("changed no-such-commit", "git cannot compare the files with no-such-commit: "),
                                              ("fuzz nothing", "there is no fuzzer nothing"), ("quick --list", "--list goes with full only")])
 def test_mistake_in_usage_is_refused_before_anything_runs(words, said):
     done = subprocess.run([sys.executable, ROOT / "tools/check.py", *words.split()], capture_output=True, text=True, check=False)

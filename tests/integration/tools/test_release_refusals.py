@@ -1,5 +1,6 @@
 """What tools/release refuses before it builds anything. tests/full/test_releasing.py makes a release."""
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +10,7 @@ from stores import ROOT
 
 sys.path.append(str(ROOT / "tools"))
 
+from checks import features, full
 from checks.report import Report
 from checks.steps import SETTINGS, Step, run_step
 from hostimage.common import Failure, git, put
@@ -72,6 +74,61 @@ def test_step_that_has_not_passed_with_these_files_and_all_its_tests(tmp_path, m
         run_step(Report(), step, notes)
     with pytest.raises(Failure, match="PYTEST_ADDOPTS is set"):
         check_steps(steps, notes)
+
+
+@pytest.fixture(name="passed")
+def passed_fixture(tmp_path, monkeypatch):
+    """A clone in which an exact and a candidate step have passed. Both use the files "own" and "other"."""
+    for name in [name for name in os.environ if name.startswith(SETTINGS)]:
+        monkeypatch.delenv(name)
+    clone, notes = tmp_path / "clone", tmp_path / "notes"
+    monkeypatch.setattr("checks.steps.ROOT", clone)
+    commit(clone)
+    files = [clone / "own", clone / "other"]
+    exact, candidate = Step("exact", Report.succeed, lambda: files), Step("candidate", Report.succeed, lambda: files, lambda: files[:1])
+    for step in (exact, candidate):
+        run_step(Report(), step, notes)
+    return clone, notes, exact, candidate
+
+
+def test_repair_voids_the_exact_steps_and_only_the_candidates_that_own_its_files(passed):
+    clone, notes, exact, candidate = passed
+    first = read_source(clone).commit
+    put(clone / "other", "mended")
+    commit(clone)
+    with pytest.raises(Failure, match="1 of 2 steps .*\n  exact: .* but what it uses has changed$"):
+        check_steps([exact, candidate], notes)
+    run_step(Report(), exact, notes)
+    assert re.findall(r"at commit (\w+) \(", check_steps([exact, candidate], notes)) == [read_source(clone).commit[:12], first[:12]]
+    put(clone / "own", "mended")
+    commit(clone)
+    with pytest.raises(Failure, match="but what it owns has changed"):
+        check_steps([candidate], notes)
+
+
+@pytest.mark.parametrize(("case", "said"), [("version", "but that was version 1.2.3"), ("branch", "not an ancestor"),
+                                            ("uncommitted", "with uncommitted changes .* but what it uses has changed"), ("fewer tests", "has changed")])
+def test_candidate_that_does_not_count_for_a_later_commit(passed, monkeypatch, case, said):
+    clone, notes, _, candidate = passed
+    if case == "branch":
+        git(clone, "checkout", "--quiet", "--orphan", "another")
+    elif case == "uncommitted":
+        put(clone / "other", "a trial")
+        run_step(Report(), candidate, notes)
+    elif case == "fewer tests":
+        monkeypatch.setenv("PYTEST_ADDOPTS", "-k easy")
+        run_step(Report(), candidate, notes)
+        monkeypatch.delenv("PYTEST_ADDOPTS")
+    put(clone / "other", "mended")
+    commit(clone, "1.2.4" if case == "version" else "1.2.3")
+    with pytest.raises(Failure, match=said):
+        check_steps([candidate], notes)
+
+
+def test_which_steps_are_exact():
+    exact = {step.name for step in full.all_steps() if not step.owns}
+    assert exact == {"unit-sanitizers", "unit-release", "unit-gcc-sanitizers", "simulations", "simulations-sanitizers", "full-packages", "full-upgrades",
+                     "full-readme", "image-release", *(part.replace("/", "-") for part in features.parts())}
 
 
 def test_architectures_that_disagree_on_a_shared_package(tmp_path):
