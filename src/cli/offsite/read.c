@@ -11,6 +11,7 @@
 #include "client/fleet/copies.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/unlocked.h"
 
 #define READING_OPTIONS(reading)                                                                                       \
         {"env-file",                                                                                                   \
@@ -111,6 +112,7 @@ int offsite_verb_list(void *group, VerbCall *call) {
 
 static int fetch(OffsiteReading *reading, const char *path, Error *error) {
         _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
+        _cleanup_buffer_ Buffer backup = BUFFER_INIT;
         const json_t *snapshot;
         int r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
 
@@ -124,11 +126,13 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
         r = backup_target_open(&target, path, error);
         if (r < 0)
                 return r;
-        r = restic_run(&reading->offsite.restic,
-                       (const char *const[]){"dump", "--no-lock", "--quiet", json_text(snapshot, "id"),
-                                             OFFSITE_BACKUP_FILE, NULL},
-                       NULL, (ResticOutput){.fd = &target.fd}, error)
-                    ?: backup_target_finish(&target, error);
+        r = unlocked_fetch(&reading->offsite.restic, json_text(snapshot, "id"), OFFSITE_BACKUP_FILE, &backup, error);
+        if (r < 0)
+                return r;
+        r = backup_target_write(&target, buffer_slice(&backup), error);
+        if (r < 0)
+                return r;
+        r = backup_target_finish(&target, error);
         if (r == 0)
                 (void)fprintf(target.path ? stdout : stderr, "Fetched the backup of %s, which is %s old.\n",
                               offsite_snapshot_time(snapshot).text, offsite_snapshot_age(snapshot).text);

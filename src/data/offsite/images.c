@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "data/offsite/offsite.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/unlocked.h"
 #include "os/disk-reserve.h"
 #include "os/file.h"
 
@@ -298,7 +299,7 @@ static int load_archive(const Offsite *offsite, const json_t *snapshot, const ch
 
         if (!path)
                 return -ENOMEM;
-        r = restic_restore(&offsite->restic, json_text(snapshot, "id"), directory, error);
+        r = unlocked_restore(&offsite->restic, json_text(snapshot, "id"), directory, error);
         if (r < 0)
                 return r;
         r = restic_run_faering(&offsite->restic, (const char *const[]){"containers", "load", "--input", path, NULL},

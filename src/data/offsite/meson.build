@@ -11,6 +11,7 @@ offsite_sources = files(
   'serve.c',
   'settings.c',
   'snapshots.c',
+  'unlocked.c',
   'verify.c',
 )
 offsite_dependencies = [app_deploy_dep, fleet_disk_dep]

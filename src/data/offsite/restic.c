@@ -46,7 +46,7 @@ static int list_variables(const Restic *restic, StringList *variables) {
 static RunProgram program_of(const Restic *restic, const StringList *argv, unsigned seconds, ResticOutput output) {
         return (RunProgram){.argv = (const char *const *)argv->items,
                             .input = {"", 0},
-                            .out = output.fd ? *output.fd : -1,
+                            .out = -1,
                             .seconds = seconds,
                             .stop_signal = SIGINT,
                             .tick = restic->tick,
@@ -217,6 +217,11 @@ int restic_snapshots(const Restic *restic, const char *cluster, json_t **ret, Er
         return r;
 }
 
+int restic_list(const Restic *restic, const char *kind, Buffer *ids, Error *error) {
+        return run_within(restic, (const char *const[]){"--no-lock", "list", kind, NULL}, NULL, LIST_SEC,
+                          (ResticOutput){.buffer = ids}, error);
+}
+
 int restic_save(const Restic *restic, const json_t *snapshot, const char *directory, const char *const *more,
                 Error *error) {
         _cleanup_string_list_ StringList arguments = {0};
@@ -245,8 +250,7 @@ static int forget_some(const Restic *restic, char *const *ids, size_t count, Err
                 return RESTIC_REFUSED;
         if (r < 0)
                 return r;
-        r = run_within(restic, (const char *const[]){"--no-lock", "list", "snapshots", NULL}, NULL, LIST_SEC,
-                       (ResticOutput){.buffer = &left}, error);
+        r = restic_list(restic, "snapshots", &left, error);
         if (r < 0)
                 return r;
         redacted = offsite_redact(restic->variables, warnings.text);

@@ -29,7 +29,6 @@ typedef struct Restic {
 /* Where a program's output goes. Zeroed: nowhere. */
 typedef struct ResticOutput {
         Buffer *buffer;
-        const int *fd;
         Error *warnings; /* gets its standard error, which may have secrets */
 } ResticOutput;
 
@@ -51,6 +50,9 @@ int restic_provide_repository(const Restic *restic, Error *error);
 
 /* Our snapshots, as snapshots.h has them. `cluster` NULL: those of all clusters. */
 int restic_snapshots(const Restic *restic, const char *cluster, json_t **ret, Error *error);
+
+/* Appends the IDs of all files of one kind, "index" or "snapshots", with a line for each. */
+int restic_list(const Restic *restic, const char *kind, Buffer *ids, Error *error);
 
 /* Saves the files in `directory` as such a snapshot. `more` are further arguments, and the names of the files. */
 int restic_save(const Restic *restic, const json_t *snapshot, const char *directory, const char *const *more,

@@ -12,6 +12,7 @@
 #include "client/fleet/volumes.h"
 #include "data/offsite/offsite.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/unlocked.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */
@@ -164,10 +165,6 @@ static int set_aside(json_t *manifest, json_t *all, const char *id, Error *error
         return file_replace(STAGE "/copy.json", 0600, slice_from(text), false, error);
 }
 
-static int clear_stage(Error *error) {
-        return file_remove_tree(STAGE, error) ?: file_make_folder(STAGE, 0700, error);
-}
-
 /* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
 static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
                         Error *error) {
@@ -175,7 +172,7 @@ static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snap
         json_auto_t *manifest = NULL;
         int r;
 
-        r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, json_text(snapshot, "id"), STAGE, error);
+        r = unlocked_restore(&reading->offsite.restic, json_text(snapshot, "id"), STAGE, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot restore the copy %s", original);
         manifest = json_load_file(STAGE "/copy.json", 0, NULL);
@@ -190,16 +187,11 @@ static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snap
         return 0;
 }
 
-/*
- * Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest, but its
- * "dump" may end without an error at a directory that it cannot read.
- */
 static int read_through(const OffsiteReading *reading, const json_t *snapshot, Error *error) {
-        const char *const words[] = {"dump", "--no-lock", "--quiet", json_text(snapshot, "id"), "/", NULL};
-        ResticSize size;
-        const int r = restic_measure(&reading->offsite.restic, json_text(snapshot, "id"), &size, error)
-                              ?: restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
+        const int r = unlocked_read_through(&reading->offsite.restic, json_text(snapshot, "id"), error);
 
+        if (r == -ESTALE)
+                return r;
         if (r < 0)
                 return error_prefix(error, r,
                                     "the cluster still has the copy %s, but it cannot be read from the repository "
@@ -304,7 +296,7 @@ static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, 
         const char *id;
         int r = reading->arguments.length > 0
                         ? 0
-                        : clear_stage(error) ?: offsite_restore_images(&reading->offsite, reading->snapshots, reading->at, STAGE, error);
+                        : offsite_restore_images(&reading->offsite, reading->snapshots, reading->at, STAGE, error);
 
         if (r < 0)
                 return r;

@@ -143,6 +143,7 @@ def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) 
     wait_until("the copy is saved", lambda: f"copy={copy}" in host.sh(f"{RESTIC} --no-lock snapshots"))
     wait_until("no lock is left", lambda: not any(locks.iterdir()))
     assert problems(host) == []
+    host.ok("faering", "offsite", "run")  # waits for the voter's prune, which would move the pack that the next test damages
 
 
 @pytest.mark.variant
