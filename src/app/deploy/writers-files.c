@@ -54,20 +54,19 @@ static int ask(FleetClient *fleet, const char *machine, const char *source, Shar
 /* Data without a home is a shared path, or is new to the cluster, so any machine may have it. */
 static int ask_for_change(App *app, const char *home, const char *source, Sharings *sharings) {
         _cleanup_string_list_ StringList machines = {0};
-        Error error = {"out of memory"};
+        Error error = {"no machine is up"};
+        bool has_answer = false;
 
-        if (*home) {
-                if (ask(app->fleet, home, source, sharings, &error) < 0)
-                        ui_complain(app->ui,
-                                    "warning: cannot tell whether %s has a database, which a second writer would "
-                                    "damage: %s",
-                                    source, error.text);
-                return 0;
-        }
-        if (app_list_machines(app, &machines) != 0)
+        if (*home)
+                has_answer = ask(app->fleet, home, source, sharings, &error) == 0;
+        else if (app_list_machines(app, &machines) != 0)
                 return UI_FAILED;
         for (size_t i = 0; i < machines.length; i++)
-                (void)ask(app->fleet, machines.items[i], source, sharings, &error);
+                has_answer |= ask(app->fleet, machines.items[i], source, sharings, &error) == 0;
+        if (!has_answer)
+                ui_complain(app->ui,
+                            "warning: cannot tell whether %s has a database, which a second writer would damage: %s",
+                            source, error.text);
         return 0;
 }
 

@@ -62,11 +62,22 @@ def test_plans_need_neither_full_access_nor_the_lock(hosts: Hosts) -> None:
     lock = "curl -sf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks/shop"
     hosts[0].sh(f"{lock}?index=0 -X PUT -d other")
     commands = [f"{group} {verb} {name}" for verb in ("start", "stop", "restart") for group, name in (("app", "shop"), ("fleet", "shop-web@1"))]
-    for command in ("app scale shop web=3", *commands, *(f"machine {verb} {hosts[0].name}" for verb in ("drain", "cordon", "uncordon"))):
+    for command in ("app scale shop web=1", *commands, *(f"machine {verb} {hosts[0].name}" for verb in ("drain", "cordon", "uncordon"))):
         full, viewer = (show(hosts, context, f"{command} --dry-run") for context in ("full", "viewer"))
         assert (full.stdout, full.stderr) == (viewer.stdout, viewer.stderr) and not full.stderr
     full, viewer = (show(hosts, context, "app rollback shop 1 --dry-run") for context in ("full", "viewer"))
     assert "variable WORD" in full.stdout and "settings or files" in viewer.stdout and "full access" in viewer.stderr
+
+
+def test_a_plan_for_another_writer_says_that_a_viewer_cannot_look_at_the_files(hosts: Hosts) -> None:
+    """The real command would be refused if they were a database's. A shared path has no machine of its own."""
+    hosts[0].sh("mkdir /srv/uploads")
+    deploy(hosts, "site", 1, {"web": WEB | {"volumes": ["/srv/uploads:/uploads"], "x-faering": {"shared": "/srv/uploads"}}})
+    for name, data in (("shop", "shop_rows"), ("site", "/srv/uploads")):
+        full, viewer = (show(hosts, context, f"app scale {name} web=3 --dry-run") for context in ("full", "viewer"))
+        assert full.stdout == viewer.stdout and not full.stderr
+        (warning,) = viewer.stderr.splitlines()
+        assert f"cannot tell whether {data} has a database" in warning and "full access" in warning
 
 
 def test_states_and_units_show_no_value_even_after_a_failure(hosts: Hosts) -> None:
