@@ -308,8 +308,11 @@ def test_all_come_back_in_order_after_a_power_cut_of_all_machines(three: Machine
     with shop(three, "cut") as app:
         app.deploy()
         app.sh("db", "sync")
+        home = app.home()
         three.ok("down", "--plug", *three.names)
         three.up(*three.names)
+        # The store has the states from before the cut until that machine's pulse expires, or it registers again.
+        wait_for("its machine starts it", lambda: "cut.web." in three.run(home, "docker", "ps").stdout)
         wait_for("it runs", lambda: three.run("m1", "faering", "app", "list").stdout, lambda text: " 4/4 " in text)
         assert app.sh("db", "cat /rows/log").split() == ["db", "migrate", "web", "web", "db", "web", "web"]
 

@@ -113,6 +113,8 @@ def test_it_returns_after_all_machines_were_off(reader: HostsReader, laptop: Hos
     for host in reader.hosts.hosts[:3]:
         end(host)
     reader.hosts.power_on()
+    # The store has the states from before a cut until the machines' pulses expire, or they register again.
+    wait_until("a machine starts it", lambda: any("shop.web.1" in host.run("docker", "ps").stdout for host in reader.hosts.hosts[:3]))
     wait_until("all is well", lambda: states(laptop) == RUNNING and laptop.run(*as_keyholder("faering", "status", "--check")).returncode == 0)
     wait_until("the page is served", lambda: read_page(reader, laptop))
     assert_is_well(reader, laptop)
