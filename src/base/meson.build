@@ -1,6 +1,8 @@
 base_sources = files(
   'array.c',
   'buffer.c',
+  'decimal.c',
+  'duration.c',
   'encode.c',
   'error.c',
   'heap.c',
@@ -42,9 +44,10 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
+  'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
+fuzzers += [{'name': 'duration', 'dependencies': [base_dep]}]
 fuzzers += [{'name': 'moment', 'dependencies': [base_dep]}]
 fuzzers += [{'name': 'text-file', 'dependencies': [base_dep]}]

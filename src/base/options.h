@@ -14,7 +14,7 @@ typedef enum OptionType {
         OPTION_SWITCH,   /* bool */
         OPTION_STRING,   /* char *, heap, owned by the target; the default may be set with strdup() before */
         OPTION_U64,      /* uint64_t */
-        OPTION_DURATION, /* Usec, written as Go does: 1m30s; a bare number is seconds */
+        OPTION_DURATION, /* Usec, as duration_parse() reads it: 1m30s, 30min, 7d */
         OPTION_SIZE,     /* uint64_t bytes, with suffix */
         OPTION_LIST,     /* StringList: each use adds one */
         OPTION_CALL,     /* `call` */
