@@ -35,14 +35,25 @@ add_machine() {
     printf '%s login %s\n%s wish %s\n' "$COUNT" "$1" "$COUNT" "$2" >>"$WORK/facts"
 }
 
+# Reads a length of time as src/base/duration.c does, from seconds up to weeks.
 set_wait() {
-    case $1 in
-        *m | *min) WAIT=${1%m*} factor=60 ;;
-        *h) WAIT=${1%h} factor=3600 ;;
-        *) WAIT=${1%s} factor=1 ;;
-    esac
-    case $WAIT in '' | 0* | *[!0-9]* | ???????*) refuse "--wait needs a time such as 90s or 20m, not \"$1\"" ;; esac
-    WAIT=$((WAIT * factor))
+    WAIT=$(TEXT=$1 LC_ALL=C awk 'BEGIN {
+        count = split("1 s sec secs second seconds 60 m min mins minute minutes 3600 h hr hour hours 86400 d day days 604800 w week weeks", words, " ")
+        for (i = 1; i <= count; i++) {
+            if (words[i] ~ /^[0-9]/) size = words[i]
+            else seconds[words[i]] = size
+        }
+        seconds[""] = 1
+        for (text = ENVIRON["TEXT"]; match(text, /^[0-9]+([.][0-9]+)? *[a-z]* */); text = substr(text, RLENGTH + 1)) {
+            number = unit = substr(text, 1, RLENGTH)
+            gsub(/[a-z ]/, "", number)
+            gsub(/[0-9. ]/, "", unit)
+            if (!(unit in seconds)) exit 1
+            total += number * seconds[unit]
+        }
+        if (text != "" || total < 1 || total > 3600000000) exit 1
+        printf "%.0f", total
+    }') || refuse "--wait needs a time such as 90s or 30min, not \"$1\""
 }
 
 set_option() {

@@ -4,9 +4,10 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "base/duration.h"
 #include "base/str.h"
 
-enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR, AMOUNT_DIGITS = 6 };
+enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
 /* The machines' clocks may be ahead of this one. */
 #define NO_LIMIT ((time_t)365 * DAY)
@@ -33,40 +34,13 @@ static bool take_number(const char **at, size_t least, size_t most, int max, int
         return true;
 }
 
-static bool take_unit(const char **at, time_t *ret_seconds) {
-        static const struct {
-                const char *names;
-                int seconds;
-        } units[] = {{"s sec secs second seconds", 1},
-                     {"m min mins minute minutes", MINUTE},
-                     {"h hour hours", HOUR},
-                     {"d day days", DAY},
-                     {"w week weeks", 7 * DAY}};
-        const Slice word = {*at, strspn(*at, "abcdefghijklmnopqrstuvwxyz")};
+static bool read_ago(const char *text, time_t now, time_t *ret) {
+        const size_t suffix = str_ends_with(text, " ago") ? strlen(" ago") : 0;
+        Usec length;
 
-        *at += word.length;
-        for (size_t i = 0; i < ARRAY_SIZE(units); i++)
-                if (slice_find_word(slice_from(units[i].names), ' ', word) >= 0) {
-                        *ret_seconds = units[i].seconds;
-                        return true;
-                }
-        return false;
-}
-
-static bool read_ago(const char *at, time_t now, time_t *ret) {
-        *ret = now;
-        do {
-                time_t unit;
-                int amount;
-
-                if (!take_number(&at, 1, AMOUNT_DIGITS, INT32_MAX, &amount))
-                        return false;
-                skip_blanks(&at);
-                if (!take_unit(&at, &unit))
-                        return false;
-                skip_blanks(&at);
-                *ret = max_of(*ret - amount * unit, (time_t)0);
-        } while (*at && !str_equals(at, "ago"));
+        if (duration_parse_with_units((Slice){text, strlen(text) - suffix}, &length) < 0)
+                return false;
+        *ret = max_of(now - (time_t)(length / USEC_PER_SEC), (time_t)0);
         return true;
 }
 

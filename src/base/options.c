@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/duration.h"
 #include "base/suggest.h"
 
 enum { OPTIONS_MAX = 192 };
@@ -33,16 +34,6 @@ static bool option_wants_value(const Option *option) {
         return option->type == OPTION_CALL ? option->argument != NULL : option->type != OPTION_SWITCH;
 }
 
-static int parse_duration(const char *value, Usec *ret) {
-        uint64_t seconds;
-
-        if (str_parse_u64(slice_from(value), UINT64_MAX / USEC_PER_SEC, &seconds) >= 0) {
-                *ret = seconds * USEC_PER_SEC;
-                return 0;
-        }
-        return str_parse_duration(slice_from(value), ret);
-}
-
 static int option_store_string(const Option *option, const char *value) {
         char **target = option->target, *copy = strdup(value);
 
@@ -57,7 +48,7 @@ static int option_apply(const Option *option, const char *value, Error *error) {
         static const char *const expected[] = {
                 [OPTION_SWITCH] = "true or false",
                 [OPTION_U64] = "a whole number",
-                [OPTION_DURATION] = "a duration such as 30s or 1m",
+                [OPTION_DURATION] = "a time such as 90s, 30min or 7d",
                 [OPTION_SIZE] = "a size such as 64m",
         };
         int r;
@@ -72,7 +63,7 @@ static int option_apply(const Option *option, const char *value, Error *error) {
                 r = str_parse_u64(slice_from(value), UINT64_MAX, option->target);
                 break;
         case OPTION_DURATION:
-                r = parse_duration(value, option->target);
+                r = duration_parse(slice_from(value), option->target);
                 break;
         case OPTION_SIZE:
                 r = str_parse_size(slice_from(value), option->target);

@@ -119,7 +119,7 @@ static void test_what_is_wrong_is_named(void **state) {
         check_refused(OPTIONS_GNU, "-az", "x", "unknown option -z; see --help");
         check_refused(OPTIONS_GNU, "-a", "--name", "option --name needs a value (NAME)");
         check_refused(OPTIONS_GNU, "--count", "many", "option --count: \"many\" is not a whole number");
-        check_refused(OPTIONS_GNU, "--wait=1y", "x", "option --wait: \"1y\" is not a duration such as 30s or 1m");
+        check_refused(OPTIONS_GNU, "--wait=1x", "x", "option --wait: \"1x\" is not a time such as 90s, 30min or 7d");
         check_refused(OPTIONS_GO, "-all=perhaps", "x", "option -all: \"perhaps\" is not true or false");
         check_refused(OPTIONS_GNU, "--once", "--once", "option --once: only once");
 }

@@ -49,19 +49,6 @@ static void write_with_names(const Ui *ui, UiKind kind, const char *text) {
         (void)fprintf(stderr, "%s\n", text);
 }
 
-/* Go's float seconds ("3.0") beside lengths of time. */
-static int set_timeout(void *target, const char *value, Error *error) {
-        size_t length = strlen(value);
-        _cleanup_free_ char *seconds = str_printf("%ss", value);
-        const char *text = length > 0 && value[length - 1] >= '0' && value[length - 1] <= '9' ? seconds : value;
-
-        if (!seconds)
-                return -ENOMEM;
-        if (str_parse_duration(slice_from(text), target) < 0)
-                return error_set(error, -EINVAL, "\"%s\" is not a duration such as 3.0 or 500ms", value);
-        return 0;
-}
-
 /* What "fleetctl" says of too few or too many arguments. */
 static int refuse_as_fleetctl(const VerbCall *call) {
         static const struct {
@@ -188,9 +175,9 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         const Option options[] = {
                 {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",
                  "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &group->client.endpoint_text, NULL},
-                {"request-timeout", 0, OPTION_CALL, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "give up when faering-fleet has "
+                {"request-timeout", 0, OPTION_DURATION, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "give up when faering-fleet has "
                                                                                         "not answered for so long (default: 30s)",
-                 &group->client.request_timeout, set_timeout},
+                 &group->client.request_timeout, NULL},
                 {"cert-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CERT_FILE", "client certificate for an https:// "
                                                                               "endpoint",
                  &group->client.tls.cert_file, NULL},

@@ -8,8 +8,8 @@
          "connect to the API and the machines through this SSH host", &(ssh).tunnel, NULL},                     \
         {"ssh-username", 0, OPTION_STRING, "NAME", "FLEETCTL_SSH_USERNAME",                                     \
          "user name on the machines (default: core)", &(ssh).user, NULL},                                       \
-        {"ssh-timeout", 0, OPTION_STRING, "SECONDS", "FLEETCTL_SSH_TIMEOUT",                                    \
-         "time limit for SSH connections, in seconds (default: 10)", &(ssh).timeout, NULL},                     \
+        {"ssh-timeout", 0, OPTION_STRING, "TIME", "FLEETCTL_SSH_TIMEOUT",                                       \
+         "time limit for SSH connections (default: 10s)", &(ssh).timeout, NULL},                                \
         {"known-hosts-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KNOWN_HOSTS_FILE",                             \
          "known host keys (default: those of ssh)", &(ssh).known_hosts, NULL},                                  \
         {"strict-host-key-checking", 0, OPTION_SWITCH, NULL, "FLEETCTL_STRICT_HOST_KEY_CHECKING",               \

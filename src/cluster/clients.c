@@ -29,7 +29,7 @@ TimeText client_format_expiry(const Client *client) {
 
 int client_check_lifetime(Usec lifetime, Error *error) {
         if (lifetime < CLIENT_LIFETIME_MIN || lifetime > CLIENT_LIFETIME_MAX)
-                return error_set(error, -EINVAL, "--ttl must be from 1m to 87600h");
+                return error_set(error, -EINVAL, "--ttl must be from 1min to 3650d");
         return 0;
 }
 

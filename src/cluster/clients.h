@@ -41,7 +41,7 @@ TimeText client_format_expiry(const Client *client);
          &(read_only), NULL},                                                                                          \
         {                                                                                                              \
                 "ttl", 0, OPTION_DURATION, "TIME", NULL,                                                               \
-                        "how long the certificate is valid, up to 87600h (default: 8760h, a year)", &(lifetime), NULL  \
+                        "how long the certificate is valid, up to 3650d (default: 365d)", &(lifetime), NULL            \
         }
 
 /* -EINVAL with `error`, which names --ttl. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/duration.h"
 #include "base/encode.h"
 #include "base/random.h"
 #include "base/version.h"
@@ -498,7 +499,7 @@ static int settle_timing(FleetSettings *s, Error *error) {
                 return error_set(error, -EINVAL, "clock_drift is %llu; the maximum is %d "
                                                  "thousandths", (unsigned long long)s->clock_drift,
                                  CLOCK_DRIFT_MAX);
-        if (!quick && s->failover && *s->failover && str_parse_duration(slice_from(s->failover), &ttl) < 0)
+        if (!quick && s->failover && *s->failover && duration_parse(slice_from(s->failover), &ttl) < 0)
                 return error_set(error, -EINVAL, "failover is \"%s\"; it must be quick, or a time such as 30s", s->failover);
         if (s->agent_ttl != USEC_INFINITY)
                 return settle_ttl(s, s->agent_ttl, "agent_ttl", error);

@@ -11,6 +11,7 @@
 
 #include "app/deploy/event.h"
 #include "app/deploy/upload.h"
+#include "base/duration.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
@@ -18,7 +19,6 @@
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/volumes.h"
 #include "client/fleet/names.h"
-#include "units/file/value.h"
 
 #define WAIT_MAX (7 * 24 * 3600 * USEC_PER_SEC)
 
@@ -230,11 +230,10 @@ static int drive(Driver *driver) {
         }
 }
 
-/* It takes systemd's times, as the options for copies do. */
 int app_read_wait(void *target, const char *text, Error *error) {
         Usec *wait = target;
 
-        if (value_parse_span(slice_from(text), wait) == 0 && *wait >= USEC_PER_SEC && *wait <= WAIT_MAX)
+        if (duration_parse(slice_from(text), wait) == 0 && *wait >= USEC_PER_SEC && *wait <= WAIT_MAX)
                 return 0;
         return error_set(error, -EINVAL, "expected a time from a second to a week, such as 90s, 30m or 2h");
 }

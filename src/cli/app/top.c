@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "cli/app/change.h"
 #include "cli/app/verbs.h"
@@ -269,8 +270,8 @@ int app_verb_top(void *group, VerbCall *call) {
         const Option options[] = {
                 {"rounds", 'n', OPTION_U64, "N", NULL,
                  "exit after N updates (default: 1 if the output is not a terminal)", &top.rounds, NULL},
-                {"interval", 'd', OPTION_U64, "SECONDS", NULL, "time between updates (default: 2)", &top.interval,
-                 NULL},
+                {"interval", 'd', OPTION_CALL, "TIME", NULL, "time between updates (default: 2s)", &top.interval,
+                 duration_read_seconds},
                 {"sort", 's', OPTION_CALL, "KEY", NULL, "sort by cpu, memory or name (default: cpu)", &top.order,
                  set_order},
                 VERB_FORM_OPTION(top.as_json),

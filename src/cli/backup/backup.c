@@ -326,7 +326,7 @@ static int run_backup(void *group, VerbCall *call) {
         if (describes)
                 return describe(&backup, &error) < 0 ? verb_fail(call, &error) : print_description(&backup);
         if (every > 0 && (every < 60 * USEC_PER_SEC || every > 8784 * (3600 * USEC_PER_SEC)))
-                return cli_refuse("faering", "backup: --every must be from 1m to 8784h, or 0");
+                return cli_refuse("faering", "backup: --every must be from 1min to 366d, or 0");
         r = context_selected(&backup.context, &error) ?: (backup.context ? describe_voter : describe)(&backup, &error);
         cluster = r >= 0 && *backup.head.cluster ? backup.head.cluster : "store";
         if (r >= 0)

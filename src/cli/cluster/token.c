@@ -58,7 +58,7 @@ int cluster_verb_token(void *userdata, VerbCall *call) {
         const Option options[] = {
                 {"worker", 0, OPTION_SWITCH, NULL, NULL, "for machines that run units and are not members of the store",
                  &worker, NULL},
-                {"ttl", 0, OPTION_DURATION, "TIME", NULL, "how long it can be used, from 1m to 168h (default: 1h)",
+                {"ttl", 0, OPTION_DURATION, "TIME", NULL, "how long it can be used, from 1min to 7d (default: 1h)",
                  &offer.lifetime, NULL},
                 {"rotate", 0, OPTION_SWITCH, NULL, NULL, "revoke all earlier tokens", &offer.others_end, NULL},
                 {"new", 0, OPTION_SWITCH, NULL, NULL,
@@ -70,7 +70,7 @@ int cluster_verb_token(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         if (offer.lifetime < LIFETIME_MIN || offer.lifetime > LIFETIME_MAX)
-                return cli_refuse(group->program, "token: --ttl must be from 1m to 168h");
+                return cli_refuse(group->program, "token: --ttl must be from 1min to 7d");
         if (founding && (worker || offer.others_end || offer.lifetime != TOKEN_LIFETIME))
                 return cli_refuse(group->program, "token: --new cannot be combined with other options");
         if (founding)

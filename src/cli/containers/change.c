@@ -1,6 +1,7 @@
 /* start, stop, restart, kill, rm, rename, wait: what is done to containers that are there. */
 #include "base/unit-clients.h"
 #include "cli/containers/containers.h"
+#include "cli/containers/times.h"
 #include "cli/containers/without-engine.h"
 
 /* While a unit stops and the engine is away, stops the containers directly. Returns whether that was done to all. */
@@ -23,7 +24,7 @@ static int print_names(const StringList *names) {
 int containers_verb_stop_or_restart(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *signal = NULL, *action = NULL, *time = NULL;
-        const Option options[] = {
+        Option options[] = {
                 {"time", 't', OPTION_STRING, "SECONDS", NULL,
                  "seconds to wait before killing it (default: 10; -1: no limit)", &time, NULL},
                 {"timeout", 0, OPTION_STRING, "SECONDS", NULL, NULL, &time, NULL},
@@ -33,6 +34,7 @@ int containers_verb_stop_or_restart(void *userdata, VerbCall *call) {
         };
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
+        containers_adapt_times(options, containers_is_docker(group));
         if (!verb_read(call, options))
                 return call->exit_code;
         if (str_equals(call->verb->name, "stop") && stop_for_unit(group, &call->arguments, signal, time))

@@ -208,7 +208,7 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
                 return CLI_OK;
         }
         name = arguments.length > 0 ? arguments.items[0] : "";
-        if (!str_equals(group->program, "docker"))
+        if (!containers_is_docker(group))
                 name = find_short("container", name);
         if (arguments.length > 1 && (str_equals(name, "container") || str_equals(name, "image") ||
                                      str_equals(name, "system") || str_equals(name, "builder"))) {
@@ -234,13 +234,13 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
         }
         first = argc - (int)arguments.length + skip;
         call = verb_call(verb, group->program, argc - first, argv + first);
-        if (str_equals(group->program, "docker"))
+        if (containers_is_docker(group))
                 call.refuse_as_old = refuse_as_docker;
         return verb_run(call, group);
 }
 
 static int exit_code(const ContainersGroup *group, int code) {
-        const bool as_docker = str_equals(group->program, "docker");
+        const bool as_docker = containers_is_docker(group);
 
         if (code == CONTAINERS_BAD_ARGUMENTS)
                 return as_docker ? CLI_FAILED : CLI_USAGE;

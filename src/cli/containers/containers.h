@@ -24,6 +24,10 @@ typedef struct ContainersGroup {
         bool passes_status;  /* the exit code is that of a command in a container */
 } ContainersGroup;
 
+static inline bool containers_is_docker(const ContainersGroup *group) {
+        return str_equals(group->program, "docker");
+}
+
 extern const Verb containers_verbs[];
 
 int containers_group_main(const char *program, int argc, char **argv);
@@ -41,7 +45,7 @@ int containers_each_with(ContainersGroup *group, const StringList *names, const 
 
 /* --filter NAME=VALUE … and a moment or duration ago, as the API wants them; both begin with '&'. -EINVAL with `error`. */
 int containers_add_filters(const StringList *filters, Buffer *target, Error *error);
-int containers_add_time(Buffer *target, const char *name, const char *text);
+int containers_add_time(const ContainersGroup *group, Buffer *target, const char *name, const char *text);
 
 /* The body of an answer goes to a file, which gets its name when it is whole (NULL: standard output), or to an open one. The exit code. */
 int containers_download(ContainersGroup *group, const char *target, const char *path);

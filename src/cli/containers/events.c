@@ -118,7 +118,8 @@ int containers_verb_events(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         (void)buffer_append_string(&target, "/events?");
-        if (containers_add_time(&target, "since", since) < 0 || containers_add_time(&target, "until", until) < 0 ||
+        if (containers_add_time(group, &target, "since", since) < 0 ||
+            containers_add_time(group, &target, "until", until) < 0 ||
             containers_add_filters(&filters, &target, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_BAD_ARGUMENTS;

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <time.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
@@ -42,13 +43,14 @@ static void on_done(HttpCall *call, int r, const Error *error) {
 static const HttpCallOps logs_ops = {.body = on_piece, .done = on_done};
 
 /* "10m", "1h30m" before now, or what the API takes: seconds, RFC 3339. */
-int containers_add_time(Buffer *target, const char *name, const char *text) {
+int containers_add_time(const ContainersGroup *group, Buffer *target, const char *name, const char *text) {
+        int (*const parse)(Slice, Usec *) = containers_is_docker(group) ? str_parse_duration : duration_parse_with_units;
         Usec length;
 
         if (!text)
                 return 0;
         (void)buffer_printf(target, "&%s=", name);
-        if (!str_equals(text, "0") && str_parse_duration(slice_from(text), &length) >= 0)
+        if (!str_equals(text, "0") && parse(slice_from(text), &length) >= 0 && length <= INT64_MAX)
                 return buffer_printf(target, "%.6f", (double)(clock_wall() - (WallUsec)length) / USEC_PER_SEC);
         return url_encode(target, URL_SEGMENT, slice_from(text));
 }
@@ -104,8 +106,8 @@ int containers_verb_logs(void *userdata, VerbCall *call) {
         (void)buffer_printf(&query, "/logs?stderr=1&stdout=1&follow=%d&timestamps=%d&tail=", follow, timestamps);
         (void)url_encode(&query, URL_SEGMENT, slice_from(tail ?: "all"));
         docker_add_query(&query, "details", details ? "1" : NULL);
-        (void)containers_add_time(&query, "since", since);
-        (void)containers_add_time(&query, "until", until);
+        (void)containers_add_time(group, &query, "since", since);
+        (void)containers_add_time(group, &query, "until", until);
         text = buffer_steal_string(&query, NULL);
         target = text ? docker_target("containers", call->arguments.items[0], text) : NULL;
         if (!target)

@@ -19,6 +19,7 @@ cli_sources += files(
   'spec-fields.c',
   'spec-plain.c',
   'spec.c',
+  'times.c',
   'stats.c',
   'stream.c',
   'template-printf.c',

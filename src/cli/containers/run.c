@@ -296,7 +296,7 @@ static int run_instance(ContainersGroup *group, const char *path, const char *id
 static int resume_instance(ContainersGroup *group, VerbCall *call, const Waiter *waiter) {
         _cleanup_containers_spec_ ContainersSpec spec = {0};
 
-        if (!verb_read_options(call, containers_spec_options(&spec)) || !spec.from)
+        if (!verb_read_options(call, containers_spec_options(&spec, containers_is_docker(group))) || !spec.from)
                 return CONTAINERS_EXIT_ENGINE;
         unit_output_mark_remarks();
         return runner_resume_instance(group->docker, spec.from, waiter);
@@ -309,7 +309,7 @@ static int parse_and_create(ContainersGroup *group, VerbCall *call, ContainersSp
         const int refused = runs ? CONTAINERS_EXIT_ENGINE : CLI_USAGE;
         int code;
 
-        if (!verb_read_options(call, containers_spec_options(spec)))
+        if (!verb_read_options(call, containers_spec_options(spec, containers_is_docker(group))))
                 return call->printed_help ? CLI_OK : refused;
         if (spec->from)
                 return create_from_file(group, call->argc, call->argv, spec, ret_id);

@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "base/text-file.h"
+#include "cli/containers/times.h"
 #include "client/docker/env-file.h"
 #include "os/user-file.h"
 
@@ -50,7 +51,7 @@ static int take_entrypoint(void *target, const char *value, Error *error) {
         return spec->entrypoint ? 0 : error_set_errno(error, -ENOMEM, "--entrypoint");
 }
 
-const Option *containers_spec_options(ContainersSpec *s) {
+const Option *containers_spec_options(ContainersSpec *s, bool is_docker) {
         static Option options[CONTAINERS_SPEC_OPTIONS];
         const Option table[] = {
                 {"detach", 'd', OPTION_SWITCH, NULL, NULL,
@@ -165,6 +166,7 @@ const Option *containers_spec_options(ContainersSpec *s) {
         memcpy(options, table, sizeof(table));
         containers_plain_options(s, options + ARRAY_SIZE(table));
         s->passes_signals = true;
+        containers_adapt_times(options, is_docker);
         return options;
 }
 

@@ -30,7 +30,7 @@ void containers_spec_deinit(ContainersSpec *spec);
 #define _cleanup_containers_spec_ _cleanup_(containers_spec_deinit)
 
 /* The option table for these targets; valid until the next call. */
-const Option *containers_spec_options(ContainersSpec *spec);
+const Option *containers_spec_options(ContainersSpec *spec, bool is_docker);
 
 /* -EINVAL with `error`: an option's value cannot be read. The object is the caller's. */
 int containers_spec_build(const ContainersSpec *spec, const char *image, const StringList *arguments,

@@ -23,7 +23,7 @@ static json_t *build(const char *line, Error *error) {
         for (size_t i = 0; i < words.length; i++)
                 argv[i] = words.items[i];
         argv[words.length] = NULL;
-        if (options_parse(containers_spec_options(&spec), OPTIONS_STOP_AT_ARGUMENT, (int)words.length, argv, &arguments,
+        if (options_parse(containers_spec_options(&spec, true), OPTIONS_STOP_AT_ARGUMENT, (int)words.length, argv, &arguments,
                           error) < 0)
                 return NULL;
         assert_true(arguments.length > 0);

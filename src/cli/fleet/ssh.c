@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "cli/fleet-ssh.h"
 #include "cli/fleet/fleet.h"
@@ -62,9 +63,18 @@ static int add_jump(const char *tunnel_folder, StringList *command) {
         return r < 0 || !buffer_string(&proxy) ? -ENOMEM : add_option(command, "ProxyCommand", buffer_string(&proxy));
 }
 
+/* fleetctl takes any floating-point number, such as -1 or +5. */
+static int timeout_seconds(const char *text) {
+        Usec length;
+
+        if (duration_parse(slice_from(text), &length) < 0)
+                return atoi(text);
+        return (int)min_of(length / USEC_PER_SEC, (Usec)INT32_MAX);
+}
+
 /* What all calls of ssh have in common. `tunnel_folder`: through that tunnel; or NULL. */
 static int begin_command(const FleetSsh *ssh, const char *port, const char *tunnel_folder, StringList *command) {
-        int whole = atoi(ssh->timeout ?: TIMEOUT_DEFAULT), r;
+        int whole = timeout_seconds(ssh->timeout ?: TIMEOUT_DEFAULT), r;
         _cleanup_free_ char *timeout = str_printf("%d", whole > 0 ? whole : 1);
 
         r = timeout ? string_list_add(command, "ssh") : -ENOMEM;

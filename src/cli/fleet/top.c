@@ -1,6 +1,7 @@
 /* top: what units use of their machines, as these count it: two looks at each, and what lies between. */
 #include <unistd.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "cli/fleet/live.h"
 #include "client/fleet/names.h"
@@ -326,8 +327,8 @@ int fleet_verb_top(void *userdata, VerbCall *call) {
         const Option options[] = {
                 {"rounds", 'n', OPTION_U64, "N", NULL,
                  "exit after N updates (default: 1 if the output is not a terminal)", &top.rounds, NULL},
-                {"interval", 'd', OPTION_U64, "SECONDS", NULL, "time between updates (default: 2)", &top.interval,
-                 NULL},
+                {"interval", 'd', OPTION_CALL, "TIME", NULL, "time between updates (default: 2s)", &top.interval,
+                 duration_read_seconds},
                 {"sort", 's', OPTION_STRING, "KEY", NULL, "sort by cpu, memory or unit (default: cpu)", &sort, NULL},
                 {"units", 'u', OPTION_U64, "N", NULL, "show only the first N units", &top.most, NULL},
                 VERB_FORM_OPTION(top.json),

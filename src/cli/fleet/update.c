@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/duration.h"
 #include "base/json-write.h"
 #include "base/json.h"
 #include "cli/fleet/update.h"
@@ -450,10 +451,10 @@ int fleet_verb_update(void *userdata, VerbCall *call) {
                 {"at-once", 0, OPTION_U64, "N", NULL, "number of units to update at the same time (default: "
                                                       "1)", &update.at_once,
                  NULL},
-                {"healthy-for", 0, OPTION_U64, "SECONDS", NULL,
-                 "time that each must stay healthy (default: 3, or 0 with a HealthCheck=)", &healthy_for, NULL},
-                {"timeout", 0, OPTION_U64, "SECONDS", NULL, "time limit for each to become healthy (default: 60)",
-                 &timeout, NULL},
+                {"healthy-for", 0, OPTION_CALL, "TIME", NULL,
+                 "time that each must stay healthy (default: 3s, or 0 with a HealthCheck=)", &healthy_for, duration_read_seconds},
+                {"timeout", 0, OPTION_CALL, "TIME", NULL, "time limit for each to become healthy (default: 60s)",
+                 &timeout, duration_read_seconds},
                 {"back", 0, OPTION_SWITCH, NULL, NULL, "roll back to the previous unit file", &back, NULL},
                 FLEET_LINT_OPTION(no_lint),
                 {0}};

@@ -3,13 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/duration.h"
+
 /* ---- our own voice ---- */
 
 static OptionType option_type(StoreFlagType type) {
         static const OptionType types[] = {
                 [STORE_FLAG_SWITCH] = OPTION_SWITCH, [STORE_FLAG_NUMBER] = OPTION_U64,
                 [STORE_FLAG_TEXT] = OPTION_STRING,   [STORE_FLAG_TIME] = OPTION_DURATION,
-                [STORE_FLAG_TEXTS] = OPTION_CALL,
+                [STORE_FLAG_TEXTS] = OPTION_CALL,    [STORE_FLAG_SECONDS] = OPTION_CALL,
         };
 
         return types[type];
@@ -43,6 +45,8 @@ bool store_flags_to_options(const StoreFlag *flags, void *values, Option *option
                         .call = flag->type == STORE_FLAG_TEXTS ? add_texts : NULL,
                 };
 
+                if (flag->type == STORE_FLAG_SECONDS)
+                        option.call = duration_read_seconds;
                 if (*count + 3 > room)
                         return false;
                 options[(*count)++] = option;
@@ -111,6 +115,7 @@ static const char *set_value(const StoreFlag *flag, void *values, const char *te
         case STORE_FLAG_SWITCH:
                 return str_parse_bool(slice_from(text), target) < 0 ? "parse error" : NULL;
         case STORE_FLAG_NUMBER:
+        case STORE_FLAG_SECONDS:
                 return parse_number(text, target);
         case STORE_FLAG_TIME:
                 return str_parse_duration(slice_from(text), target) < 0 ? "parse error" : NULL;

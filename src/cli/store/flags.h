@@ -11,6 +11,7 @@
 typedef enum StoreFlagType {
         STORE_FLAG_SWITCH, /* bool */
         STORE_FLAG_NUMBER, /* uint64_t; a negative one, which etcdctl takes, as two's complement */
+        STORE_FLAG_SECONDS, /* the same; in our own voice also a length of time such as 30min */
         STORE_FLAG_TEXT,   /* char *, heap */
         STORE_FLAG_TIME,   /* Usec */
         STORE_FLAG_TEXTS,  /* StringList: each use adds what stands between the commas */

@@ -36,7 +36,7 @@ static int run_updatedir(StoreGroup *group, const StoreArguments *arguments) {
 }
 
 static const StoreFlag flags[] = {
-        {"ttl", NULL, STORE_FLAG_NUMBER, STORE_AT(ttl), "SECONDS", "time to live (0: no limit)",
+        {"ttl", NULL, STORE_FLAG_SECONDS, STORE_AT(ttl), "TIME", "time to live, such as 60 or 7d (0: no limit)",
          "key time-to-live in seconds", NULL, "0"},
         {0},
 };

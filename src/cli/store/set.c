@@ -64,7 +64,7 @@ static int run_update(StoreGroup *group, const StoreArguments *arguments) {
 
 #define TTL_FLAG                                                                                                       \
         {                                                                                                              \
-                "ttl", NULL, STORE_FLAG_NUMBER, STORE_AT(ttl), "SECONDS", "time to live (0: no limit)",                     \
+                "ttl", NULL, STORE_FLAG_SECONDS, STORE_AT(ttl), "TIME", "time to live, such as 60 or 7d (0: no limit)",                     \
                         "key time-to-live in seconds", NULL, "0"                                                       \
         }
 

@@ -3,15 +3,15 @@
 
 #include <errno.h>
 
+#include "base/duration.h"
 #include "client/context/context.h"
-#include "units/file/value.h"
 
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
         Usec span;
 
         if (!text)
                 return true;
-        if (!text[strspn(text, "0123456789.")] || value_parse_span(slice_from(text), &span) < 0)
+        if (!text[strspn(text, "0123456789.")] || duration_parse(slice_from(text), &span) < 0)
                 return false;
         *seconds = (json_int_t)(span / USEC_PER_SEC);
         return *seconds >= least && *seconds <= most;

@@ -37,6 +37,7 @@ static void test_times(void **state) {
                 {"11:30Z", -12 * HOUR + 30 * MINUTE},
                 {"2h", 10 * HOUR},
                 {"2h ago", 10 * HOUR},
+                {"1.5hr 30 mins ago", 10 * HOUR},
                 {"1h30m", 10 * HOUR + 30 * MINUTE},
                 {"3 days ago", 12 * HOUR - 3 * DAY},
                 {"1000s", 12 * HOUR - 1000},
@@ -52,8 +53,8 @@ static void test_times(void **state) {
 }
 
 static void test_refused_times(void **state) {
-        static const char *const bad[] = {"",         "2",          "ago",        "2 months", "24:00", "14:0",
-                                          "14:00 pm", "2026-02-30", "2026-00-01", "12-26",    "-2h",   "2h ago!"},
+        static const char *const bad[] = {"",         "2",          "ago",        "2 moons", "24:00", "14:0",
+                                          "14:00 pm", "2026-02-30", "2026-00-01", "12-26",   "-2h",   "2h ago!"},
                                  *const future[] = {"2026-12-28", "today 12:01", "2026-12-27T11:30:00Z"};
         Error error = ERROR_NONE;
         time_t when;

@@ -1,6 +1,7 @@
 /* The daemons' files of settings, which systemd reads as EnvironmentFile=. Of two lines for one variable the later one counts. */
 #include <errno.h>
 
+#include "base/duration.h"
 #include "base/encode.h"
 #include "base/vote-only.h"
 #include "cluster/rules/machine.h"
@@ -210,6 +211,15 @@ int settings_set_vote_only(System *system, Error *error) {
         return r < 0 ? r : system_write(system, VOTE_ONLY_MARK_PATH, 0644, "", error);
 }
 
+/* The machine that joins may run version 0.4.0, whose fleet does not start with a time such as 1min. */
+static char *spell_failover(Slice value) {
+        Usec length;
+
+        if (str_parse_duration(value, &length) == 0 || duration_parse(value, &length) < 0)
+                return slice_dup(value);
+        return str_printf("%llums", (unsigned long long)(length / USEC_PER_MSEC));
+}
+
 int settings_read_failover(System *system, char **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Slice value;
@@ -218,7 +228,7 @@ int settings_read_failover(System *system, char **ret, Error *error) {
         if (r < 0)
                 return r;
         value = find_variable(&text, "FLEET_FAILOVER");
-        *ret = value.length > 0 ? slice_dup(value) : NULL;
+        *ret = value.length > 0 ? spell_failover(value) : NULL;
         return value.length > 0 && !*ret ? -ENOMEM : 0;
 }
 

@@ -99,7 +99,8 @@ def test_wrong_settings_are_refused_with_their_place(daemon, config, told):
     assert [word for word in told if word not in log] == []
 
 
-@pytest.mark.parametrize("config,told", [("failover=fast\n", "must be quick, or a time"), ("failover=1s\n", "failover must be at least 2 seconds")])
+@pytest.mark.parametrize("config,told", [("failover=fast\n", "must be quick, or a time"), ("failover=1s\n", "failover must be at least 2 seconds"),
+                                         ("failover=30min\npartition_margin=7d\n", "two fifths of agent_ttl (1800 s)")])
 def test_wrong_failover_is_refused(daemon, config, told):
     machine = daemon(config)
     assert machine.process.wait(timeout=15) == 2

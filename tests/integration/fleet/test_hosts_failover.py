@@ -150,6 +150,18 @@ def test_agent_ttl_of_a_cloud_config_counts_and_a_machine_that_joins_takes_it(ho
     set_fleet(voter, "/run/systemd/system/faering-fleet.service.d/20-cloudinit.conf", "")
 
 
+@pytest.mark.variant
+def test_a_time_from_the_file_is_passed_on_as_older_releases_read_it(tmp_path):
+    with Hosts(tmp_path, 2) as made:
+        voter, newcomer = made
+        made.power_on()
+        voter.ok("faering", "cluster", "init")
+        voter.sh("systemctl stop faering-fleet; echo FLEET_FAILOVER=1min >>/etc/faering/fleet.env")
+        wait_until("its registration has ended", lambda: not fleet_key(voter, f"machines/{voter.id}/object"))
+        join(newcomer, voter, "--worker")
+        assert "FLEET_FAILOVER=60000ms\n" in newcomer.read("/etc/faering/fleet.env")
+
+
 @pytest.mark.full
 def test_a_cluster_from_before_keeps_its_ttl_until_it_opts_in(hosts, cluster):
     voter, newcomer = cluster.voters[0], hosts[3]

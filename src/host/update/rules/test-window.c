@@ -25,6 +25,7 @@ static void test_a_window_includes_its_start_and_not_its_end(_unused_ void **sta
 static void test_a_window_reaches_into_the_next_week(_unused_ void **state) {
         assert_true(is_open("sAt 23:00", "1h30m", 0, 0, 29));
         assert_false(is_open("Sat 23:00", "1h30m", 0, 0, 30));
+        assert_true(is_open("Sat 23:00", "1d30min", 0, 23, 29));
         assert_false(is_open("Sat 23:00", "1h30m", 5, 23, 0));
 }
 

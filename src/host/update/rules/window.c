@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "base/duration.h"
 #include "base/str.h"
 
 static bool parse_start(const char *text, Window *window) {
@@ -32,8 +33,8 @@ int window_parse(const char *start, const char *length, Window *ret, Error *erro
         if (start && !parse_start(start, &window))
                 return error_set(error, -EINVAL, "invalid window-start \"%s\": write it as \"14:00\" or \"Thu 23:00\"",
                                  start);
-        if (length &&
-            (str_parse_duration(slice_from(length + (*length == '+')), &window.length) < 0 || window.length == 0))
+        if (length && (duration_parse_with_units(slice_from(length + (*length == '+')), &window.length) < 0 ||
+                       window.length == 0))
                 return error_set(error, -EINVAL, "invalid window-length \"%s\": write it as \"1h30m\"", length);
         *ret = window;
         return 0;
