@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/duration.h"
 #include "fleet/unit/application-keys.h"
 
 #define OWN_SECTION "\n[X-Faering]\n"
@@ -75,9 +76,9 @@ static const char *choose_value(const AppOptions *options, const Version *versio
 
                 if (!*value || (services && !string_list_contains(services, service->name)))
                         continue;
-                if (key == COPY_KEY_PAUSE || key == COPY_KEY_TO)
+                if (key == COPY_KEY_TO || (key == COPY_KEY_PAUSE && !services))
                         return value;
-                (void)unit_copy_time_parse(UNIT_COPY_EVERY, value, &time, NULL); /* that has the widest range */
+                (void)duration_parse(slice_from(value), &time);
                 if (!*best || (key == COPY_KEY_EVERY ? time < best_time : time > best_time)) {
                         best = value;
                         best_time = time;

@@ -26,7 +26,7 @@ const char *copies_value(const AppOptions *options, const Version *version, cons
 /* The same for the whole application: the shortest COPY_KEY_EVERY, the longest _KEEP and _RECOVER, and else the first. */
 const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key);
 
-/* The same for the group of that service. */
+/* The same for the group of that service, and the longest _PAUSE, as fleet chooses. */
 const char *copies_of_group(const AppOptions *options, const Version *version, const char *service, CopyKey key);
 
 /* The text of the service's unit or timer, which the caller frees. NULL: out of memory. */

@@ -1,5 +1,6 @@
 /* What a deploy or a rollback says and does about copies: a line of the plan, a copy before the change, and the first copy. */
 #include "app/model/units.h"
+#include "base/duration.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/shell-word.h"
@@ -60,18 +61,82 @@ static void name_uncopied(const App *app, const Version *version) {
                                service->name);
 }
 
+Usec app_copy_time(const char *value) {
+        Usec length = 0;
+
+        (void)duration_parse(slice_from(value), &length);
+        return length;
+}
+
+/* How the data of one group is copied. A time that is not set is 0. */
+typedef struct CopyTerms {
+        Usec every, keep, pause;
+        const char *to;
+} CopyTerms;
+
+/* A service without data has no terms. */
+static CopyTerms terms_of(const App *app, const Version *version, const Service *service) {
+        const AppOptions *options = &app->state.head.options;
+
+        if (service->volumes.length == 0)
+                return (CopyTerms){.to = ""};
+        return (CopyTerms){
+                .every = app_copy_time(copies_of_group(options, version, service->name, COPY_KEY_EVERY)),
+                .keep = app_copy_time(copies_of_group(options, version, service->name, COPY_KEY_KEEP)),
+                .pause = app_copy_time(copies_of_group(options, version, service->name, COPY_KEY_PAUSE)),
+                .to = copies_of_group(options, version, service->name, COPY_KEY_TO),
+        };
+}
+
+static bool terms_differ(const CopyTerms *a, const CopyTerms *b) {
+        return a->every != b->every || a->keep != b->keep || a->pause != b->pause || !str_equals(a->to, b->to);
+}
+
+/* Times are spelt out, because 5M is five months and 3m three minutes. `service` NULL: the terms hold for all. */
+static void print_terms(const CopyTerms *terms, const char *service) {
+        if (terms->every == 0)
+                return;
+        printf("The data%s%s is copied every %s", service ? " of " : "", service ?: "",
+               duration_spell(terms->every).text);
+        if (*terms->to)
+                printf(" to %s%s", strchr(terms->to, ' ') ? "one of " : "", terms->to);
+        printf(", and copies are kept for %s.", duration_spell(terms->keep ?: UNIT_COPY_KEEP_DEFAULT).text);
+        if (terms->pause > 0)
+                printf(" A copy pauses its services for at most %s.", duration_spell(terms->pause).text);
+        printf("\n");
+}
+
+/* One line for all would hide a slip in the keys of a single service. */
+static void describe_terms(const App *app, const Version *version) {
+        CopyTerms common = {.to = ""};
+        bool differ = false;
+
+        version_foreach (version, service) {
+                const CopyTerms terms = terms_of(app, version, service);
+
+                if (terms.every == 0)
+                        continue;
+                differ |= common.every > 0 && terms_differ(&common, &terms);
+                common = terms;
+        }
+        if (!differ) {
+                print_terms(&common, NULL);
+                return;
+        }
+        version_foreach (version, service) {
+                const CopyTerms terms = terms_of(app, version, service);
+
+                print_terms(&terms, service->name);
+        }
+}
+
 void app_describe_copies(const App *app, const Version *version) {
         const char *every = wanted(app, version, COPY_KEY_EVERY), *to = wanted(app, version, COPY_KEY_TO);
-        const char *keep = wanted(app, version, COPY_KEY_KEEP);
 
         if (!version_is_tied(version))
                 return;
         if (*every)
-                printf("The data is copied every %s%s%s, and copies are kept for %s.\n", every,
-                       !*to              ? ""
-                       : strchr(to, ' ') ? " to one of "
-                                         : " to ",
-                       to, *keep ? keep : "7d");
+                describe_terms(app, version);
         else if (*earlier(app, COPY_KEY_EVERY))
                 printf("The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.\n",
                        shell_word(earlier(app, COPY_KEY_EVERY)).text);

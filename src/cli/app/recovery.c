@@ -1,6 +1,7 @@
 /* What a plan checks and says about recovery by itself. app/draft/guard.c has the rules that need no cluster. */
 #include "app/draft/diff.h"
 #include "app/draft/guard.h"
+#include "base/duration.h"
 #include "base/json.h"
 #include "cli/app/change.h"
 #include "cli/volume/volume.h"
@@ -114,6 +115,8 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
 
         version_foreach (plan->version, service) {
                 const char *time = time_of(app, plan->version, service);
+                const char *every =
+                        copies_of_group(&app->state.head.options, plan->version, service->name, COPY_KEY_EVERY);
                 _cleanup_string_list_ StringList group = {0};
 
                 if (!*time && service->volumes.length > 0 &&
@@ -127,8 +130,8 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
                 (void)version_group_of(plan->version, service->name, &group);
                 (void)string_list_add_all(&told, &group);
                 printf("  If the machine of %s is away for %s, up to %s of confirmed writes are discarded.\n",
-                       service->name, time,
-                       copies_of_group(&app->state.head.options, plan->version, service->name, COPY_KEY_EVERY));
+                       service->name, duration_spell(app_copy_time(time)).text,
+                       duration_spell(app_copy_time(every)).text);
         }
         if (told.length == 0)
                 return;

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/duration.h"
 #include "cli/confirm.h"
 #include "cli/offsite/verbs.h"
 #include "data/offsite/settings.h"
@@ -27,7 +28,7 @@ static int prune(OffsiteReading *reading, int64_t keep, bool yes, Error *error) 
                 return r;
         snapshots_spare(reading->snapshots, now, keep, &ids);
         printf("%zu of %zu snapshots are older than %s and no longer needed.\n", ids.length,
-               json_array_size(reading->snapshots), offsite_interval(keep).text);
+               json_array_size(reading->snapshots), duration_spell((Usec)keep * USEC_PER_SEC).text);
         r = cli_ask("Remove them, and all data that no snapshot uses?", yes, error);
         if (r < 0)
                 return r;

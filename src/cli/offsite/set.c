@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "base/random.h"
 #include "cli/backup/backup.h"
@@ -208,7 +209,8 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return r;
         printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
                "Keep %s and the passphrase outside the cluster: nothing can be restored without them.\n",
-               setting->is_paused ? "" : "now and ", offsite_interval(every).text, offsite_interval(keep).text,
+               setting->is_paused ? "" : "now and ", duration_spell((Usec)every * USEC_PER_SEC).text,
+               duration_spell((Usec)keep * USEC_PER_SEC).text,
                user_file_is_stream(env_file) ? "the repository's settings" : env_file);
         if (setting->is_paused)
                 printf("It is paused until you run \"faering offsite run\".\n");

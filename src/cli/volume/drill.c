@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "base/duration.h"
 #include "cli/volume/volume.h"
 #include "client/fleet/service.h"
 
@@ -153,9 +154,11 @@ static int drill(FleetGroup *group, const char *name, Request request) {
                         return fleet_fail(group, "out of memory");
                 if (request.every == 0)
                         printf("The group of %s is no longer drilled.\n", volume);
+                else if (request.every > 0)
+                        printf("Drilling the group of %s, now and every %s\n", volume,
+                               duration_spell((Usec)request.every * USEC_PER_SEC).text);
                 else
-                        printf("Drilling the group of %s%s\n", volume,
-                               request.every > 0 ? ", now and on the schedule" : "");
+                        printf("Drilling the group of %s\n", volume);
         }
         for (size_t i = 0; request.every != 0 && i < json_array_size(chosen); i++)
                 code |= await_result(group, json_item(chosen, i), json_int(numbers, json_item(chosen, i)));
