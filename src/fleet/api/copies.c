@@ -124,6 +124,18 @@ static void write_named_holders(JsonWriter *json, const Registry *registry, cons
         json_end_array(json);
 }
 
+static void write_obstacles(JsonWriter *json, const Registry *registry, const CopyGroup *group, const char *home) {
+        json_field_object(json, "copyObstacles");
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+                const CopyCandidate candidate = registry_copy_candidate(registry, group, home, machine);
+
+                if (machine->present || machine->listed)
+                        json_field_string(json, machine->id, copy_obstacle_word(copy_find_obstacle(&candidate)));
+        }
+        json_end_object(json);
+}
+
 int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture *picture, const char *name) {
         const char *home = registry_volume(registry, name)->record.machine, *problem;
         const RegistryNote *copy = registry_best_copy(registry, name, false), *job;
@@ -142,6 +154,8 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
         json_field_strings(json, "group", &group.volumes);
         json_field_u64(json, "copyEverySec", group.every / USEC_PER_SEC);
         write_named_holders(json, registry, &group);
+        if (group.every > 0)
+                write_obstacles(json, registry, &group, home);
         is_left_out = !copy && *why_left_out(registry, &group, name);
         json_field_string(json, "copyState", is_left_out ? "none" : state_of(&group, home, copy, *problem));
         json_field_string(json, "copyProblem", problem);

@@ -6,6 +6,7 @@
  *     machines/ID/copies/COPY      a copy that the machine holds        by that machine, also a worker
  *     machines/ID/jobs/KEY         how its work on a step goes          likewise
  */
+#include "fleet/copy/obstacle.h"
 #include "fleet/copy/steps.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/copy-group.h"
@@ -64,6 +65,10 @@ Proof registry_prove(const Registry *registry, const CopyGroup *group, const cha
 int registry_read_versions(Registry *registry, RegistryDone done, void *userdata, StoreCall **ret_call);
 
 /* ---- holders.c ---- */
+
+/* What copy_find_obstacle() must know of a machine, for a group whose data is on `home`. */
+CopyCandidate registry_copy_candidate(const Registry *registry, const CopyGroup *group, const char *home,
+                                      const RegistryMachine *machine);
 
 /* A number that changes with the names and the texts of the group's units. */
 uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group);

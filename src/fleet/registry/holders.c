@@ -1,8 +1,45 @@
-/* Reads what the holder of a guarded group's copy has reported: whether it has the images, and a tree that is ready. */
+/*
+ * Describes the machines that might hold a group's copy. It also reads what the holder of a guarded group's copy has
+ * reported: whether it has the images, and a tree that is ready.
+ */
 #include <errno.h>
 
 #include "base/siphash.h"
 #include "fleet/registry/copies.h"
+#include "fleet/unit/application-keys.h"
+
+static bool is_alone(const Registry *registry, const char *id) {
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (machine->listed && !machine->record.only_votes && !str_equals(machine->id, id))
+                        return false;
+        }
+        return true;
+}
+
+static CopyNaming naming_of(const CopyGroup *group, const char *hostname) {
+        if (group->to.length == 0)
+                return COPY_NAMES_NOBODY;
+        return machine_names_admit(&group->to, hostname) ? COPY_NAMES_IT : COPY_NAMES_OTHERS;
+}
+
+CopyCandidate registry_copy_candidate(const Registry *registry, const CopyGroup *group, const char *home,
+                                      const RegistryMachine *machine) {
+        const RegistryRoles *roles = registry_roles(registry);
+        const bool is_home = str_equals(machine->id, home);
+
+        return (CopyCandidate){
+                .naming = naming_of(group, registry_hostname(registry, machine)),
+                .is_home = is_home,
+                .is_alone = is_home && is_alone(registry, home),
+                .only_votes = machine->record.only_votes,
+                .is_worker = roles->voters > 0 && !string_list_contains(&roles->trusted, machine->id),
+                .has_old_release = machine->present && machine->record.applications < APPLICATIONS_KEYS,
+                .is_cordoned = machine->cordon != CORDON_NONE,
+                .is_away = !machine->present,
+        };
+}
 
 uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group) {
         uint64_t sum = 0;

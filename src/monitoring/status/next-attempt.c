@@ -1,6 +1,7 @@
 /* Copies and regular backups that have not failed yet, but whose next attempt would. */
 #include "base/json.h"
 #include "base/text.h"
+#include "fleet/copy/obstacle.h"
 #include "monitoring/status/amounts.h"
 #include "monitoring/status/judge.h"
 
@@ -16,16 +17,51 @@ static bool lacks(const Judge *judge, const char *id, const char *what) {
         return json_is_false(json_object_get(usage_of(judge, id), what));
 }
 
-/* NULL: nothing is known against it. A machine that is away is a problem of its own. */
-static const char *find_holder_obstacle(const Judge *judge, const json_t *machine, bool is_chosen, bool is_soon) {
-        const char *id = json_text(machine, "id"), *state = json_text(machine, "state");
+static bool is_alone(const Judge *judge, const json_t *home) {
+        const json_t *machine;
+        size_t i;
 
-        if (json_flag(machine, "voteOnly"))
-                return "only votes";
-        if (!is_chosen && str_equals(json_text(machine, "role"), "worker"))
-                return "is a worker";
-        if (!is_chosen && is_soon && (str_equals(state, "cordoned") || str_equals(state, "draining")))
-                return "is cordoned";
+        json_array_foreach (judge->machines, i, machine)
+                if (machine != home && !json_flag(machine, "voteOnly"))
+                        return false;
+        return true;
+}
+
+/* Applies fleet's rule to a row of the report. */
+static CopyObstacle derive_obstacle(const Judge *judge, const json_t *volume, const json_t *machine) {
+        const char *id = json_text(machine, "id"), *state = json_text(machine, "state");
+        const json_t *named = json_object_get(volume, "copyTo");
+        CopyCandidate candidate = {
+                .is_home = str_equals(id, json_text(volume, "machine")),
+                .is_alone = is_alone(judge, machine),
+                .only_votes = json_flag(machine, "voteOnly"),
+                .is_worker = str_equals(json_text(machine, "role"), "worker"),
+                .is_cordoned = str_equals(state, "cordoned") || str_equals(state, "draining"),
+        };
+
+        if (json_is_array(named))
+                candidate.naming = json_has_text(named, id) ? COPY_NAMES_IT : COPY_NAMES_OTHERS;
+        return copy_find_obstacle(&candidate);
+}
+
+/* Version 0.4.0 reports no obstacles. And the cluster's own list knows better than fleet who is a worker. */
+static CopyObstacle obstacle_of(const Judge *judge, const json_t *volume, const json_t *machine) {
+        const json_t *word = json_object_get(json_object_get(volume, "copyObstacles"), json_text(machine, "id"));
+        const CopyObstacle reported = copy_obstacle_from_word(json_as_text(word));
+        const CopyObstacle derived = derive_obstacle(judge, volume, machine);
+
+        if (!word || derived == COPY_OBSTACLE_WORKER)
+                return derived;
+        return reported == COPY_OBSTACLE_WORKER && *json_text(machine, "role") ? derived : reported;
+}
+
+/* NULL: nothing is known against it. A machine that is away is a problem of its own. */
+static const char *why_no_holder(const Judge *judge, const json_t *machine, CopyObstacle obstacle, bool is_soon) {
+        const bool will_pass = obstacle == COPY_OBSTACLE_AWAY || (obstacle == COPY_OBSTACLE_CORDONED && !is_soon);
+        const char *id = json_text(machine, "id");
+
+        if (obstacle != COPY_OBSTACLE_NONE && !will_pass)
+                return copy_obstacle_phrase(obstacle);
         if (*judge_why_unreached(judge, machine))
                 return "does not answer at fleet's port";
         if (lacks(judge, id, "rsync"))
@@ -33,25 +69,22 @@ static const char *find_holder_obstacle(const Judge *judge, const json_t *machin
         return lacks(judge, id, "copyRoom") ? "has no room for copies" : NULL;
 }
 
-/* Follows the choice of fleet/copy/service/copying-jobs.c. Returns false if a machine would take the copy. */
+/* Returns false if a machine would take the copy. */
 static bool explain_lack_of_holders(const Judge *judge, const json_t *volume, Buffer *why) {
-        const json_t *named = json_object_get(volume, "copyTo"), *machine;
         const bool is_soon =
                 json_int(volume, "copyEverySec") - json_int(json_object_get(volume, "copy"), "ageSec") <= CORDON_SEC;
-        size_t i, places = 0;
+        const json_t *machine;
+        size_t i;
 
-        json_array_foreach (judge->machines, i, machine)
-                places += !json_flag(machine, "voteOnly");
         json_array_foreach (judge->machines, i, machine) {
-                const bool is_home = str_equals(json_text(machine, "id"), json_text(volume, "machine"));
-                const char *obstacle = find_holder_obstacle(judge, machine, json_is_array(named) || is_home, is_soon);
+                const CopyObstacle obstacle = obstacle_of(judge, volume, machine);
+                const char *phrase = why_no_holder(judge, machine, obstacle, is_soon);
 
-                if (json_is_array(named) ? !json_has_text(named, json_text(machine, "id")) : is_home && places > 1)
-                        continue;
-                if (!obstacle)
+                if (!phrase)
                         return false;
-                (void)buffer_printf(why, "%s%s %s", buffer_length(why) > 0 ? ", " : "", json_text(machine, "name"),
-                                    obstacle);
+                if (obstacle != COPY_OBSTACLE_NOT_NAMED && obstacle != COPY_OBSTACLE_HOME)
+                        (void)buffer_printf(why, "%s%s %s", buffer_length(why) > 0 ? ", " : "",
+                                            json_text(machine, "name"), phrase);
         }
         if (buffer_length(why) == 0)
                 (void)buffer_append_string(why, "CopyTo= names no machine of the cluster");

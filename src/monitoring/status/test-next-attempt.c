@@ -13,6 +13,7 @@ static json_t *machine(const char *name, const char *role, const char *state) {
         return json_pack("{s:s, s:s, s:s, s:s}", "id", name, "name", name, "role", role, "state", state);
 }
 
+/* These volumes are as version 0.4.0 reports them. */
 static void test_who_takes_the_next_copy(void **state) {
         static const struct {
                 const char *role, *state, *usage, *copy_to, *problem; /* of m2, beside the home m1 */
@@ -36,6 +37,39 @@ static void test_who_takes_the_next_copy(void **state) {
                                                   machine("m2", cases[i].role, cases[i].state));
                 json_auto_t *volume = json_pack("{s:s, s:s, s:o*}", "name", "db", "machine", "m1", "copyTo",
                                                 json_loads(cases[i].copy_to, JSON_DECODE_ANY, NULL));
+                Judge judge = {.facts = facts, .machines = machines, .problems = problems};
+
+                judge_next_copy(&judge, volume, "volume db");
+                assert_int_equal(json_array_size(problems), *cases[i].problem != '\0');
+                assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), cases[i].problem));
+        }
+}
+
+static void test_the_obstacles_that_fleet_reports_count(void **state) {
+        static const struct {
+                const char *role, *word;
+                int days; /* until the next copy */
+                const char *problem;
+        } cases[] = {
+                {"voter", "", 0, ""},
+                {"voter", "away", 0, ""},
+                {"voter", "old-release", 7, ": m2 runs an older release."},
+                {"voter", "cordoned", 0, ": m2 is cordoned."},
+                {"voter", "cordoned", 7, ""},
+                {"voter", "of-a-later-release", 0, ": m2 takes no copies."},
+                {"voter", "worker", 0, ""},
+                {"worker", "", 0, ": m2 is a worker."},
+                {"", "worker", 0, ": m2 is a worker."},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *problems = json_array(), *facts = json_object();
+                json_auto_t *machines =
+                        json_pack("[o, o]", machine("m1", "leader", "up"), machine("m2", cases[i].role, "up"));
+                json_auto_t *volume = json_pack("{s:s, s:s, s:n, s:i, s:{s:s, s:s}}", "name", "db", "machine", "m1",
+                                                "copyTo", "copyEverySec", cases[i].days * 86400, "copyObstacles", "m1",
+                                                "home", "m2", cases[i].word);
                 Judge judge = {.facts = facts, .machines = machines, .problems = problems};
 
                 judge_next_copy(&judge, volume, "volume db");
@@ -84,6 +118,7 @@ static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy),
+                                           cmocka_unit_test(test_the_obstacles_that_fleet_reports_count),
                                            cmocka_unit_test(test_a_machine_that_only_votes_takes_no_copy),
                                            cmocka_unit_test(test_not_knowing_is_a_problem_and_advice_is_quoted)};
 

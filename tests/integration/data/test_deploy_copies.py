@@ -45,9 +45,10 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         assert "The data has no copy" in app.deploy()
         starts = app.starts()
         output = app.deploy("--copy-every", "1h")
-        assert "changed: copies" in output and "The data is copied every 1h" in output and "warning" not in output, output
+        assert "changed: copies" in output and "The data is copied every 1 hour" in output and "warning" not in output, output
         assert f"The first copy of shop_rows is on {rows(app)['copy']['hostname']}.\n" in output and rows(app)["copy"]["hostname"] != app.home("db")
         assert [name for name, start in app.starts().items() if start != starts[name]] == ["db.1"]
+        assert {machine: word for machine, word in rows(app)["copyObstacles"].items() if word} == {rows(app)["machine"]: "home"}
 
         app.services["web"]["environment"]["VERSION"] = "2"
         assert "Copying" not in app.deploy() and rows(app)["copyEverySec"] == 3600

@@ -29,6 +29,8 @@ def test_a_worker_holds_only_its_own_data_unless_it_is_named(tmp_path: Path) -> 
             start_sleeper(voter, name, f"Volume=/srv/{name}", "CopyEvery=1h", *keys)
         wait_until("two are copied", lambda: volume("named").get("copyState") == volume("own").get("copyState") == "fresh")
         wait_until("the third is not", lambda: "it is a worker, and CopyTo= does not name it" in volume("private").get("copyProblem", ""))
+        assert [volume(name)["copyObstacles"] for name in ("private", "named")] == [{voter.id: "home", worker.id: "worker"},
+                                                                                    {voter.id: "not-named", worker.id: ""}]
         for words in (["copy", "/srv/private", "--to", worker.name], ["move", "/srv/private", worker.name, "--yes"]):
             refused = worker.run("faering", "volume", *words)
             assert refused.returncode == 1 and "worker" in refused.stderr

@@ -17,23 +17,17 @@ static uint64_t generation_of(const JobView *view, const char *name) {
 
 /* ---- holders ---- */
 
-static bool is_alone(const JobView *view) {
-        map_foreach (registry_machines(view->registry), entry) {
-                const RegistryMachine *machine = entry->value;
+/* `is_ordered`: a transfer needs this very machine. Whether it takes data was checked when that was ordered. */
+static bool may_hold(const JobView *view, const CopyGroup *group, const RegistryMachine *machine, bool is_ordered) {
+        CopyCandidate candidate = registry_copy_candidate(view->registry, group, view->machine, machine);
 
-                if (machine->listed && !machine->record.only_votes && !str_equals(machine->id, view->machine))
-                        return false;
+        /* The list of workers lags behind a join. faering-copy tells a worker by its certificate, and passes it over. */
+        candidate.is_worker = false;
+        if (is_ordered) {
+                candidate.naming = COPY_NAMES_IT;
+                candidate.only_votes = false;
         }
-        return true;
-}
-
-/* Whether the group's copies belong on the machine, if it runs. */
-static bool suits(const JobView *view, const CopyGroup *group, const RegistryMachine *machine) {
-        if (machine->record.only_votes)
-                return false;
-        if (group->to.length > 0)
-                return machine_names_admit(&group->to, registry_hostname(view->registry, machine));
-        return str_equals(machine->id, view->machine) ? is_alone(view) : machine->cordon == CORDON_NONE;
+        return copy_find_obstacle(&candidate) == COPY_OBSTACLE_NONE;
 }
 
 /*
@@ -70,8 +64,9 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
                 const bool is_home = str_equals(machine->id, view->machine);
                 const bool has_copy = latest && str_equals(latest->machine, machine->id);
 
-                if (!machine->present || machine->record.applications < APPLICATIONS_KEYS ||
-                    !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine) || (or_home && is_home)))
+                if (*chosen && !str_equals(machine->id, chosen))
+                        continue;
+                if (!may_hold(view, group, machine, *chosen || (or_home && is_home)))
                         continue;
                 if (add_holder(view, machine, *chosen || group->to.length > 0, has_copy, holders) < 0)
                         return NULL;
@@ -179,6 +174,14 @@ bool job_group_is_here(const JobView *view, const CopyGroup *group) {
         return true;
 }
 
+/* The home's registration may have lapsed for a moment, which makes no copy due. */
+static bool belongs_on_home(const JobView *view, const CopyGroup *group, const RegistryMachine *home) {
+        CopyCandidate candidate = registry_copy_candidate(view->registry, group, home->id, home);
+
+        candidate.is_away = false;
+        return copy_find_obstacle(&candidate) == COPY_OBSTACLE_NONE;
+}
+
 /* Whether the copy is one of the group's present data. A time in the future must not put the next one off. */
 static bool counts_for(const JobView *view, const CopyGroup *group, const RegistryNote *copy) {
         const RegistryMachine *holder = registry_machine(view->registry, copy->machine);
@@ -195,7 +198,7 @@ static bool counts_for(const JobView *view, const CopyGroup *group, const Regist
                         return false;
                 has_any = has_any || has_it;
         }
-        return has_any && (!str_equals(holder->id, view->machine) || suits(view, group, holder));
+        return has_any && (!str_equals(holder->id, view->machine) || belongs_on_home(view, group, holder));
 }
 
 const RegistryNote *job_current_copy(const JobView *view, const CopyGroup *group) {
