@@ -76,36 +76,69 @@ static bool is_server(const JsonAnswer *found) {
         return (is_new || is_running(found)) && *docker_label(found->json, APPLICATION_SERVER_LABEL);
 }
 
+typedef enum ServerSearch {
+        SERVER_ABSENT,
+        SERVER_FOUND,
+        SERVER_UNKNOWN,
+} ServerSearch;
+
 /* A script, or a person in a shell, may have started one. The last column has the command of a process. */
-static bool has_server_process(DockerClient *engine, const char *container) {
+static ServerSearch find_server_process(DockerClient *engine, const char *container) {
+        _cleanup_free_ char *target = docker_target("containers", container, "/top");
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const json_t *row;
+        Error error = ERROR_NONE;
+        const json_t *rows, *row;
         size_t i;
 
-        (void)docker_ask_about(engine, "GET", "containers", container, "/top", NULL, &answer);
-        json_array_foreach (json_object_get(answer.json, "Processes"), i, row) {
+        if (!target || docker_ask(engine, "GET", target, NULL, &answer, &error) < 0)
+                return SERVER_UNKNOWN;
+        rows = json_object_get(answer.json, "Processes");
+        if (answer.status != 200 || !json_is_array(rows))
+                return SERVER_UNKNOWN;
+        json_array_foreach (rows, i, row) {
                 json_auto_t *words = json_pack("[O]", json_array_get(row, json_array_size(row) - 1));
 
+                if (!words)
+                        return SERVER_UNKNOWN;
                 if (database_starts_server(words))
-                        return true;
+                        return SERVER_FOUND;
         }
-        return false;
+        return SERVER_ABSENT;
+}
+
+/* `found` gets what the engine says of the container. */
+static ServerSearch find_server(const App *app, const Instance *one_off, const Service *service, JsonAnswer *found) {
+        _cleanup_docker_ DockerClient *engine = app_engine_try(app, one_off->machine);
+        ServerSearch search;
+
+        if (!inspect(app, engine, one_off, found))
+                return SERVER_UNKNOWN;
+        if (is_server(found))
+                return SERVER_FOUND;
+        if (!is_running(found) || !service_has_common_database(service))
+                return SERVER_ABSENT;
+        search = find_server_process(engine, container_name(app, one_off).text);
+        /* That request also fails for a container that has just ended. */
+        if (search == SERVER_UNKNOWN && inspect(app, engine, one_off, found) && !is_running(found))
+                return SERVER_ABSENT;
+        return search;
 }
 
 static int check_no_server(App *app, const Instance *one_off, const Service *service) {
-        _cleanup_docker_ DockerClient *engine = app_engine_try(app, one_off->machine);
         const MachineLabel machine = fleet_machine_label(one_off->machine);
         const AppName container = container_name(app, one_off);
         _cleanup_json_answer_ JsonAnswer found = {0};
+        const ServerSearch search = find_server(app, one_off, service, &found);
 
-        if (!inspect(app, engine, one_off, &found))
+        if (search == SERVER_ABSENT)
+                return 0;
+        if (search == SERVER_UNKNOWN)
                 return ui_fail(
                         app->ui,
                         "the container engine of %s cannot be asked whether %s of an earlier \"faering app run\" still "
-                        "has the files of %s open. Nothing was changed: try again when that engine runs",
-                        machine.text, container.text, service->name);
-        if (!is_server(&found) && !(service_has_common_database(service) && has_server_process(engine, container.text)))
-                return 0;
+                        "has the files of %s open. Nothing was changed: try again when %s",
+                        machine.text, container.text, service->name,
+                        is_running(&found) ? "that container has ended" : "that engine runs");
         return ui_fail(
                 app->ui,
                 "an earlier \"faering app run\" still runs the database of %s, and a second server on its files would "

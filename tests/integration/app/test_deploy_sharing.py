@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import QUICK_CHECK, Application, prepare, service
 from deploy_keys import Key, archive, keyed_machines
 from fleets import wait_for
 from hosts import needs_hosts
@@ -113,6 +113,28 @@ def test_a_database_does_not_start_while_its_server_runs_by_hand(one: Machines) 
             app.app("stop", "db")
         assert done.returncode == 1 and "still runs the database" in done.stderr, done
         app.app("start")
+
+
+def test_a_database_does_not_start_while_the_processes_of_a_command_are_unknown(one: Machines) -> None:
+    def start_with_failing_ps(script: str) -> subprocess.CompletedProcess:
+        """The engine looks for ps in /usr/sbin first."""
+        one.sh("m1", f'printf "#!/bin/sh\\n{script}; exit 1" >/usr/sbin/ps; chmod +x /usr/sbin/ps')
+        try:
+            return one.run("m1", "faering", "app", "start", "blind")
+        finally:
+            one.sh("m1", "rm /usr/sbin/ps")
+
+    with Application(one, "blind", {"db": service(volumes=[f"/data/blind:{DATA}"], healthcheck=QUICK_CHECK)}) as app:
+        app.deploy()
+        app.app("stop")
+        with begin(one, "app", "run", "blind", "db", "--", "sh", "-c", "echo repairing; sleep 1000") as by_hand:
+            assert any("repairing" in line for line in by_hand.stdout)
+            container = one.sh("m1", "docker ps -q -f label=faering.application=blind").strip()
+            running = start_with_failing_ps("true")
+            ended = start_with_failing_ps(f"$(command -v faering) containers kill {container}")
+            app.app("stop", "db")
+        assert running.returncode == 1 and "cannot be asked" in running.stderr, running
+        assert ended.returncode == 0, ended
 
 
 def test_a_database_does_not_start_beside_the_server_of_a_killed_command(one: Machines) -> None:
