@@ -17,6 +17,7 @@ base_sources = files(
   'moment.c',
   'oom-score.c',
   'options.c',
+  'own-units.c',
   'pass-files.c',
   'process-figures.c',
   'protobuf.c',
@@ -44,7 +45,7 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
+  'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'own-units', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]

@@ -1,6 +1,7 @@
 /* Units of this machine, through systemctl, and errands for all machines, through fleet. */
 #include <errno.h>
 
+#include "base/own-units.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system-internal.h"
 #include "os/file.h"
@@ -125,17 +126,12 @@ int system_start_keeper(Error *error) {
 #define FLEET_PATIENCE (30 * USEC_PER_SEC)
 #define FLEET_PAUSE (200 * USEC_PER_MSEC)
 
-static const struct {
-        const char *unit, *description, *command;
-} errands[] = {
-        [ERRAND_RENEW] = {"faering-renew.service", "Follows the renewal of the cluster's certificates",
-                          "renew --follow"},
-        [ERRAND_SECURE] = {"faering-secure.service", "Gets certificates for this machine's store", "secure --follow"},
-};
+static const OwnUnit errands[] = {[ERRAND_RENEW] = OWN_UNIT_RENEW, [ERRAND_SECURE] = OWN_UNIT_SECURE};
 
 void system_end_errand(System *system, Errand errand) {
         _cleanup_free_ char *program = file_own_program();
-        const char *const destroy[] = {program, THIS_MACHINE, "fleet", "destroy", errands[errand].unit, NULL};
+        const char *const destroy[] = {program, THIS_MACHINE, "fleet", "destroy", own_unit_info(errands[errand])->name,
+                                       NULL};
 
         (void)system;
         if (program)
@@ -158,16 +154,13 @@ static int wait_for_fleet(System *system, const char *program, Error *error) {
 
 int system_begin_errand(System *system, Errand errand, Error *error) {
         _cleanup_free_ char *program = file_own_program(),
-                            *path = str_printf(SYSTEM_RUN_FOLDER "/%s", errands[errand].unit);
-        _cleanup_free_ char *text = program ? str_printf("[Unit]\nDescription=%s\n[Service]\nExecStart=%s cluster "
-                                                         "%s\n[X-Fleet]\nGlobal=true\n",
-                                                         errands[errand].description, program, errands[errand].command)
-                                            : NULL;
+                            *path = str_printf(SYSTEM_RUN_FOLDER "/%s", own_unit_info(errands[errand])->name);
+        _cleanup_free_ char *text = program ? own_unit_text(errands[errand], program) : NULL;
         const char *const start[] = {program, THIS_MACHINE, "fleet", "start", "--no-block", path, NULL};
         int r;
 
         if (!path || !text)
-                return error_set_errno(error, -ENOMEM, "cannot start %s", errands[errand].unit);
+                return error_set_errno(error, -ENOMEM, "cannot start %s", own_unit_info(errands[errand])->name);
         r = wait_for_fleet(system, program, error);
         if (r < 0)
                 return r;

@@ -1,14 +1,13 @@
 /* load, start, stop, unload, restart, destroy: what is wanted changes, and is waited for. */
 
 #include "base/json.h"
+#include "base/own-units.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
 #include "client/fleet/batch.h"
-#include "fleet/entrance/rules/address.h"
-#include "fleet/entrance/rules/settings.h"
 
 typedef struct ChangeVerb {
         const char *name;
@@ -376,8 +375,9 @@ static int tell_destroyed(FleetLook *look, const StringList *names, const FleetW
 
         fleet_look_again(look);
         for (size_t i = 0; code == 0 && i < names->length; i++) {
+                const OwnUnitInfo *own = own_unit_find(names->items[i]);
                 /* The leader makes that unit again at once, so it would never be seen gone. */
-                const bool comes_back = str_equals(names->items[i], ENTRANCE_UNIT) || str_equals(names->items[i], ADDRESS_UNIT);
+                const bool comes_back = own && own->comes_back;
 
                 if (!waiting->no_block && !comes_back)
                         code = fleet_wait_destroyed(look, names->items[i], waiting);

@@ -16,32 +16,20 @@ enum { SPAN_DEFAULT_SEC = 60, SPAN_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
 /* Each URL is a version of this bundle. No unit names it, so no worker can get it. */
 #define URL_BUNDLE "faering-notify.url"
 
-/* The unit names this bundle only so that it stays away from machines without secrets, and from those with version 0.2.0. */
-#define UNIT_BUNDLE "faering-notify"
-
-#define UNIT_TEXT                                                                                                      \
-        "[Unit]\nDescription=Sends a message when the cluster needs attention\nStartLimitIntervalSec=0\n\n"            \
-        "[Service]\nEnvironmentFile=-/etc/faering/notify.env\nExecStart=faering --context=default notify serve\n"      \
-        "Restart=always\nRestartSec=2s\n\n"                                                                            \
-        "[X-Fleet]\nGlobal=true\nFiles=%s\n"
-
 static int start_unit(FleetGroup *group, Error *error) {
-        _cleanup_free_ char *bundle = NULL, *text = NULL;
-        const int r = fleet_client_put_secret(&group->client, UNIT_BUNDLE, "format", slice_from("1\n"), &bundle, error);
+        _cleanup_free_ char *bundle = NULL;
+        const int r = fleet_client_put_secret(&group->client, own_unit_info(OWN_UNIT_NOTIFY)->bundle, "format",
+                                              slice_from("1\n"), &bundle, error);
 
         if (r < 0)
                 return r;
-        text = str_printf(UNIT_TEXT, bundle);
-        return text ? fleet_client_put_unit(&group->client, NOTIFY_UNIT, text, "launched", error) : -ENOMEM;
+        return service_provide_unit(&group->client, OWN_UNIT_NOTIFY, bundle, SERVICE_TEXT_REPLACE, error);
 }
 
-/* Somebody may have removed it already. */
 static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-
-        if (!str_starts_with(bundle, UNIT_BUNDLE))
+        if (!str_starts_with(bundle, own_unit_info(OWN_UNIT_NOTIFY)->bundle))
                 return 0;
-        return fleet_client_call(&group->client, "DELETE", NULL, &answer, error, "/faering/v1/files/%s", bundle);
+        return fleet_client_remove_secret(&group->client, bundle, error);
 }
 
 /* ---- add ---- */
@@ -330,10 +318,7 @@ int notify_verb_start(void *group, VerbCall *call) {
 /* ---- remove ---- */
 
 static int remove_unit(FleetGroup *group, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        const int r = fleet_client_call(&group->client, "DELETE", NULL, &answer, error, "/fleet/v1/units/" NOTIFY_UNIT);
-
-        return r ?: fleet_client_remove_secrets(&group->client, UNIT_BUNDLE, "", error);
+        return service_remove_unit(&group->client, OWN_UNIT_NOTIFY, error);
 }
 
 /* The receiver's key goes last. */

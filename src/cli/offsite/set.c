@@ -17,28 +17,13 @@
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY };
 
-/* restic removes its lock in the repository after SIGINT. */
-#define UNIT_TEXT                                                                                                      \
-        "[Unit]\nDescription=Saves copies and the cluster's backup off-site\n"                                         \
-        "After=faering-containers.service docker.service\nStartLimitIntervalSec=0\n\n"                                 \
-        "[Service]\nExecStart=faering offsite run --serve /run/faering/files/%%n\n"                                    \
-        "ExecStopPost=-/bin/sh -c \"timeout 10 faering containers rm --force " OFFSITE_CONTAINER                       \
-        " >/dev/null 2>&1\"\n"                                                                                         \
-        "KillSignal=SIGINT\nRestart=always\nRestartSec=10s\nNice=10\n\n"                                               \
-        "[X-Fleet]\nGlobal=true\nFiles=%s\n"
-
 int offsite_revive_unit(Offsite *offsite, Error *error) {
-        _cleanup_free_ char *unit =
-                str_printf(UNIT_TEXT, json_text(json_object_get(offsite->notes, "settings"), "bundle"));
-        bool is_destroyed;
+        const char *bundle = json_text(json_object_get(offsite->notes, "settings"), "bundle");
 
-        if (!unit)
-                return -ENOMEM;
         offsite_notes_add_unit(offsite->notes, offsite->fleet);
         if (!json_object_get(offsite->notes, "stopped"))
                 return 0;
-        is_destroyed = str_equals(json_text(offsite->notes, "stopped"), "destroyed");
-        return fleet_client_put_unit(offsite->fleet, OFFSITE_UNIT, is_destroyed ? unit : NULL, "launched", error);
+        return service_provide_unit(offsite->fleet, OWN_UNIT_OFFSITE, bundle, SERVICE_TEXT_KEEP, error);
 }
 
 /* ---- bundles ---- */
@@ -101,7 +86,7 @@ static int name_cluster(Offsite *offsite, char **ret, Error *error) {
 static int store_settings(Setting *setting, json_t *record, Error *error) {
         Offsite *offsite = &setting->offsite;
         const char *earlier = json_text(json_object_get(offsite->notes, "settings"), "passphrase");
-        _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL, *unit = NULL;
+        _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
                         : fleet_client_put_secret(offsite->fleet, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
@@ -116,8 +101,7 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
                                     error);
         if (r < 0)
                 return r;
-        unit = str_printf(UNIT_TEXT, bundle);
-        r = unit ? fleet_client_put_unit(offsite->fleet, OFFSITE_UNIT, unit, "launched", error) : -ENOMEM;
+        r = service_provide_unit(offsite->fleet, OWN_UNIT_OFFSITE, bundle, SERVICE_TEXT_REPLACE, error);
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
@@ -279,7 +263,6 @@ static int remove_machine_notes(const Offsite *offsite, Error *error) {
 
 /* The settings go last, so that a command that was interrupted can be repeated. */
 static int turn_off(Offsite *offsite, bool yes, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
 
         if (r < 0)
@@ -289,7 +272,7 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
                         yes, error);
         if (r < 0)
                 return r;
-        r = fleet_client_call(offsite->fleet, "DELETE", NULL, &answer, error, "/fleet/v1/units/" OFFSITE_UNIT);
+        r = service_remove_unit(offsite->fleet, OWN_UNIT_OFFSITE, error);
         if (r < 0)
                 return r;
         r = remove_bundles(offsite->fleet, NULL, error) ?: remove_machine_notes(offsite, error);

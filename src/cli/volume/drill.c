@@ -116,7 +116,8 @@ static int await_result(FleetGroup *group, const char *name, json_int_t number) 
                         return print_result(group, &record);
                 if (record.asked < number)
                         return fleet_fail(group, "somebody has ended the drills of %s", name);
-                if (fleet_check(group, drill_provide_unit(&group->client, &group->error)) != 0 ||
+                if (fleet_check(group, service_provide_unit(&group->client, OWN_UNIT_DRILL, "", SERVICE_TEXT_KEEP,
+                                                            &group->error)) != 0 ||
                     fleet_check(group, drill_records_load(&group->client, &rows, &group->error)) != 0 ||
                     fleet_get_volumes(group, &all) != 0)
                         return CLI_FAILED;

@@ -50,6 +50,12 @@ int fleet_client_put_secret(FleetClient *client, const char *name, const char *p
         return *ret ? 0 : -ENOMEM;
 }
 
+int fleet_client_remove_secret(FleetClient *client, const char *bundle, Error *error) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        return fleet_client_call(client, "DELETE", NULL, &answer, error, "/faering/v1/files/%s", bundle);
+}
+
 int fleet_client_remove_secrets(FleetClient *client, const char *name, const char *kept, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = fleet_client_send_secret(client, &(FilesRequest){.method = "GET", .resource = "files"}, &answer, error);

@@ -16,5 +16,8 @@ int fleet_client_send_secret(FleetClient *client, const FilesRequest *request, J
 int fleet_client_put_secret(FleetClient *client, const char *name, const char *path, Slice content, char **ret,
                             Error *error);
 
+/* Removes NAME@VERSION. It is no failure if somebody has removed it already. */
+int fleet_client_remove_secret(FleetClient *client, const char *bundle, Error *error);
+
 /* Removes all versions of a bundle but `kept`, which is NAME@VERSION or "". A failure does not spare the other versions. */
 int fleet_client_remove_secrets(FleetClient *client, const char *name, const char *kept, Error *error);

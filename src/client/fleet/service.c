@@ -1,10 +1,12 @@
-/* Reads a service's options, and writes its records. */
+/* Reads a service's options, keeps its unit, and writes its records. */
 #include "client/fleet/service.h"
 
 #include <errno.h>
 
 #include "base/duration.h"
+#include "base/json.h"
 #include "client/context/context.h"
+#include "client/fleet/units.h"
 
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
         Usec span;
@@ -15,6 +17,32 @@ bool service_read_span(const char *text, json_int_t least, json_int_t most, json
                 return false;
         *seconds = (json_int_t)(span / USEC_PER_SEC);
         return *seconds >= least && *seconds <= most;
+}
+
+int service_provide_unit(FleetClient *fleet, OwnUnit unit, const char *argument, ServiceText existing, Error *error) {
+        const char *name = own_unit_info(unit)->name;
+        _cleanup_free_ char *text = own_unit_text(unit, argument);
+        json_auto_t *kept = NULL;
+
+        if (!text)
+                return -ENOMEM;
+        if (existing == SERVICE_TEXT_KEEP) {
+                const int r = fleet_client_get_of(fleet, "/fleet/v1/units", name, &kept, error);
+
+                if (r < 0 || str_equals(json_text(kept, "desiredState"), "launched"))
+                        return r;
+        }
+        return fleet_client_put_unit(fleet, name, kept ? NULL : text, "launched", error);
+}
+
+int service_remove_unit(FleetClient *fleet, OwnUnit unit, Error *error) {
+        const OwnUnitInfo *info = own_unit_info(unit);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int r = fleet_client_call(fleet, "DELETE", NULL, &answer, error, "/fleet/v1/units/%s", info->name);
+
+        if (r < 0 || !info->bundle)
+                return r;
+        return fleet_client_remove_secrets(fleet, info->bundle, "", error);
 }
 
 /* The store is that of this machine or of the context, so fleet must be, too. */

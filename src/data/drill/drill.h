@@ -85,8 +85,5 @@ int drill_run(DrillGroup *group, const json_t *copy, bool (*must_stop)(void), Dr
 
 /* ---- serve.c ---- */
 
-/* Makes sure that the unit is launched. Errors with `error`. */
-int drill_provide_unit(FleetClient *fleet, Error *error);
-
 /* What the unit runs. It destroys the unit when no drill is asked for or scheduled. */
 _Noreturn void drill_serve(FleetClient *fleet, const Ui *ui);

@@ -1,11 +1,11 @@
 #pragma once
 /* What the store has about the drills of one group: its schedule, a request, and the last result (docs/formats/drills.md). */
 #include "app/model/names.h"
+#include "base/own-units.h"
 #include "client/fleet/client.h"
 #include "fleet/unit/volume-name.h"
 
 #define DRILL_RECORDS "/faering/v1/drills"
-#define DRILL_UNIT "faering-drill.service"
 #define DRILL_NEVER INT64_MAX
 
 enum { DRILL_FORMAT = 1, DRILL_LIMIT_SEC = 3600 };

@@ -6,16 +6,9 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "client/fleet/service.h"
 #include "client/fleet/volumes.h"
 #include "data/drill/drill.h"
-
-/* On a machine with a release that has no drills, the unit waits instead of failing. "all" only fills the verb's NAME. */
-#define UNIT_TEXT                                                                                                      \
-        "[Unit]\nDescription=Shows that copies start\nAfter=faering-containers.service\nStartLimitIntervalSec=0\n\n"   \
-        "[Service]\nExecStart=/bin/sh -c \"until faering volume drill --help >/dev/null 2>&1; do sleep 60; done; "     \
-        "exec faering volume drill --serve all\"\n"                                                                    \
-        "ExecStopPost=-faering volume drill --clear all\nRestart=always\nRestartSec=2s\nNice=10\n\n"                   \
-        "[X-Fleet]\nGlobal=true\n"
 
 enum { LOOK_SEC = 2 };
 
@@ -31,15 +24,6 @@ static struct Attempt {
 
 static json_int_t now(void) {
         return clock_wall() / (WallUsec)USEC_PER_SEC;
-}
-
-int drill_provide_unit(FleetClient *fleet, Error *error) {
-        json_auto_t *unit = NULL;
-        const int r = fleet_client_get_of(fleet, "/fleet/v1/units", DRILL_UNIT, &unit, error);
-
-        if (r < 0 || str_equals(json_text(unit, "desiredState"), "launched"))
-                return r;
-        return fleet_client_put_unit(fleet, DRILL_UNIT, unit ? NULL : UNIT_TEXT, "launched", error);
 }
 
 /* The last complaint is the reason of a failure, unless it only says that the drill was stopped for lack of room. */
@@ -151,7 +135,7 @@ static int take_turn(FleetClient *fleet, const Ui *ui, Error *error) {
                 if (r < 0)
                         return r;
         }
-        return is_needed ? 0 : fleet_client_call(fleet, "DELETE", NULL, &answer, error, "/fleet/v1/units/" DRILL_UNIT);
+        return is_needed ? 0 : service_remove_unit(fleet, OWN_UNIT_DRILL, error);
 }
 
 void drill_serve(FleetClient *fleet, const Ui *ui) {

@@ -14,6 +14,7 @@
  */
 #include <jansson.h>
 
+#include "base/own-units.h"
 #include "client/fleet/client.h"
 #include "client/fleet/copies.h"
 #include "cluster/rules/system.h"
@@ -30,8 +31,6 @@
 #define OFFSITE_MACHINE_KEYS "/_faering/states"
 #define OFFSITE_NOTE_NAME "offsite"
 #define OFFSITE_BUSY_NAME "offsite-busy"
-
-#define OFFSITE_UNIT "faering-offsite.service"
 
 /* The caller releases the notes. Without "settings", off-site saving is off. */
 int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error);

@@ -4,6 +4,7 @@
  * Functions return a negative errno with `error`.
  */
 #include "app/model/names.h"
+#include "base/own-units.h"
 #include "base/ui.h"
 #include "client/fleet/service.h"
 #include "cluster/rules/paths.h"
@@ -12,7 +13,6 @@
 #include "data/offsite/restic.h"
 
 #define OFFSITE_COPIES MACHINE_FLEET_DATA "/copies"
-#define OFFSITE_BUNDLE "faering-offsite"
 #define OFFSITE_SETTINGS_FILE "settings.json"
 #define OFFSITE_BACKUP_FILE "cluster.backup"
 #define OFFSITE_IMAGES_FILE "images.tar"

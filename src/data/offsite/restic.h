@@ -5,12 +5,12 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/own-units.h"
 #include "base/str.h"
 #include "data/offsite/schedule.h"
 
 /* Only root can enter it. It has restic's cache, and files on their way to or from the repository. */
 #define OFFSITE_DIRECTORY "/var/lib/faering/offsite"
-#define OFFSITE_CONTAINER "faering-offsite"
 
 enum { RESTIC_TICK_SEC = 20 };
 

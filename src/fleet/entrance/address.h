@@ -6,12 +6,10 @@
  */
 #include <net/if.h>
 
+#include "base/own-units.h"
 #include "fleet/entrance/entrance.h"
 #include "fleet/entrance/rules/address.h"
 #include "net/own-address.h"
-
-#define ADDRESS_HOME OWN_ADDRESS_SHARED_FOLDER
-#define ADDRESS_VRRP_PID ADDRESS_HOME "/vrrp.pid"
 
 typedef struct AddressService AddressService;
 

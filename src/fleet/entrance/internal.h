@@ -50,7 +50,7 @@ struct Entrance {
         json_t *holding; /* the holder's last report; may be NULL */
 
         /* leading */
-        const struct OwnUnit *written; /* the unit that is being written, while `writes_unit` is set */
+        const OwnUnitInfo *written; /* the unit that is being written, while `writes_unit` is set */
         bool writes_unit;
         char unit_hash[UNIT_HASH_HEX_SIZE], version[SEAL_ID_SIZE]; /* of the text and the bundle being written */
         Attempt unit, lead;

@@ -6,49 +6,27 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/own-units.h"
 #include "base/text.h"
 #include "fleet/entrance/internal.h"
 #include "fleet/entrance/rules/haproxy.h"
 #include "fleet/entrance/rules/settings.h"
 #include "fleet/secrets/bundle.h"
 
-#define CONFIGURATION ENTRANCE_HOME "/current/" HAPROXY_MAIN_FILE
-#define ADDRESS_FILE ADDRESS_HOME "/" KEEPALIVED_FILE
-#define ADDRESS_PULSE ADDRESS_HOME "/" KEEPALIVED_PULSE
-#define ADDRESS_MAIN_PID ADDRESS_HOME "/main.pid"
-
-typedef struct OwnUnit {
-        const char *name, *bundle;
-        const char *text; /* Files= and MachineMetadata= follow */
-} OwnUnit;
-
-static const OwnUnit haproxy_unit = {
-        ENTRANCE_UNIT, "faering-entrance",
-        "[Unit]\nDescription=Passes HTTP and HTTPS to published services\nStartLimitIntervalSec=0\n\n"
-        "[Service]\nExecStart=/bin/sh -c \"until [ -e " CONFIGURATION " ]; do sleep 0.2; done; "
-        "exec haproxy -W -S " ENTRANCE_MASTER_SOCKET " -f " CONFIGURATION "\"\n"
-        "KillMode=mixed\nSuccessExitStatus=143\nRestart=always\nRestartSec=1s\nLimitNOFILE=131072\n\n"
-        "[X-Fleet]\nGlobal=true\nPort=80\nPort=443\n"};
-
-/* It waits for a new pulse, so it does not start on a release that would leave its files as they are. */
-static const OwnUnit keepalived_unit = {
-        ADDRESS_UNIT, "faering-keepalived",
-        "[Unit]\nDescription=Holds the addresses of the entrance\nAfter=" ENTRANCE_UNIT "\nStartLimitIntervalSec=0\n\n"
-        "[Service]\nExecStart=/bin/sh -c \"rm -f " ADDRESS_PULSE "; "
-        "until [ -e " ADDRESS_FILE " -a -e " ADDRESS_PULSE " ]; do sleep 0.5; done; "
-        "exec keepalived --dont-fork --dont-respawn --vrrp --log-console --no-syslog -f " ADDRESS_FILE
-        " -p " ADDRESS_MAIN_PID " -r " ADDRESS_VRRP_PID "\"\n"
-        "ExecStopPost=/bin/rm -f " ADDRESS_MAIN_PID " " ADDRESS_VRRP_PID "\n"
-        "Restart=always\nRestartSec=1s\nTimeoutStopSec=10s\n\n"
-        "[X-Fleet]\nGlobal=true\n"};
-
 enum { MIRROR_MSEC = 100 }; /* for the mirror to hear of a write */
 
-/* The rest of the line that begins so. */
-static Slice value_of(const char *text, const char *start) {
-        const char *found = strstr(text, start);
+/* "" if [X-Fleet] lacks the key. */
+static const char *value_of(const UnitFile *file, const char *key) {
+        const UnitOption *option = unitfile_next(file, "X-Fleet", key, NULL);
 
-        return found ? (Slice){found + strlen(start), strcspn(found + strlen(start), "\n")} : (Slice){"", 0};
+        return option ? option->value : "";
+}
+
+/* "" if the unit does not name that bundle. */
+static const char *version_of(const UnitFile *file, const char *bundle) {
+        const char *files = value_of(file, "Files");
+
+        return str_starts_with(files, bundle) && files[strlen(bundle)] == '@' ? files + strlen(bundle) + 1 : "";
 }
 
 static void finish(Entrance *entrance, const char *failure) {
@@ -76,17 +54,31 @@ static void on_text_put(void *userdata, const StoreReply *reply) {
                 finish(entrance, "out of memory");
 }
 
+static int write_text(OwnUnit own, const char *version, const char *machines, Buffer *to) {
+        _cleanup_free_ char *files = str_printf("%s@%s", own_unit_info(own)->bundle, version);
+        _cleanup_free_ char *text = files ? own_unit_text(own, files) : NULL;
+
+        if (!text)
+                return -ENOMEM;
+        return machines ? buffer_printf(to, "%sMachineMetadata=%s\n", text, machines) : buffer_append_string(to, text);
+}
+
 static int run_add_bundle(SecretStore *secrets, SecretJob *job) {
-        const char *machines = json_string_value(json_object_get(job->json, "machines"));
-        const char *bundle = json_text(job->json, "bundle");
+        const OwnUnit own = (OwnUnit)json_int(job->json, "unit");
         _cleanup_buffer_ Buffer packed = BUFFER_INIT;
         char version[SEAL_ID_SIZE];
+        int r = bundle_pack(slice_from("{\"format\":1,\"files\":[]}"), &packed, &job->error);
 
-        return bundle_pack(slice_from("{\"format\":1,\"files\":[]}"), &packed, &job->error)
-                       ?: secret_store_add_bundle(secrets, bundle, buffer_slice(&packed), false, version, &job->error)
-                       ?: secret_store_allow_voter(secrets, job->config->machine, &job->error)
-                       ?: buffer_printf(&job->out, "%sFiles=%s@%s\n%s%s%s", json_text(job->json, "text"), bundle, version, machines ? "MachineMetadata=" : "", machines ?: "",
-                                        machines ? "\n" : "");
+        if (r < 0)
+                return r;
+        r = secret_store_add_bundle(secrets, own_unit_info(own)->bundle, buffer_slice(&packed), false, version,
+                                    &job->error);
+        if (r < 0)
+                return r;
+        r = secret_store_allow_voter(secrets, job->config->machine, &job->error);
+        if (r < 0)
+                return r;
+        return write_text(own, version, json_string_value(json_object_get(job->json, "machines")), &job->out);
 }
 
 static void on_bundle_added(SecretJob *job) {
@@ -124,31 +116,31 @@ static void on_destroyed(void *userdata, const StoreReply *reply) {
                 on_written(entrance, reply);
 }
 
-static void keep_unit(Entrance *entrance, const OwnUnit *own, bool is_needed) {
+static void keep_unit(Entrance *entrance, OwnUnit which, bool is_needed) {
+        const OwnUnitInfo *own = own_unit_info(which);
         const json_t *machines = json_object_get(json_object_get(entrance->state, "settings"), "machines");
         Registry *registry = entrance->config.registry;
         const RegistryUnit *unit = registry_unit(registry, own->name);
         const bool exists = unit && registry_unit_is_complete(unit);
-        char files[sizeof("\nFiles=faering-keepalived@")];
-        Slice version;
+        _cleanup_unitfile_ UnitFile file = {0};
+        const char *version;
 
-        (void)snprintf(files, sizeof(files), "\nFiles=%s@", own->bundle);
-        version = value_of(exists ? unit->text : "", files);
+        if (exists && unitfile_parse(&file, slice_from(unit->text), NULL, NULL) < 0)
+                return;
+        version = version_of(&file, own->bundle);
         /* A unit of this name that somebody else has written is left alone. */
-        if (entrance->writes_unit || (exists ? version.length == 0 : !is_needed) ||
-            !entrance_may(entrance, &entrance->unit))
+        if (entrance->writes_unit || (exists ? !*version : !is_needed) || !entrance_may(entrance, &entrance->unit))
                 return;
         entrance->written = own;
         if (!is_needed) {
-                (void)snprintf(entrance->version, sizeof(entrance->version), "%.*s", (int)version.length, version.data);
+                (void)snprintf(entrance->version, sizeof(entrance->version), "%s", version);
                 entrance->writes_unit = registry_destroy_unit(registry, own->name, on_destroyed, entrance) >= 0;
         } else if (!json_object_get(entrance->state, "authority")) {
                 return; /* its first write makes the key of the sealed files */
-        } else if (!exists ||
-                   !slice_equals(value_of(unit->text, "\nMachineMetadata="), slice_from(json_as_text(machines)))) {
-                entrance->writes_unit = entrance_submit(entrance, run_add_bundle, on_bundle_added,
-                                                        json_pack("{ss,ss,ss*}", "bundle", own->bundle, "text",
-                                                                  own->text, "machines", json_string_value(machines)));
+        } else if (!exists || !str_equals(value_of(&file, "MachineMetadata"), json_as_text(machines))) {
+                entrance->writes_unit = entrance_submit(
+                        entrance, run_add_bundle, on_bundle_added,
+                        json_pack("{si,ss*}", "unit", (int)which, "machines", json_string_value(machines)));
         } else if (unit->desired_index == 0) {
                 entrance->writes_unit =
                         registry_set_desired(registry, own->name, UNIT_LAUNCHED, on_written, entrance) >= 0;
@@ -156,6 +148,6 @@ static void keep_unit(Entrance *entrance, const OwnUnit *own, bool is_needed) {
 }
 
 void entrance_lead_unit(Entrance *entrance, bool is_needed) {
-        keep_unit(entrance, &haproxy_unit, is_needed);
-        keep_unit(entrance, &keepalived_unit, is_needed && json_object_get(entrance->state, ADDRESS_RECORD));
+        keep_unit(entrance, OWN_UNIT_ENTRANCE, is_needed);
+        keep_unit(entrance, OWN_UNIT_ADDRESS, is_needed && json_object_get(entrance->state, ADDRESS_RECORD));
 }

@@ -7,14 +7,13 @@
 #include <jansson.h>
 
 #include "base/buffer.h"
+#include "base/own-units.h"
 #include "fleet/entrance/rules/haproxy.h"
 #include "os/process.h"
 
 /* argv[0] of such a process; argv[1] is the task's name. */
 #define ENTRANCE_TASK_PROGRAM "faering-entrance"
 
-#define ENTRANCE_HOME "/run/faering/entrance"
-#define ENTRANCE_MASTER_SOCKET ENTRANCE_HOME "/master.sock"
 #define ENTRANCE_STATS_SOCKET ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET
 
 typedef struct EntranceTask EntranceTask;

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/own-units.h"
 #include "base/suggest.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/resources.h"
@@ -523,10 +524,11 @@ int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
         return r < 0 || requirements.global ? r : string_list_add_all(volumes, &requirements.volumes);
 }
 
-/* Each voter reports a lost majority, and needs new certificates. The names decide, since 0.3.0 writes these units, too. */
+/* The names decide, since 0.3.0 writes these units, too. */
 static bool serves_voters(const char *name) {
-        return slice_find_word(slice_from("faering-notify.service faering-renew.service faering-secure.service"), ' ',
-                               slice_from(name)) >= 0;
+        const OwnUnitInfo *own = own_unit_find(name);
+
+        return own && own->serves_voters;
 }
 
 int unit_requirements_read(const UnitFile *file, const char *name, UnitRequirements *ret) {

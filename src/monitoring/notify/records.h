@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/own-units.h"
 #include "base/str.h"
 
 #define NOTIFY_KEYS "/_faering/notify"
@@ -18,8 +19,6 @@
 #define NOTIFY_LEDGERS NOTIFY_STATE "/ledgers"
 #define NOTIFY_TESTS NOTIFY_STATE "/tests"
 #define NOTIFY_SENDER NOTIFY_STATE "/sender"
-
-#define NOTIFY_UNIT "faering-notify.service"
 
 enum {
         NOTIFY_FORMAT = 2, /* the latest; a receiver has the earliest that its form allows */

@@ -33,6 +33,14 @@ def test_an_upgrade_restarts_each_lasting_unit() -> None:
     assert lasting_units() - restarted == set(NOT_RESTARTED)
 
 
+def test_an_upgrade_restarts_only_units_that_are_shipped_or_in_the_table() -> None:
+    table = "".join(path.read_text() for path in (ROOT / "src/base").glob("own-units.[ch]"))
+    own = set(re.findall(r'"(faering-[a-z-]+\.service)"', table))
+    shipped = {path.stem for path in (ROOT / "data/systemd").glob("*.service.in")}
+    restarted = set(re.findall(r"faering-[a-z-]+\.service", (ROOT / "debian/faering.postinst").read_text()))
+    assert restarted - shipped - {"faering-keeper.service"} == own - set(NOT_RESTARTED)  # the daemons' units start the keeper
+
+
 def test_programs_and_packages_have_one_version() -> None:
     version = re.match(r"faering \((.*?)\)", (ROOT / "debian/changelog").read_text())[1]
     assert subprocess.check_output([BUILD / "src/cli/faering", "--version"], text=True).split()[1] == version

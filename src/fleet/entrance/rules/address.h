@@ -9,8 +9,8 @@
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/own-units.h"
 
-#define ADDRESS_UNIT "faering-keepalived.service"
 #define ADDRESS_RECORD "addresses"
 
 enum {
@@ -70,9 +70,7 @@ int address_priority_weight(const AddressPriority *priority, bool entrance_answe
 
 /* ---- keepalived.c ---- */
 
-/* Names in keepalived's folder. An address's weight is in the file of its name. */
-#define KEEPALIVED_FILE "keepalived.conf"
-#define KEEPALIVED_PULSE "pulse"  /* fleet makes this file each second, and keepalived removes it */
+/* Further names in keepalived's folder. An address's weight is in the file of its name. */
 #define KEEPALIVED_RIVAL ".rival" /* after an address: keepalived makes it when it hears a second holder */
 
 /* All is borrowed. */

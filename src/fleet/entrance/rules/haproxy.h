@@ -3,9 +3,8 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/own-units.h"
 #include "base/str.h"
-
-#define HAPROXY_MAIN_FILE "haproxy.cfg"
 
 /* Below HaproxySite.home. */
 #define HAPROXY_JAIL "jail"

@@ -3,9 +3,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
-
-/* The global unit that runs HAProxy. */
-#define ENTRANCE_UNIT "faering-entrance.service"
+#include "base/own-units.h"
 
 /* After this, each of its texts is one word in HAProxy's configuration and in a unit file. NULL is valid. -EINVAL. */
 int entrance_settings_check(const json_t *settings, Error *error);
