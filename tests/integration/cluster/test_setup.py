@@ -240,7 +240,7 @@ def test_mistakes_in_the_command_line(shell: list[str], tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("awk", AWKS, ids=lambda awk: awk[0])
 def test_the_wait_takes_the_times_of_all_other_commands(awk: list[str]) -> None:
-    script = f'awk() {{ {" ".join(awk)} "$@"; }}; refuse() {{ exit; }}; . "$0"; set_wait "$1"; printf %s "$WAIT"'
+    script = f'awk() {{ {" ".join(awk)} "$@"; }}; refuse() {{ exit 0; }}; . "$0"; set_wait "$1"; printf %s "$WAIT"'
     times = {"90": "90", "90s": "90", "20m": "1200", "30min": "1800", "7d": "604800", "1h30m": "5400", "1.5 hours": "5400", "999999h": "3599996400",
              **dict.fromkeys(("0", "-1", "5x", "d", "1h;", "99999999w"), "")}
     assert {time: subprocess.check_output(["dash", "-c", script, ROOT / "data/setup/options.sh", time], text=True) for time in times} == times
