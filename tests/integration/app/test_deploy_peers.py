@@ -120,7 +120,6 @@ def test_a_name_leads_to_the_own_application(three, bound):
         assert answers(shop) == {"none"} and answers(wiki) == {"wiki"}
 
 
-@pytest.mark.full
 def test_sentinel_fails_over_and_back(three, tmp_path):
     server = shutil.which("redis-server")
     with pack(tmp_path / "redis.tar", server, shutil.which("redis-cli")).open("rb") as archive:

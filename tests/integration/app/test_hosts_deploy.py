@@ -11,7 +11,7 @@ from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from released_build import boot_build, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 WEB = service("echo start >>/rows/log", volumes=["rows:/rows", "./note:/note:ro"], restart="always")
 
@@ -46,6 +46,7 @@ def test_a_laptop_builds_and_deploys_to_a_worker_that_may_have_secrets(tmp_path:
         assert "only voters" in worker.sh(f"{ask} http://fleet/faering/v1/engine?machine={voter.id}")
 
 
+@pytest.mark.full
 def test_an_application_waits_with_its_data_during_a_fall_back(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 1) as made:
         host = made[0]

@@ -6,7 +6,7 @@ from applications import Application, agent_releases, global_agent, machines_run
 from host_machines import form_cluster
 from hosts import Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 
 def test_machines_that_join_later_run_it_too(tmp_path):

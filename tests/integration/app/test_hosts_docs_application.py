@@ -90,14 +90,12 @@ def assert_is_well(reader: HostsReader, laptop: Host) -> None:
     assert [host.failed_units() for host in reader.hosts.hosts[:3]] == ["", "", ""]
 
 
-@pytest.mark.full
 def test_deploy_from_a_laptop(reader: HostsReader, laptop: Host) -> None:
     assert_is_well(reader, laptop)
     assert "Ready to accept connections" in keyholder(laptop, "app", "logs", "shop", "db")
     assert keyholder(laptop, "app", "run", "shop", "web", "--", "cat", "/www/index.html") == "open\n"
 
 
-@pytest.mark.full
 def test_stopped_services_are_not_a_problem(reader: HostsReader, laptop: Host) -> None:
     keyholder(laptop, "app", "stop", "shop")
     assert {states(laptop)[service] for service in ("db", "web", "report")} == {"stopped"}
@@ -107,7 +105,6 @@ def test_stopped_services_are_not_a_problem(reader: HostsReader, laptop: Host) -
     assert_is_well(reader, laptop)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("end", [Host.power_off, Host.pull_plug], ids=["shutdown", "power-cut"])
 def test_it_returns_after_all_machines_were_off(reader: HostsReader, laptop: Host, end) -> None:
     for host in reader.hosts.hosts[:3]:

@@ -12,7 +12,7 @@ from test_deploy_rollout import (  # pylint: disable=unused-import
     test_an_interrupted_change_is_a_problem_until_one_command_finishes_it,
 )
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 
 
 @pytest.fixture(scope="module", name="three")

@@ -11,7 +11,7 @@ from released_build import boot_build, released_fixture  # pylint: disable=unuse
 from sealed_files import ETCDCTL, KEYS, RECORD, SECRET, add_secret, allowed_machines, key_of, wait_for_files
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 
 def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path: Path) -> None:
@@ -36,6 +36,7 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
         assert key_of(three) != before and allowed_machines(three) == {three.id}
 
 
+@pytest.mark.full
 def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(released: Path, tmp_path: Path) -> None:
     with Hosts(tmp_path, 1) as made:
         host = made[0]

@@ -90,7 +90,6 @@ def test_states_and_units_show_no_value_even_after_a_failure(hosts: Hosts) -> No
             show(hosts, context, command)
 
 
-@pytest.mark.full
 def test_logs_go_on_through_another_voter(hosts: Hosts, tmp_path: Path) -> None:
     laptop, voters = hosts[1], [hosts[0], hosts.add(), hosts.add()]
     for voter in voters[1:]:

@@ -243,7 +243,6 @@ def test_a_recovery_goes_on(site: Site, writer: Writer, hold: tuple, victim: str
     writer.check_one_writer()
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("when", ["before", "after"])
 def test_an_old_home_that_fails_again_still_sets_its_data_aside(site: Site, writer: Writer, when: str) -> None:
     copy = site.copy(writer.name, "--to m3")
@@ -267,7 +266,6 @@ def cut_off(site: Site, machine: str) -> Iterator[None]:
         site.sh(machine, "ip link set eth0 up")
 
 
-@pytest.mark.full
 def test_a_home_that_was_only_cut_off_stops_its_unit_and_sets_its_data_aside(site: Site, writer: Writer) -> None:
     copy = site.copy(writer.name, "--to m3")
     with cut_off(site, "m2"):

@@ -67,7 +67,7 @@ def outlook(three: Machines, name: str) -> dict:
     return next(one for one in volumes if one["name"] == f"{name}_rows")
 
 
-@pytest.mark.full
+@pytest.mark.variant
 @needs_root
 def test_the_status_names_a_one_off_that_keeps_a_group_guarded(three: Machines) -> None:
     with Application(three, "left", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
@@ -83,7 +83,7 @@ def reserve(three: Machines, name: str, machines: str) -> None:
     three.sh("m1", f"fleetctl start /root/{name}.service")
 
 
-@pytest.mark.full
+@pytest.mark.variant
 @needs_root
 def test_the_holder_needs_room_for_all_that_the_home_leaves_to_it(three: Machines) -> None:
     """Each unit takes 35 % of a machine, and m2 has one already."""

@@ -247,7 +247,7 @@ def test_a_user_brings_the_data_of_dockerd_from_a_laptop(tmp_path_factory: pytes
         assert "trip.folder is removed" in keyholder(laptop, "volume", "remove", "--yes", "trip.volume.rows", "trip.folder")
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_a_volume_stays_while_its_home_is_away(pair: Machines) -> None:
     with Application(pair, "away", {"db": service(volumes=["rows:/rows"], **{"x-faering": {"machines": "m2"}})}, volumes={"rows": {}}) as app:
         app.deploy()

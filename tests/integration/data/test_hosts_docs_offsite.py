@@ -182,7 +182,7 @@ def test_each_machine_does_its_part_of_a_proof(hosts: Hosts) -> None:
     assert "The last off-site proof was" in holder.ok("faering", "status")
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     home, host = hosts[2], hosts[3]
     host.sh(f"{RESTIC} backup /etc/hostname")
@@ -201,7 +201,7 @@ def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     assert home.read(f"{ROWS}/table") == "row\n"
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_a_removed_volume_comes_back(hosts: Hosts) -> None:
     host = hosts[3]
     (old,) = snapshots(host, "copy")[-1:]
@@ -212,7 +212,7 @@ def test_a_removed_volume_comes_back(hosts: Hosts) -> None:
     assert host.read(f"{ROWS}/table") == "row\n" and volumes(host)["shop_rows"]["state"] == "ready"
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: Hosts) -> None:
     voter, worker = hosts[2], hosts.add()
     worker.power_on()

@@ -9,7 +9,7 @@ from machines import Machines
 from receivers import alerts
 from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.variant
 
 PHOTOS = "/srv/photos"
 COPIES = "/var/lib/faering/fleet/copies"

@@ -167,7 +167,6 @@ def test_the_example_of_a_log_in_publishes_only_the_proxy(three):
 
 
 @needs_hosts
-@pytest.mark.full
 def test_a_restored_cluster_serves_each_form(tmp_path, image):
     with Hosts(tmp_path, 2) as hosts:
         hosts.power_on()

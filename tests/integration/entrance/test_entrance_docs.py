@@ -91,7 +91,6 @@ def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -
         voter.sh("systemctl kill --kill-who=main -s CONT faering-fleet")
 
 
-@pytest.mark.full
 def test_refused_nonces_do_not_fail_an_order_and_a_restore_needs_none(reader: HostsReader) -> None:
     voter, other = reader.hosts
     pebble = Pebble(voter.sh, voter.address, bad_nonces=4)

@@ -10,7 +10,7 @@ from fleets import wait_for
 from machines import Machines
 from stores import ROOT
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.full, pytest.mark.in_order]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant, pytest.mark.in_order]
 
 PEERS = "/root/peers.py"
 M1, M2 = address_of("m1"), address_of("m2")

@@ -15,7 +15,7 @@ from pebble import needs_pebble
 from released_build import boot_build, build_release
 from stores import BUILD, ROOT
 
-pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.full,
+pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant,
               pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("named", "lego")), reason="needs BIND and lego")]
 
 SECONDS = 60
@@ -272,6 +272,7 @@ def test_a_backup_has_the_domain(hosts: Hosts, host: Host) -> None:
     free.power_off()
 
 
+@pytest.mark.full
 def test_a_fall_back_and_a_new_key_keep_the_domain(hosts: Hosts, host: Host) -> None:
     before = served(host, "home.test", GOOD), served(host, "shop.test", GOOD)
     host.sh(f"cp {CA}/{GOOD}.pem {CA}/first.pem")

@@ -140,7 +140,6 @@ def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> 
     host.sh("faering fleet destroy homeless")
 
 
-@pytest.mark.full
 def test_a_unit_that_restarts_at_once_after_each_crash(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()}")
     start_service(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
@@ -165,7 +164,6 @@ def test_names_bundles_and_later_formats(host: Host, receiver: Receiver) -> None
     remove_receivers(host)
 
 
-@pytest.mark.full
 def test_a_laptop_and_a_worker(reader: Reader, host: Host, receiver: Receiver) -> None:
     other = reader.host("m2")
     prepare_ssh([host], other)

@@ -108,7 +108,7 @@ def test_a_second_writer_and_an_unfinished_deploy_are_told(hosts: Hosts, receive
         receiver.wait("over", *condition)
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receiver) -> None:
     one, two, _ = hosts
     conditions = [("network", "h2"), ("unit", "still.service"), ("entrance", "")]
@@ -170,7 +170,7 @@ def test_a_voter_says_that_it_has_no_majority_also_after_a_boot(hosts: Hosts, re
         wait_for("the unit of the boot ends", lambda host=host: not host.is_active("faering-notify-boot"))
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_a_sender_without_a_way_out_lets_another_send(hosts: Hosts, receiver: Receiver) -> None:
     sender = sender_first(hosts)[0]
     sender.sh(f"ip route add unreachable {SWITCH_ADDRESS}/32")
@@ -179,7 +179,7 @@ def test_a_sender_without_a_way_out_lets_another_send(hosts: Hosts, receiver: Re
     sender.sh(f"ip route del unreachable {SWITCH_ADDRESS}/32")
 
 
-@pytest.mark.full
+@pytest.mark.variant
 def test_a_sender_whose_fleet_hangs_is_reported(hosts: Hosts, receiver: Receiver) -> None:
     sender, other, _ = sender_first(hosts)
     for host in hosts:

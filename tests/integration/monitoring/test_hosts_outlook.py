@@ -170,7 +170,6 @@ def test_the_offsite_service_is_ended(saver: Host, verb: str, word: str) -> None
     saver.sh("faering offsite run; faering status --check")
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("path", ["/usr/bin/restic", "/srv/offsite/repository/config"])
 def test_what_the_next_run_lacks(saver: Host, path: str) -> None:
     with without(path, saver):
@@ -179,7 +178,6 @@ def test_what_the_next_run_lacks(saver: Host, path: str) -> None:
     saver.sh("faering offsite run; faering status --check")
 
 
-@pytest.mark.full
 def test_a_snapshot_from_the_future_is_not_taken_for_the_newest(saver: Host) -> None:
     def last_run() -> int:
         return json.loads(saver.sh("faering offsite show -o json"))["cluster"]["time"]
@@ -192,7 +190,6 @@ def test_a_snapshot_from_the_future_is_not_taken_for_the_newest(saver: Host) -> 
     saver.sh("faering offsite fetch --at 1s /root/fetched; faering status --check")
 
 
-@pytest.mark.full
 def test_pruning_while_the_clock_is_ahead_keeps_the_history(saver: Host) -> None:
     def times() -> set[int]:
         return {one["at"] for one in json.loads(saver.sh("faering offsite list -o json")) if one["kind"] == "backup"}

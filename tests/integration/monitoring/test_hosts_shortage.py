@@ -10,7 +10,7 @@ from fleets import wait_for
 from host_machines import HostMachines, form_cluster
 from hosts import Hosts, group_folders, needs_hosts, run
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
 DAEMONS = "faering-store faering-fleet faering-containers"
 CHECK = {"test": ["CMD", "sh", "-c", "test ! -e /dev/shm/sick && echo >>/dev/shm/checks"], "interval": "200ms", "retries": 3}
 

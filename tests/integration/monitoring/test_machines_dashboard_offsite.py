@@ -7,7 +7,7 @@ from fleets import wait_for
 from machines import Machines
 from repositories import saving
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.variant
 
 
 def test_each_volume_says_whether_it_is_saved_off_site(tmp_path: Path) -> None:

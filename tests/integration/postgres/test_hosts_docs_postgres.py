@@ -11,7 +11,7 @@ from pages import HostsReader
 from postgres_example import EXAMPLE, debian_root, packages
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 SECONDS = 400
 # This machine's PostgreSQL stands for the reader's old one.

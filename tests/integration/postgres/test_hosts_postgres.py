@@ -14,7 +14,7 @@ sys.path.append(str(ROOT / "tests/soak"))
 
 from disks import Disk
 
-pytestmark = [needs_hosts, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.variant]
 
 SECONDS = 180
 INCLUDED = "/root/shop/postgres/compose.yaml"
@@ -445,6 +445,7 @@ def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
         assert read_and_remove_kept(shop, other, "SELECT count(*) FROM rows WHERE id = 'parted'") == "1"
 
 
+@pytest.mark.full
 def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
     host, tree = shop.hosts[0], "3c89e9ec:data/examples/postgres/member"
     for name in subprocess.check_output(["git", "-C", ROOT, "ls-tree", "--name-only", tree], text=True).split():
