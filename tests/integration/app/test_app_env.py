@@ -8,8 +8,6 @@ import pytest
 from applications import Application, prepare, service
 from machines import Machines
 
-pytestmark = pytest.mark.variant
-
 
 @pytest.fixture(scope="module", name="one")
 def one_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:

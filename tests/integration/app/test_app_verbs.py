@@ -10,7 +10,7 @@ from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 
 @pytest.fixture(scope="module", name="three")

@@ -17,7 +17,7 @@ from sealed_files import SECRET, grep_for
 from stock import program
 from stores import ROOT
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
 AWKWARD = "100% %n %i $HOME ${X} \"it's\" \\n\nExecStart=/bin/false"
 
@@ -91,6 +91,7 @@ def test_a_version_that_fails_is_taken_back_with_all_that_came_before_it(three: 
         assert three.sh("m1", "faering files list --no-legend").count("ill.") == 3
 
 
+@pytest.mark.variant
 def test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once(three: Machines) -> None:
     late = service("[ -e /tmp/again ] || { touch /tmp/again; exit 1; }; touch /tmp/well", restart="always", healthcheck=CHECK, depends_on=["setup"])
     with Application(three, "rough", {"setup": {"image": "bb", "command": "true"}, "late": late}) as app:
@@ -106,6 +107,7 @@ def test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once(three: Ma
         assert app.states() == {"late.1": "running", "setup.1": "done"}
 
 
+@pytest.mark.variant
 def test_ps_and_exec_know_of_a_container_as_soon_as_it_runs(three: Machines) -> None:
     with Application(three, "prompt", {"web": service(restart="always")}) as app:
         app.deploy()
@@ -209,6 +211,7 @@ def test_a_database_at_the_source_is_not_mixed_into_that_of_the_cluster(three: M
         assert app.sh("db", "ls /data").split() == ["control", "log1"]
 
 
+@pytest.mark.variant
 def test_the_verbs_for_services_that_run(three: Machines) -> None:
     with shop(three, "verbs") as app:
         app.services["web"]["volumes"] = ["rows:/rows", "/own"]
@@ -246,6 +249,7 @@ def test_the_verbs_for_services_that_run(three: Machines) -> None:
             assert b"/dev/pts/" in screen.read(100)
 
 
+@pytest.mark.variant
 def test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images(three: Machines) -> None:
     registry = f"{three.address('m1')}:5000"
     three.write("m1", "/root/registries.py", (ROOT / "tests/integration/registries.py").read_text())
@@ -295,6 +299,7 @@ def test_a_built_service_without_data_moves_by_itself(three: Machines) -> None:
         assert three.sh(home, "docker ps -aq") == "" or home in app.places()
 
 
+@pytest.mark.variant
 def test_a_bridge_gets_new_settings(three: Machines) -> None:
     fixed = {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}
     with Application(three, "bridge", {"front": service(), "back": service()}, networks={"default": fixed}) as app:
@@ -317,6 +322,7 @@ def test_all_come_back_in_order_after_a_power_cut_of_all_machines(three: Machine
         assert app.sh("db", "cat /rows/log").split() == ["db", "migrate", "web", "web", "db", "web", "web"]
 
 
+@pytest.mark.variant
 def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None:
     keys = {"healthcheck": {**CHECK, "test": "true"}, "x-faering": {"machines": "m3"}}
     with Application(three, "away", {"db": service(volumes=["/own"], **keys), "web": service(**keys)}) as app:
@@ -330,6 +336,7 @@ def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None
         wait_for("it runs", app.states, lambda states: set(states.values()) == {"running"})
 
 
+@pytest.mark.variant
 def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three: Machines) -> None:
     """test_compose.py tries many more options, but without the steps of a deploy. The MAC address keeps it in a bridge.
     The volume is read-only, because both containers run at once."""

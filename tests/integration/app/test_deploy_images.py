@@ -10,7 +10,7 @@ from fleets import wait_for
 from machines import Machines
 from statuses import image_holders, status
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 NAMES = ("m1", "m2", "m3")
 TAGS = "docker images --format '{{.Repository}}:{{.Tag}}'"

@@ -8,7 +8,7 @@ from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
 
-pytestmark = [pytest.mark.variant, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 SERVES = "echo hello >/index.html; httpd -h /"
 # `far` is in the cluster network, and `near` on a bridge. Both servers are on m1.

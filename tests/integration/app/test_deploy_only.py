@@ -11,7 +11,7 @@ from machines import Machines
 from released_build import build_release
 from stores import ROOT
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 
 @pytest.fixture(scope="module", name="three")
@@ -34,6 +34,7 @@ def uploads(app: Application, number: int) -> list[str]:
     return json.loads(json.loads(answer)["records"][0]["value"])["uploads"]
 
 
+@pytest.mark.variant
 def test_only_leaves_the_other_services_as_they_are(three: Machines) -> None:
     services = {"web": service(depends_on=["db"]), "db": service(volumes=["rows:/rows"]), "old": service(volumes=["./large:/large:ro"]), "idle": service()}
     with Application(three, "part", services, volumes={"rows": {}}) as app:
@@ -73,6 +74,7 @@ def test_only_leaves_the_other_services_as_they_are(three: Machines) -> None:
         assert replaced(app, starts) == ["db.1", "idle.1"] and "old.1" not in app.states()
 
 
+@pytest.mark.variant
 def test_recreate_gives_fresh_containers_once(three: Machines) -> None:
     with Application(three, "fresh", {"web": service(), "db": service(volumes=["/rows"])}) as app:
         def marks() -> list[str]:
@@ -90,6 +92,7 @@ def test_recreate_gives_fresh_containers_once(three: Machines) -> None:
         assert marks() == ["", ""] and app.sh("db", "cat /rows/row") == "kept"
 
 
+@pytest.mark.variant
 def test_no_cache_builds_again_and_the_next_deploy_keeps_that_image(three: Machines) -> None:
     services = {name: service(image=f"made-{name}", build={"context": name, "no_cache": False}) for name in ("web", "db")}
     services["user"] = service(image="made-db")
@@ -132,6 +135,7 @@ def check(three: Machines, *words: str) -> tuple[int, dict[str, str]]:
     return done.returncode, {f"{row['application']}.{row['service']}": row["state"] for row in json.loads(done.stdout)}
 
 
+@pytest.mark.variant
 def test_only_with_pull_upgrades_one_image(three: Machines, registry: str) -> None:
     three.write("m1", "/tmp/tag", "-1")
     with Application(three, "one", {"web": pulled(f"{registry}/same"), "db": pulled(f"{registry}/same")}) as app:

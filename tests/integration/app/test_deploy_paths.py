@@ -12,7 +12,7 @@ from fleets import wait_for
 from machines import Machines
 from released_build import build_release
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 SFTP_SERVER = "/usr/lib/openssh/sftp-server"
 needs_fuse = pytest.mark.skipif(not (os.path.exists("/dev/fuse") and shutil.which("sshfs")), reason="needs FUSE and sshfs")
 

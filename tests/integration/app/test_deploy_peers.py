@@ -15,7 +15,7 @@ from machines import Machines
 from probes import pack
 from released_build import older_programs, upgrade_programs
 
-pytestmark = [pytest.mark.variant, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
 # It notes the first request of each container that calls, with the sender's address.
 WITNESS = "touch /tmp/well; httpd -f -vv -h /bin 2>>/tmp/calls &"
@@ -47,6 +47,7 @@ def move(app, volume):
     return target
 
 
+@pytest.mark.variant
 def test_a_host_name_outlasts_a_change_a_move_and_a_removal(three):
     services = {"queue": service(volumes=["mail:/mail"]), "worker": service(scale=2), "named": service(hostname="own"), "bare": service(network_mode="host")}
     with Application(three, "post", services, volumes={"mail": {}}) as app:
@@ -67,6 +68,7 @@ def test_a_host_name_outlasts_a_change_a_move_and_a_removal(three):
         assert app.sh("queue", "hostname") == name
 
 
+@pytest.mark.variant
 def test_each_instance_of_a_global_service_has_a_host_name_of_its_own(three):
     with Application(three, "each", {"agent": service(deploy={"mode": "global"}), "boss": service()}) as app:
         def look(script):
@@ -80,6 +82,7 @@ def test_each_instance_of_a_global_service_has_a_host_name_of_its_own(three):
         assert look("hostname") == names
 
 
+@pytest.mark.variant
 def test_one_instance_connects_from_its_name_also_while_it_is_replaced(three):
     web = service(CALL_AT_ONCE, healthcheck=CHECK, depends_on={"witness": {"condition": "service_healthy"}}, **on(["m2", "m3"], publish="80=calls.test"))
     with Application(three, "calls", {"witness": service(WITNESS, healthcheck=CHECK, **on("m1")), "web": web}) as app:
@@ -120,6 +123,7 @@ def test_a_name_leads_to_the_own_application(three, bound):
         assert answers(shop) == {"none"} and answers(wiki) == {"wiki"}
 
 
+@pytest.mark.variant
 def test_sentinel_fails_over_and_back(three, tmp_path):
     server = shutil.which("redis-server")
     with pack(tmp_path / "redis.tar", server, shutil.which("redis-cli")).open("rb") as archive:

@@ -11,7 +11,7 @@ from fleets import wait_for
 from machines import Machines
 from sealed_files import ETCDCTL
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
 GIT = "git -c user.name=tester -c user.email=tester@example.org -c init.defaultBranch=main"
 

@@ -172,7 +172,6 @@ def test_a_push_keeps_what_options_have_set(one):
         assert "named.test" in one.sh("m1", "faering entrance list")
 
 
-@pytest.mark.variant
 def test_options_after_a_rollback_and_a_rename(one):
     with Application(one, "back", {"web": service("httpd")}) as app:
         app.deploy("--publish", "web:80=back.test hsts")
@@ -194,7 +193,6 @@ def test_options_after_a_rollback_and_a_rename(one):
         ci.push()
 
 
-@pytest.mark.variant
 def test_variables_of_the_command_line_and_of_other_keys(one):
     web = service(ports=["${PORT:-8000}:80"], configs=["text"])
     with Application(one, "given", {"web": web}, configs={"text": {"content": "${WORD:-none}"}}) as app:
@@ -237,7 +235,6 @@ def test_a_push_keeps_files_and_data(one):
         assert "take the data at /data away" in ci.refusal(files)
 
 
-@pytest.mark.variant
 def test_a_large_folder_keeps_what_git_ignores(one):
     with Application(one, "large", {"web": service(volumes=["./www:/www:ro"])}) as app:
         for name, content in {"www/page": "a", "www/old": "a", "www/vendor/first": "a" * 4_000_000}.items():

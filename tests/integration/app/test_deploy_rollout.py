@@ -14,7 +14,7 @@ from applications import CHECK, Application, at_terminal, kill_at, prepare, serv
 from fleets import wait_for
 from machines import Machines
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
 VISIT = "curl -sk -m 10 --resolve site.test:443:127.0.0.1 https://site.test/"
 SITE = "mkdir -p /www; echo $EDITION >/www/index.html; sleep 2; [ $EDITION != broken ] || { echo no setting; exit 1; }; httpd -h /www; touch /tmp/well"
@@ -46,6 +46,7 @@ def visits(machines: Machines) -> Iterator[set[str]]:
         answers.update(visitor.communicate()[0].split())
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("keys", [{"healthcheck": {**CHECK, "retries": 100}}, {"deploy": {"update_config": {"order": "start-first"}}}],
                          ids=["by-default", "by-the-file"])
 def test_one_instance_serves_through_a_deploy_a_failure_and_a_rollback(three: Machines, keys: dict) -> None:
@@ -64,6 +65,7 @@ def test_one_instance_serves_through_a_deploy_a_failure_and_a_rollback(three: Ma
         assert app.states() == {"web.1": "running"}
 
 
+@pytest.mark.variant
 def test_the_way_back_to_two_instances_starts_the_second_before_it_replaces_the_first(three: Machines) -> None:
     check = {**CHECK, "retries": 1000}
     with Application(three, "pair", {"web": service(SITE, environment={"EDITION": "first"}, healthcheck=check, scale=2)}) as app:
@@ -78,6 +80,7 @@ def test_the_way_back_to_two_instances_starts_the_second_before_it_replaces_the_
         assert app.states() == {"web.1": "running", "web.2": "running"}
 
 
+@pytest.mark.variant
 def test_a_broken_instance_is_replaced_before_the_one_that_serves(three: Machines) -> None:
     check = {**CHECK, "start_period": "60s"}
     with Application(three, "pair", {"web": service(SITE, environment={"EDITION": "first"}, healthcheck=check, scale=2)}) as app:

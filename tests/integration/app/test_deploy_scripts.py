@@ -59,7 +59,6 @@ def test_missing_paths_a_tied_global_service_and_a_worker_deploy(one: Machines) 
         app.deploy()
 
 
-@pytest.mark.variant
 def test_a_worker_is_well_in_its_pauses_and_a_server_that_ends_is_not(one: Machines) -> None:
     with Application(one, "queue", {"worker": {"image": "bb", "command": "true", "restart": "always"}, "web": service(ports=["8080:80"])}) as app:
         app.deploy()
@@ -95,7 +94,6 @@ def test_a_removal_without_a_name_sets_the_data_aside(one: Machines) -> None:
         assert delete.split()[-1] not in one.sh("m1", "faering volume copies")
 
 
-@pytest.mark.variant
 def test_each_kind_of_volume_begins_afresh_after_that(one: Machines) -> None:
     db = service("for d in /rows /unnamed /folder; do echo run >>$d/runs; done", build=".", user="70", volumes=["rows:/rows", "/unnamed", "./folder:/folder"])
     del db["image"]

@@ -67,7 +67,7 @@ def test_a_database_gets_no_second_server_unless_the_file_means_it(one: Machines
         assert not reported(one)
 
 
-@pytest.mark.parametrize("source, folder", [("files", "/pg/17/main"), pytest.param("/data/files", "/pg", marks=pytest.mark.variant)])
+@pytest.mark.parametrize("source, folder", [("files", "/pg/17/main"), ("/data/files", "/pg")])
 def test_a_database_is_known_by_its_files(one: Machines, source: str, folder: str) -> None:
     db = service(volumes=[f"{source}:/pg"])
     volumes = {"files": {"name": "files"}}
@@ -189,7 +189,6 @@ def test_staging_keeps_off_the_data_of_production_and_another_project_shares_it(
         assert "Several containers can write to /data/uploads/new: web of blog, scan." in other.deploy("--dry-run")
 
 
-@pytest.mark.variant
 def test_a_rollback_does_not_return_to_files_that_another_has_taken(one: Machines) -> None:
     with Application(one, "old", {"db": service(volumes=[f"/data/first:{DATA}"])}) as old, \
             Application(one, "new", {"main": service(volumes=[f"/data/first/:{DATA}"])}) as new:
@@ -200,7 +199,6 @@ def test_a_rollback_does_not_return_to_files_that_another_has_taken(one: Machine
         assert "main of new" in refusal(old, "app rollback --yes")
 
 
-@pytest.mark.variant
 def test_a_symbolic_link_does_not_hide_the_files(one: Machines) -> None:
     with Application(one, "real", {"db": service(f"echo real >>{DATA}/who", volumes=[f"/data/real:{DATA}"])}) as real, \
             Application(one, "linked", {"db": service(f"echo linked >>{DATA}/who", volumes=[f"/data/link:{DATA}"])}) as linked:
@@ -211,7 +209,6 @@ def test_a_symbolic_link_does_not_hide_the_files(one: Machines) -> None:
 
 
 @needs_hosts
-@pytest.mark.variant
 def test_a_push_adds_no_server_and_cannot_say_that_it_means_to(tmp_path: Path) -> None:
     db = service(volumes=[f"data:{DATA}"])
     with keyed_machines(tmp_path) as machines, Application(machines, "shop", {"db": db}, volumes={"data": {}}) as app:

@@ -23,10 +23,7 @@ from test_deploy import (  # pylint: disable=unused-import
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
 for further in (test_a_flood_is_shown_whole_also_after_a_deploy_and_a_move, test_times_and_patterns_select_lines_also_while_following,
-                test_what_is_missing_is_counted_and_failures_to_start_are_shown,
-                test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_continues,
-                test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images,
-                test_the_verbs_for_services_that_run, test_all_come_back_in_order_after_a_power_cut_of_all_machines):
+                test_what_is_missing_is_counted_and_failures_to_start_are_shown):
     pytest.mark.variant(further)
 
 

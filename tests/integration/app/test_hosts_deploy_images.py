@@ -3,13 +3,12 @@ import json
 import re
 from pathlib import Path
 
-import pytest
 from applications import BUSYBOX, built_app
 from host_machines import HostMachines
 from hosts import Hosts, needs_hosts, wait_until
 from statuses import image_holders
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 def test_a_site_that_was_built_on_one_machine_outlives_it_in_a_cluster_of_three(tmp_path: Path) -> None:

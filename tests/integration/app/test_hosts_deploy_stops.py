@@ -7,7 +7,7 @@ from host_machines import HostMachines, host_machines
 from hosts import needs_hosts
 from test_deploy_stops import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 @pytest.fixture(scope="module", name="one")

@@ -1,12 +1,11 @@
 """The page about secrets does what it says; pages.py tells how it is read."""
 from pathlib import Path
 
-import pytest
 from host_clusters import join
 from hosts import Hosts, needs_hosts
 from pages import HostsReader
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 def test_secrets(tmp_path: Path) -> None:

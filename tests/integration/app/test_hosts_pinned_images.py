@@ -251,8 +251,8 @@ def test_a_full_machine_gives_up_the_earlier_images_that_can_be_had_again(three:
         assert app.sh("web", "cat /edition") == "second"
 
 
-@pytest.mark.parametrize("fault, reason", [("torn", "the rows are torn"), pytest.param("deleted", "not found", marks=pytest.mark.variant),
-                                           pytest.param("tied", "machine", marks=pytest.mark.variant)])
+@pytest.mark.parametrize("fault, reason", [("torn", "the rows are torn"), ("deleted", "not found"),
+                                           ("tied", "machine")])
 def test_a_recovery_whose_service_cannot_start_exits_with_1(three: HostMachines, registry: PublicRegistry, fault: str, reason: str) -> None:
     db = service("test ! -e /rows/torn || { echo the rows are torn; exit 3; }", image=registry.publish(fault), volumes=["rows:/rows"],
                  **(on("m3") if fault == "tied" else on("m2", "m3")))

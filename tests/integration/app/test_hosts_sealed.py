@@ -70,7 +70,6 @@ def test_the_permission_of_a_worker_goes_when_it_leaves(hosts: Hosts) -> None:
     wait_until("it is gone", lambda: allowed_machines(voter) == {voter.id})
 
 
-@pytest.mark.variant
 def test_a_renewal_and_the_removal_of_a_voter_replace_the_key(hosts: Hosts) -> None:
     voter, _, late = hosts
     listing, first = voter.ok("faering", "files", "list"), key_of(voter)
@@ -85,7 +84,6 @@ def test_a_renewal_and_the_removal_of_a_voter_replace_the_key(hosts: Hosts) -> N
     assert voter.ok("faering", "files", "list") == listing
 
 
-@pytest.mark.variant
 def test_a_restore_brings_the_bundles_back(hosts: Hosts) -> None:
     voter, free, _ = hosts
     for host in (voter, free):

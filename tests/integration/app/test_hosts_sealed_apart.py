@@ -11,7 +11,7 @@ from released_build import boot_build, released_fixture  # pylint: disable=unuse
 from sealed_files import ETCDCTL, KEYS, RECORD, SECRET, add_secret, allowed_machines, key_of, wait_for_files
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path: Path) -> None:
@@ -58,6 +58,7 @@ def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(r
         wait_until("the key is replaced", lambda: before not in host.sh(f"{ETCDCTL} get {RECORD}"))
 
 
+@pytest.mark.variant
 def test_all_commands_work_with_a_context(tmp_path: Path) -> None:
     with Hosts(tmp_path, 3) as made:
         voter, worker, laptop = made

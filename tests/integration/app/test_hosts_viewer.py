@@ -12,7 +12,7 @@ from hosts import Hosts, needs_hosts, wait_until
 from laptops import HOME, as_keyholder, keyholder, prepare_ssh
 from log_followers import following
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 SECRET = "hunter2"
 WEB = {"image": "bb", "environment": {"WORD": "${WORD}"}, "labels": {"word": "${WORD}"}, "secrets": ["key"], "volumes": ["rows:/rows"],

@@ -204,7 +204,6 @@ def test_one_login_serves_all_machines_also_one_that_was_off(three: Machines) ->
     assert three.run("m3", "docker", "pull", "10.66.0.11:5000/private:other").returncode != 0
 
 
-@pytest.mark.variant
 def test_a_new_key_changes_no_version_and_an_interrupted_change_is_finished(three: Machines) -> None:
     three.sh("m1", "cd /run; for n in $(seq 6); do head -c 1000000 /dev/urandom >part; faering files add many part; done")
     listing, old = three.sh("m1", "faering files list"), keys_on(three, "m1")

@@ -53,7 +53,6 @@ def test_files_survive_copies_a_move_and_a_rewind(site: Site, volume: str) -> No
         check(site.stored(second, volume), new)
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("volume, order, job, when", [
     pytest.param("between1", "copy {} --to m2", '"send"', "pass 1", marks=pytest.mark.full),
     ("between2", "move {} m3 --yes", '"final":true', "before"),
@@ -74,7 +73,6 @@ def test_changes_between_two_passes_arrive(site: Site, volume: str, order: str, 
         check(site.stored(first, volume), old)
 
 
-@pytest.mark.variant
 def test_a_group_of_two_units_with_a_file_and_nested_paths_shows_one_moment(site: Site) -> None:
     def counts(copy: dict) -> tuple[int, int, int]:
         return tuple(path.stat().st_size for path in (site.stored(copy, "/srv/outer") / "inner/count", site.stored(copy, "/srv/single"),
@@ -131,7 +129,7 @@ def backdate(site: Site, copy: dict, ages: dict[str, float]) -> None:
         (shelf / ".next").rename(shelf / name)
 
 
-@pytest.mark.parametrize("state", ["started", pytest.param("unloaded", marks=pytest.mark.variant)])
+@pytest.mark.parametrize("state", ["started", "unloaded"])
 def test_a_first_copy_goes_where_its_group_can_run(site: Site, state: str) -> None:
     for fit, holders in (("m2", ["m2"]), ("m3", ["m3"]), ("m1", ["m2", "m3"])):
         name = f"{state}-{fit}"
@@ -155,7 +153,6 @@ def test_old_copies_are_thinned_out(site: Site) -> None:
         assert set(os.listdir(site.path(first["hostname"], SHELF))) & set(ages) == set(kept[1:])
 
 
-@pytest.mark.variant
 def test_an_overdue_copy_needs_attention_until_one_succeeds(site: Site) -> None:
     site.seed("m1", "late")
     site.faering("machine cordon m2 m3")
@@ -190,7 +187,6 @@ def small_disks(site: Site, **megabytes: int) -> Iterator[None]:
             site.machines.run(machine, "umount", "-l", SHELF)
 
 
-@pytest.mark.variant
 def test_the_holder_is_chosen_for_its_room_and_never_filled(site: Site) -> None:
     def grow(name: str, megabytes: int) -> None:
         for i in range(megabytes):
@@ -220,7 +216,6 @@ def test_the_holder_is_chosen_for_its_room_and_never_filled(site: Site) -> None:
         check(site.stored(last, "large"), before[1])
 
 
-@pytest.mark.variant
 def test_a_file_that_the_other_machine_cannot_write_fails_the_copy_and_the_move(site: Site) -> None:
     """An attribute of this size fits into a tmpfs, but not into ext4."""
     site.sh("m1", "mkdir /srv/roomy; mount -t tmpfs none /srv/roomy")
@@ -234,7 +229,6 @@ def test_a_file_that_the_other_machine_cannot_write_fails_the_copy_and_the_move(
         assert site.wait_settled("/srv/roomy")["hostname"] == "m1" and site.copies("/srv/roomy") == []
 
 
-@pytest.mark.variant
 def test_a_hard_link_between_two_volumes_becomes_two_files(site: Site) -> None:
     volumes = ("/srv/linked", "/srv/linked2")
     for volume in volumes:
@@ -255,7 +249,6 @@ def test_a_hard_link_between_two_volumes_becomes_two_files(site: Site) -> None:
             check(site.files("m2", volume), describe(site.stored(copy, volume)))
 
 
-@pytest.mark.variant
 def test_links_in_a_volume_lead_no_write_outside(site: Site) -> None:
     """Links to places outside become directories with files, and the reverse, between two passes."""
     def swap() -> None:
@@ -288,7 +281,6 @@ def test_links_in_a_volume_lead_no_write_outside(site: Site) -> None:
             check(site.path("m2", "/srv/outside"), outside)
 
 
-@pytest.mark.variant
 def test_data_is_taken_only_from_the_home_and_only_with_a_certificate(site: Site) -> None:
     def send(sender: str, scheme: str, *options: str) -> str:
         body = {"step": "open", "sender": site.sh(sender, "cat /etc/machine-id").strip(), "volumes": {"guarded": site.volume("guarded")["generation"]}}
@@ -309,7 +301,6 @@ def test_data_is_taken_only_from_the_home_and_only_with_a_certificate(site: Site
         assert send("m1", "https", *clusters).startswith("HTTP/1.1 101")
 
 
-@pytest.mark.variant
 def test_one_machine_keeps_its_copies_itself_also_of_a_volume_that_the_store_has_forgotten(tmp_path: Path) -> None:
     with Machines(tmp_path, 1) as machines:
         site = Site(machines)

@@ -69,7 +69,6 @@ def test_all_kinds_of_files_go_in_and_out(pair: Machines):
     await_no_temporary_copies(pair)
 
 
-@pytest.mark.variant
 def test_an_import_asks_restarts_the_units_and_can_be_undone(pair: Machines):
     def await_log(*lines: str) -> None:
         wait_until(f"the log has {lines}", lambda: pair.run("m1", "cat", DATA.format("notes") + "/log").stdout.split() == list(lines))
@@ -93,7 +92,6 @@ def test_an_import_asks_restarts_the_units_and_can_be_undone(pair: Machines):
     pair.sh("m1", "faering fleet destroy reader")
 
 
-@pytest.mark.variant
 def test_a_volume_can_be_one_file(pair: Machines):
     pair.sh("m1", "cd /var/tmp; echo one >app.db; echo two >other.db; tar -c app.db | faering volume import /var/lib/app.db --to m2")
     assert pair.sh("m2", "cat /var/lib/app.db") == "one\n"
@@ -102,7 +100,6 @@ def test_a_volume_can_be_one_file(pair: Machines):
     assert pair.sh("m1", "faering volume export /var/lib/app.db | tar -xO app.db") == "two\n"
 
 
-@pytest.mark.variant
 def test_a_bad_archive_changes_nothing(pair: Machines):
     assert "m2: cannot unpack \"./random\": the archive is incomplete" in refusal(pair, "head -c 2000000 /var/tree.tar | faering volume import bad --to m2")
     assert "m2: this is not a tar archive" in refusal(pair, "yes | faering volume import bad --to m2")
@@ -126,7 +123,6 @@ def test_links_in_an_archive_lead_nowhere(pair: Machines):
     assert pair.sh("m1", "ls /var/outside; cat /var/outside/file; stat -c %h /var/outside/file") == "file\nkept\n1\n"
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("victim", ["command", pytest.param("unpacker", marks=pytest.mark.full)])
 def test_an_interrupted_import_changes_nothing(pair: Machines, victim: str):
     pair.sh("m1", f"faering volume import {victim} /var/tree.tar --to m2")
@@ -152,7 +148,6 @@ def test_an_interrupted_import_changes_nothing(pair: Machines, victim: str):
     assert pair.sh("m2", state) == before
 
 
-@pytest.mark.variant
 def test_an_import_never_fills_the_disk(pair: Machines):
     pair.sh("m2", f"mkdir -p {COPIES}; mount -t tmpfs -o size=32M tmpfs {COPIES}")
     try:
@@ -162,7 +157,6 @@ def test_an_import_never_fills_the_disk(pair: Machines):
         pair.sh("m2", f"umount -l {COPIES}")
 
 
-@pytest.mark.variant
 def test_an_export_that_breaks_off_fails(pair: Machines):
     pair.sh("m1", "head -c 30000000 /dev/urandom >/var/tmp/noise; tar -C /var/tmp -c noise | faering volume import long --to m1")
     assert "No space left on device" in refusal(pair, "faering volume export long -o /dev/full")
@@ -179,7 +173,6 @@ def test_an_export_that_breaks_off_fails(pair: Machines):
     assert export.returncode == 1 and b"the connection to m2 broke before the archive was complete" in said
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("verb", ["export", "import"])
 def test_a_terminal_is_refused(pair: Machines, verb: str):
     ours, theirs = pty.openpty()
@@ -189,7 +182,6 @@ def test_a_terminal_is_refused(pair: Machines, verb: str):
     assert done.returncode == 2 and "a terminal" in done.stderr
 
 
-@pytest.mark.variant
 @needs_hosts
 @needs_ssh[1]
 def test_a_laptop_may_and_a_worker_may_not(tmp_path_factory: pytest.TempPathFactory):

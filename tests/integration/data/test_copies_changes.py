@@ -10,7 +10,7 @@ from copies import SHELF, Site, Stall
 from fleets import wait_for
 from machines import Machines
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 DAY_MSEC = 86400 * 1000
 

@@ -49,7 +49,7 @@ def free(site: Site, folder: str) -> int:
     return found.f_bavail * found.f_frsize
 
 
-@pytest.mark.parametrize("file_system", ["xfs", pytest.param("btrfs", marks=pytest.mark.variant)])
+@pytest.mark.parametrize("file_system", ["xfs", "btrfs"])
 def test_a_copy_shows_the_moment_of_the_pause(site: Site, file_system: str) -> None:
     volume = f"/var/{file_system}"
     top = disk(site, volume, file_system)
@@ -66,7 +66,6 @@ def test_a_copy_shows_the_moment_of_the_pause(site: Site, file_system: str) -> N
         check(site.stored(first, volume), old)
 
 
-@pytest.mark.variant
 def test_changes_just_before_the_pause_arrive(site: Site) -> None:
     volume = "/var/late"
     top = disk(site, volume, "xfs")
@@ -85,7 +84,6 @@ def test_changes_just_before_the_pause_arrive(site: Site) -> None:
         check(site.stored(first, volume), old)
 
 
-@pytest.mark.variant
 def test_a_group_may_span_file_systems(site: Site) -> None:
     for folder, file_system in (("/var/a", "ext4"), ("/var/a/inner", "xfs"), ("/var/b", "btrfs"), ("/var/c", "xfs -m reflink=0"), ("/var/d", "xfs")):
         disk(site, folder, file_system)
@@ -105,7 +103,6 @@ def test_a_group_may_span_file_systems(site: Site) -> None:
         assert (site.stored(copy, volume) / Path(path).relative_to(volume)).read_bytes() == content, path
 
 
-@pytest.mark.variant
 def test_a_file_that_the_holder_has_lost_does_not_arrive_as_zeros(site: Site) -> None:
     top = disk(site, "/var/lost", "xfs")
     for name in ("steady", "busy"):
@@ -115,7 +112,6 @@ def test_a_file_that_the_holder_has_lost_does_not_arrive_as_zeros(site: Site) ->
     check(site.stored(site.copies("/var/lost")[0], "/var/lost"), describe(top))
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize(("name", "file_system", "script", "advice"), [
     ("ext4", "ext4", "true", "such as XFS or Btrfs"),
     ("old-xfs", "xfs -m reflink=0", "true", "can clone files"),
@@ -132,7 +128,6 @@ def test_without_clones_status_says_what_would_help(site: Site, name: str, file_
     check(site.stored(site.copy(volume), volume), describe(top))
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("file_system", ["xfs", "btrfs"])
 @pytest.mark.parametrize("fault", ["full", "kill", "power"])
 def test_clones_give_their_room_back(site: Site, file_system: str, fault: str) -> None:
@@ -164,7 +159,6 @@ def test_clones_give_their_room_back(site: Site, file_system: str, fault: str) -
     assert site.sh("m1", f"cd {folder}; find .").split() == [".", "./data", "./data/file"]
 
 
-@pytest.mark.variant
 def test_an_attribute_that_tmpfs_cannot_hold_is_sent_in_the_pause(site: Site) -> None:
     top = disk(site, "/var/packed", "btrfs")
     mount_disk(site.machines, "m2", SHELF, "btrfs")

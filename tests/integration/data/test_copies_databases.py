@@ -45,7 +45,7 @@ def make_pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathF
 
 
 @pytest.fixture(name="kind", scope="module",
-                params=[pytest.param(kind, marks={"sqlite-journal": [], "sqlite-wal": pytest.mark.full}.get(kind, pytest.mark.variant)) for kind in VOLUMES])
+                params=[pytest.param(kind, marks=pytest.mark.full if kind == "sqlite-wal" else ()) for kind in VOLUMES])
 def start_database(request: pytest.FixtureRequest, pair: Machines) -> Iterator[str]:
     kind, volume = request.param, VOLUMES[request.param]
     if not {"postgres": databases.POSTGRES, "redis": shutil.which("redis-server")}.get(kind, True):
@@ -91,7 +91,6 @@ def test_the_check_notices_a_copy_without_a_pause(pair: Machines, kind: str):
     pytest.fail("all plain copies were good")
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize(("outsider", "refusal"), [("sqlite-mmap", "can write to"),
                                                    pytest.param("sqlite-journal", "has changed although", marks=pytest.mark.full)])
 def test_a_database_that_cannot_be_paused_gets_no_bad_copy(pair: Machines, outsider: str, refusal: str):

@@ -16,7 +16,7 @@ from fleets import wait_for
 from machines import Machines
 from released_build import released_fleet  # noqa: F401  pylint: disable=unused-import
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 # A row goes into both volumes, and is then acknowledged outside of them. The files "start" and "stop" make it slow to do that.
 WRITER = """#!/bin/bash

@@ -124,7 +124,6 @@ def test_all_that_can_write_is_paused_and_nothing_else(host: Host):
     await_writes(host)
 
 
-@pytest.mark.variant
 def test_it_ends_when_its_owner_is_killed(host: Host):
     with Pause(host) as pause:
         os.kill(pause.pid, signal.SIGKILL)
@@ -133,7 +132,6 @@ def test_it_ends_when_its_owner_is_killed(host: Host):
     assert paused(host) == set()
 
 
-@pytest.mark.variant
 def test_it_ends_at_the_bound_while_its_owner_and_the_engine_are_stopped(host: Host):
     engine = engine_pid(host)
     with Pause(host, 2000) as pause:
@@ -150,7 +148,6 @@ def test_it_ends_at_the_bound_while_its_owner_and_the_engine_are_stopped(host: H
     assert paused(host) == set()
 
 
-@pytest.mark.variant
 def test_it_ends_while_the_engine_is_dead(host: Host):
     with Pause(host) as pause:
         os.kill(engine_pid(host), signal.SIGKILL)
@@ -163,7 +160,6 @@ def test_it_ends_while_the_engine_is_dead(host: Host):
     host.ok("docker", "exec", "db", "echo")
 
 
-@pytest.mark.variant
 def test_it_holds_while_the_engine_restarts(host: Host):
     with Pause(host) as pause:
         host.ok("systemctl", "restart", "faering-containers")
@@ -172,7 +168,6 @@ def test_it_holds_while_the_engine_restarts(host: Host):
     await_writes(host)
 
 
-@pytest.mark.variant
 def test_its_owner_ends_it_when_the_guard_is_killed(host: Host):
     with Pause(host) as pause:
         os.kill(pause.guard, signal.SIGKILL)
@@ -180,7 +175,6 @@ def test_its_owner_ends_it_when_the_guard_is_killed(host: Host):
     await_writes(host)
 
 
-@pytest.mark.variant
 def test_the_note_ends_it_when_both_are_killed(host: Host):
     with Pause(host) as pause:
         host.ok(DRIVER, NOTES)
@@ -195,7 +189,6 @@ def test_the_note_ends_it_when_both_are_killed(host: Host):
     await_writes(host)
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize(("command", "what", "writers"), [
     ("docker stop db", "container db", ["unit"]), ("docker restart db", "container db", ["unit", "db"]),
     ("docker rm -f db", "container db", ["unit"]), ("docker unpause db", "container db", ["unit", "db"]),
@@ -208,7 +201,6 @@ def test_a_stop_works_and_ends_it(host: Host, command: str, what: str, writers: 
     assert host.show(UNIT, "Result") == {"Result": "success"}
 
 
-@pytest.mark.variant
 def test_a_writer_that_starts_meanwhile_spoils_it(host: Host):
     with Pause(host) as pause:
         start_writer(host, "late")

@@ -9,7 +9,7 @@ from applications import prepare
 from hosts import Hosts, needs_hosts, wait_until
 from machines import Machines
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 # While /run/hold exists, a pass that begins during a pause waits.
 SLOW_RSYNC = """#!/bin/sh

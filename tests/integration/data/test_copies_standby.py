@@ -99,7 +99,6 @@ def test_a_recovery_renames_an_exact_tree(site: Site) -> None:
     wait_for("no tree is left", lambda: not any(site.path(name, READY).exists() for name in site.machines.names))
 
 
-@pytest.mark.variant
 def test_paths_files_and_other_disks_are_renamed_too(site: Site) -> None:
     volumes = ["/srv/disk/deep/outer", "/srv/single/seed"]
     site.seed("m2", "/srv/disk/deep/outer/inner")
@@ -119,7 +118,6 @@ def test_paths_files_and_other_disks_are_renamed_too(site: Site) -> None:
         wait_for("nothing else is left on the disk", lambda: os.listdir(site.path("m3", "/srv/disk")) == ["deep"])
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("fault", ["missing", "stale", "torn"])
 def test_a_bad_tree_still_gives_the_right_data(site: Site, fault: str) -> None:
     top = site.files("m2", fault)
@@ -144,7 +142,6 @@ def test_a_bad_tree_still_gives_the_right_data(site: Site, fault: str) -> None:
             check(site.files("m3", fault), expected)
 
 
-@pytest.mark.variant
 def test_an_update_begins_anew_after_a_power_cut(site: Site) -> None:
     top = site.seed("m2", "cut")
     with guarded(site, "cut", "Volume=cut", "CopyTo=m3"):
@@ -159,7 +156,6 @@ def test_an_update_begins_anew_after_a_power_cut(site: Site) -> None:
         check(wait_ready(site, "cut"), describe(top))
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("volume, why", [("/srv/small/data", "are needed, and the disk of"), ("/srv/point", "is a mount point")])
 def test_the_holder_says_why_it_has_no_tree(site: Site, volume: str, why: str) -> None:
     (site.seed("m2", volume) / "large").write_bytes(os.urandom(8 << 20))
@@ -169,7 +165,6 @@ def test_the_holder_says_why_it_has_no_tree(site: Site, volume: str, why: str) -
         assert not os.listdir(site.path("m3", place))
 
 
-@pytest.mark.variant
 def test_a_missing_image_is_reported_until_it_can_be_fetched(site: Site) -> None:
     image = "faering.invalid/rare:1"
     site.seed("m1", "rare")
@@ -183,7 +178,6 @@ def test_a_missing_image_is_reported_until_it_can_be_fetched(site: Site) -> None
         wait_for("it has it again", lambda: report(site, "images", "rare").get("problem") == "")
 
 
-@pytest.mark.variant
 def test_another_machine_stands_ready_when_the_holder_is_lost(site: Site) -> None:
     site.seed("m1", "relay")
     with guarded(site, "relay", "Volume=relay"):
@@ -195,7 +189,6 @@ def test_another_machine_stands_ready_when_the_holder_is_lost(site: Site) -> Non
         wait_for("the first deletes its tree", lambda: not site.path(holder, READY).exists())
 
 
-@pytest.mark.variant
 def test_the_holder_follows_the_images_of_an_application(site: Site) -> None:
     site.seed("m1", "shop_rows")
     with Application(site.machines, "shop", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {"name": "shop_rows", "external": True}}) as app:
@@ -210,7 +203,6 @@ def test_the_holder_follows_the_images_of_an_application(site: Site) -> None:
             site.sh("m3", f"docker image prune -af; docker image inspect {app.inspect('db.1')['Image']}")
 
 
-@pytest.mark.variant
 def test_old_data_outlasts_a_full_disk_a_prune_and_a_recovery_back(site: Site) -> None:
     top = site.seed("m2", "precious")
     with guarded(site, "precious", "Volume=precious", "MachineName=m2 m3"):

@@ -66,7 +66,6 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         assert rows(app)["copyEverySec"] == 0 and len(made_for_deploys(app)) == 2
 
 
-@pytest.mark.variant
 @needs_root
 def test_each_group_has_its_own_copies(three: Machines) -> None:
     with shop(three, "apart") as app:
@@ -80,7 +79,6 @@ def test_each_group_has_its_own_copies(three: Machines) -> None:
         assert sorted(re.findall(r"volume rewind (apart.\w+)", app.deploy())) == ["apart.web", "apart_rows"]
 
 
-@pytest.mark.variant
 @needs_root
 def test_before_copy_runs_in_the_container_and_stays_secret(three: Machines) -> None:
     with shop(three, "dump") as app:
@@ -101,7 +99,6 @@ def test_before_copy_runs_in_the_container_and_stays_secret(three: Machines) -> 
         assert three.sh(app.home("db"), grep_for(SECRET, "/run/faering/init/logs")) != ""
 
 
-@pytest.mark.variant
 @needs_root
 def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
     with shop(three, "stuck") as app:
@@ -117,7 +114,6 @@ def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
 
 
 @needs_root
-@pytest.mark.variant
 def test_a_container_that_was_stopped_by_hand_is_copied_and_moves(three: Machines) -> None:
     serves = "hostname >/tmp/index.html; httpd -h /tmp"
     services = {"db": service(volumes=["rows:/rows"], restart="always", **{"x-faering": {"before_copy": "true"}}),

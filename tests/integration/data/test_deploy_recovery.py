@@ -34,7 +34,6 @@ def test_print_shows_the_key_or_the_refusal(tmp_path: Path) -> None:
     assert (done.returncode, done.stdout) == (1, "") and re.search(r"compose.yaml:1:\d+: web cannot recover by itself", done.stderr)
 
 
-@pytest.mark.variant
 @needs_root
 def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: Machines) -> None:
     with shop(three, "shop") as app:
@@ -67,7 +66,6 @@ def outlook(three: Machines, name: str) -> dict:
     return next(one for one in volumes if one["name"] == f"{name}_rows")
 
 
-@pytest.mark.variant
 @needs_root
 def test_the_status_names_a_one_off_that_keeps_a_group_guarded(three: Machines) -> None:
     with Application(three, "left", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
@@ -83,7 +81,6 @@ def reserve(three: Machines, name: str, machines: str) -> None:
     three.sh("m1", f"fleetctl start /root/{name}.service")
 
 
-@pytest.mark.variant
 @needs_root
 def test_the_holder_needs_room_for_all_that_the_home_leaves_to_it(three: Machines) -> None:
     """Each unit takes 35 % of a machine, and m2 has one already."""

@@ -91,7 +91,6 @@ def test_all_kinds_of_data_are_copied_once_and_a_removed_volume_starts_empty(pai
         assert "was removed, so it starts empty" in app.deploy() and app.sh("db", "ls /rows; cat /own/note") == "own"
 
 
-@pytest.mark.variant
 def test_compose_and_an_application_never_write_to_the_same_data(pair: Machines) -> None:
     def other(mount: str, words: str = "up -d") -> subprocess.CompletedProcess:
         """Another project of Compose, with that mount."""
@@ -129,7 +128,6 @@ def test_compose_and_an_application_never_write_to_the_same_data(pair: Machines)
     pair.sh("m1", "/var/docker-compose -p habit down")
 
 
-@pytest.mark.variant
 def test_data_on_another_machine_and_under_another_name_is_found(pair: Machines) -> None:
     db = service(volumes=["rows:/rows", "./deep/files:/files", "/srv/fixed:/fixed"])
     with Application(pair, "far", {"db": db}, volumes={"rows": {}}) as app:
@@ -145,7 +143,6 @@ def test_data_on_another_machine_and_under_another_name_is_found(pair: Machines)
     assert pair.sh("m2", "cat /srv/fixed/note") == "fixed\n"
 
 
-@pytest.mark.variant
 def test_a_person_chooses_between_two_places_or_declines(pair: Machines) -> None:
     simple(pair, "twice", "m2")
     with simple(pair, "twice") as app:
@@ -158,7 +155,6 @@ def test_a_person_chooses_between_two_places_or_declines(pair: Machines) -> None
         assert app.sh("db", "ls /rows") == "" and "twice_rows" not in volumes(pair)
 
 
-@pytest.mark.variant
 def test_nothing_starts_on_an_interrupted_copy(pair: Machines) -> None:
     with simple(pair, "cut") as app:
         pair.sh("m1", "docker run --rm -v cut_rows:/rows bb dd if=/dev/zero of=/rows/large bs=1M count=100")
@@ -170,14 +166,12 @@ def test_nothing_starts_on_an_interrupted_copy(pair: Machines) -> None:
         assert app.sh("db", "cat /rows/note; wc -c </rows/large").split() == ["old", str(100 << 20)]
 
 
-@pytest.mark.variant
 def test_the_files_of_a_docker_that_is_gone_are_copied(pair: Machines) -> None:
     pair.write("m1", "/var/lib/docker/volumes/gone_rows/_data/note", "old")
     with Application(pair, "gone", {"db": service(volumes=["rows:/rows"])}, volumes={"rows": {}}) as app:
         assert "has data on Docker" in app.deploy() and app.sh("db", "cat /rows/note") == "old"
 
 
-@pytest.mark.variant
 def test_the_engine_reads_a_bind_that_the_user_may_not(pair: Machines) -> None:
     with Application(pair, "shut", {"db": service(volumes=["./rows:/rows"])}) as app:
         compose(app, "run --rm db sh -c 'echo old >/rows/note; chown -R 70 /rows; chmod 700 /rows'")
@@ -247,7 +241,6 @@ def test_a_user_brings_the_data_of_dockerd_from_a_laptop(tmp_path_factory: pytes
         assert "trip.folder is removed" in keyholder(laptop, "volume", "remove", "--yes", "trip.volume.rows", "trip.folder")
 
 
-@pytest.mark.variant
 def test_a_volume_stays_while_its_home_is_away(pair: Machines) -> None:
     with Application(pair, "away", {"db": service(volumes=["rows:/rows"], **{"x-faering": {"machines": "m2"}})}, volumes={"rows": {}}) as app:
         app.deploy()
@@ -260,7 +253,6 @@ def test_a_volume_stays_while_its_home_is_away(pair: Machines) -> None:
     wait_for("it is back", lambda: volumes(pair)["away_rows"] != "away")
 
 
-@pytest.mark.variant
 def test_an_engine_that_is_away_is_not_one_without_the_volume_or_the_bridge(pair: Machines) -> None:
     pair.sh("m2", "docker volume create heirloom; docker network create handmade")
     keeper = Application(pair, "heir", {"db": service(volumes=["heirloom:/rows"])}, volumes={"heirloom": {"external": True}})

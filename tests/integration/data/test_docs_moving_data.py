@@ -7,7 +7,7 @@ from applications import BUSYBOX, prepare
 from machines import Machines
 from pages import MachinesReader
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 
 def test_moving_data(tmp_path: Path) -> None:

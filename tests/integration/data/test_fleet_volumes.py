@@ -145,7 +145,6 @@ def test_data_is_adopted_and_the_user_chooses_among_several(fleet: Fleet, tmp_pa
     assert refused.returncode == 1 and listed(one)["twice"]["machine"] == one.id
 
 
-@pytest.mark.variant
 def test_new_volumes_heed_conflicts_and_peers(fleet: Fleet, tmp_path: Path) -> None:
     one = fleet.machines[0]
     unit(tmp_path, "db@.service", "Volume=db-%i", "Conflicts=db@*")
@@ -157,7 +156,6 @@ def test_new_volumes_heed_conflicts_and_peers(fleet: Fleet, tmp_path: Path) -> N
     assert runs_on(fleet, "side.service") == runs_on(fleet, "main.service")
 
 
-@pytest.mark.variant
 def test_a_machine_that_is_off_needs_a_confirmation(fleet: Fleet, tmp_path: Path) -> None:
     """It went off before anybody used Volume=, and the others have restarted since."""
     one, two, three = fleet.machines
@@ -199,7 +197,6 @@ def test_missing_data_stops_the_unit_until_it_is_back_or_given_up(fleet: Fleet, 
     wait_for("it runs", lambda: runs_on(fleet, "db.service"))
 
 
-@pytest.mark.variant
 def test_a_home_that_was_given_up_stops_the_unit_when_it_returns(fleet: Fleet, tmp_path: Path) -> None:
     home, other, _ = start(fleet, unit(tmp_path, "db.service", "Volume=records"))
     put_data(home, "records")
@@ -214,7 +211,6 @@ def test_a_home_that_was_given_up_stops_the_unit_when_it_returns(fleet: Fleet, t
     assert (files(home, "records") / "rows").exists()
 
 
-@pytest.mark.variant
 def test_after_a_restore_the_latest_data_wins(fleet: Fleet, tmp_path: Path) -> None:
     first, other, third = start(fleet, unit(tmp_path, "db.service", "Volume=records"))
     put_data(first, "records")
@@ -237,7 +233,6 @@ def test_after_a_restore_the_latest_data_wins(fleet: Fleet, tmp_path: Path) -> N
     wait_runs(fleet, "db.service", third)
 
 
-@pytest.mark.variant
 def test_a_drain_stops_the_unit_in_place_and_a_reboot_does_not_wait_for_it(fleet: Fleet, tmp_path: Path) -> None:
     home, other, _ = start(fleet, unit(tmp_path, "db.service", "Volume=records"))
     other.ok("start", unit(tmp_path, "side.service", "MachineOf=db.service"), *(unit(tmp_path, f"{n}.service", "Volume=records") for n in "ab"))
@@ -277,7 +272,6 @@ def test_a_path_is_marked_without_a_file(tmp_path: Path) -> None:
         assert "there is no volume" in volume(machine, "abandon", "other").stderr and volume(machine, "adopt", "x").returncode == 2
 
 
-@pytest.mark.variant
 def test_data_that_would_stay_behind_is_named(tmp_path: Path) -> None:
     path = tmp_path / "db.service"
     path.write_text("[Service]\nExecStart=/usr/bin/docker run --rm -v records:/data --mount type=bind,src=/srv/logs,dst=/logs redis\n")
@@ -291,7 +285,6 @@ def test_data_that_would_stay_behind_is_named(tmp_path: Path) -> None:
         assert one.units()["db.service"][0] != home
 
 
-@pytest.mark.variant
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes namespaces")
 def test_local_machines_have_volumes_of_their_own(tmp_path: Path) -> None:
     with Machines(tmp_path) as machines:

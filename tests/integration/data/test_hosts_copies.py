@@ -2,7 +2,6 @@
 import json
 from pathlib import Path
 
-import pytest
 from copies import SHELF
 from host_clusters import join
 from host_units import start_sleeper
@@ -11,7 +10,6 @@ from hosts import Host, Hosts, needs_hosts, wait_until
 pytestmark = needs_hosts
 
 
-@pytest.mark.variant
 def test_a_worker_holds_only_its_own_data_unless_it_is_named(tmp_path: Path) -> None:
     def volume(name: str) -> dict:
         return next((row for row in json.loads(voter.ok("faering", "volume", "list", "-o", "json")) if row["name"] == f"/srv/{name}"), {})

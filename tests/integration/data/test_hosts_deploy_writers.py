@@ -13,7 +13,7 @@ from test_deploy_writers import (  # pylint: disable=unused-import
     test_status_names_another_container_that_writes_to_a_volume,
 )
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 @pytest.fixture(scope="module", name="three")

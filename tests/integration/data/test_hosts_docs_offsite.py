@@ -112,7 +112,6 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
     assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
 
 
-@pytest.mark.variant
 def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts) -> None:
     host, repository = hosts[3], hosts.binds["/mnt/offsite"] / "shop"
     host.write("/root/wrong.env", "RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD=guessed\n")
@@ -129,7 +128,6 @@ def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts)
     assert problems(host) == []
 
 
-@pytest.mark.variant
 def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) -> None:
     host, locks = hosts[3], hosts.binds["/mnt/offsite"] / "shop/locks"
     host.write("/usr/sbin/restic", STALLING, 0o755)
@@ -146,7 +144,6 @@ def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) 
     host.ok("faering", "offsite", "run")  # waits for the voter's prune, which would move the pack that the next test damages
 
 
-@pytest.mark.variant
 def test_a_restore_reads_the_repository_although_the_cluster_has_the_copy(hosts: Hosts) -> None:
     """m3 runs restic in a container."""
     for host in hosts.hosts[2:4]:
@@ -169,7 +166,6 @@ def test_a_restore_reads_the_repository_although_the_cluster_has_the_copy(hosts:
         file.write_bytes(whole)
 
 
-@pytest.mark.variant
 def test_each_machine_does_its_part_of_a_proof(hosts: Hosts) -> None:
     """m4 holds the copy. Then both run restic in a container."""
     voter, holder = hosts.hosts[2:4]
@@ -182,7 +178,6 @@ def test_each_machine_does_its_part_of_a_proof(hosts: Hosts) -> None:
     assert "The last off-site proof was" in holder.ok("faering", "status")
 
 
-@pytest.mark.variant
 def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     home, host = hosts[2], hosts[3]
     host.sh(f"{RESTIC} backup /etc/hostname")
@@ -201,7 +196,6 @@ def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     assert home.read(f"{ROWS}/table") == "row\n"
 
 
-@pytest.mark.variant
 def test_a_removed_volume_comes_back(hosts: Hosts) -> None:
     host = hosts[3]
     (old,) = snapshots(host, "copy")[-1:]
@@ -212,7 +206,6 @@ def test_a_removed_volume_comes_back(hosts: Hosts) -> None:
     assert host.read(f"{ROWS}/table") == "row\n" and volumes(host)["shop_rows"]["state"] == "ready"
 
 
-@pytest.mark.variant
 def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: Hosts) -> None:
     voter, worker = hosts[2], hosts.add()
     worker.power_on()
@@ -229,7 +222,6 @@ def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: H
     assert worker.run("grep", "-r", "open sesame", "/run/faering/files").returncode == 1
 
 
-@pytest.mark.variant
 def test_off_leaves_only_the_repository(hosts: Hosts) -> None:
     host = hosts[3]
     assert host.run("faering", "offsite", "off").returncode == 1

@@ -2,11 +2,10 @@
 import re
 from pathlib import Path
 
-import pytest
 from hosts import Hosts, import_image, needs_hosts, wait_until
 from pages import HostsReader
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 def test_volumes(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from copies import LOOPS, NAMED_VOLUMES, kernel_has
 from hosts import Hosts, import_image, needs_hosts, run, wait_until
 from pages import Block, HostsReader
 
-pytestmark = [needs_hosts, pytest.mark.variant, pytest.mark.skipif(not kernel_has("xfs"), reason="the kernel lacks XFS or loop devices")]
+pytestmark = [needs_hosts, pytest.mark.skipif(not kernel_has("xfs"), reason="the kernel lacks XFS or loop devices")]
 
 ONE_DISK, SECOND_DISK = "With one disk", "With a second disk"
 COUNTER = """[Service]

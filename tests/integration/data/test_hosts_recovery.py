@@ -73,8 +73,7 @@ def hanging_daemons_without_rules(book: Book) -> Iterator[None]:
         assert book.home.sh("pgrep -x httpd"), "the old container must still run, or nothing was fenced"
 
 
-@pytest.mark.parametrize("fault", [hanging_daemons_without_rules, *(
-    pytest.param(one, marks=pytest.mark.variant) for one in (power_cut, pulled_cable, partition, one_way_partition, hanging_fleet))])
+@pytest.mark.parametrize("fault", [hanging_daemons_without_rules, power_cut, pulled_cable, partition, one_way_partition, hanging_fleet])
 def test_one_machine_confirms_at_a_time_and_the_old_data_stays(book: Book, fault) -> None:
     old, first = book.home, book.writer
     with book.writing() as rows:
@@ -101,7 +100,6 @@ def test_status_and_whatif_say_what_a_lost_machine_would_cost(book: Book) -> Non
     assert "book_data would go silent" in book.home.run("faering", "fleet", "whatif", "node-loss", *map(name_of, book.others)).stdout
 
 
-@pytest.mark.variant
 def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) -> None:
     def messages() -> set[str]:
         return {message["id"] for message in receiver.messages() if f"{told['id']}-aside" in message["text"]}
@@ -121,7 +119,6 @@ def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) ->
             assert re.search(story, text), text
 
 
-@pytest.mark.variant
 def test_a_stopped_engine_and_a_restart_of_fleet_silence_nothing(book: Book) -> None:
     own = Visitor(book.hosts, NAME, book.home.address, SECONDS)
     book.home.ok("systemctl", "stop", "faering-containers.service")
@@ -133,7 +130,6 @@ def test_a_stopped_engine_and_a_restart_of_fleet_silence_nothing(book: Book) -> 
     assert own.ask() == book.writer
 
 
-@pytest.mark.variant
 def test_a_hanging_engine_does_not_use_up_the_pauses_of_later_copies(book: Book) -> None:
     book.await_copy()  # so the engine does not hang in the middle of a pause
     with hanging(book.home, "containers"):
@@ -142,7 +138,6 @@ def test_a_hanging_engine_does_not_use_up_the_pauses_of_later_copies(book: Book)
         assert "/jobs/schedule:" in keys and "/jobs/pauses" not in keys
 
 
-@pytest.mark.variant
 def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(book: Book) -> None:
     """The connection is opened before the outage, and sends its request during it."""
     address, own = book.writer.split()[0], Visitor(book.hosts, NAME, book.home.address)
@@ -161,7 +156,6 @@ def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(bo
     wait_until("the same container answers on the same connection", lambda: book.writer in book.home.read("/root/answer"))
 
 
-@pytest.mark.variant
 def test_the_others_drop_the_packets_of_a_home_whose_lease_does_not_end(book: Book) -> None:
     """That is what they see of a suspended virtual machine when it wakes."""
     def reaches(host) -> bool:
@@ -177,7 +171,6 @@ def test_the_others_drop_the_packets_of_a_home_whose_lease_does_not_end(book: Bo
         assert reaches(book.home) and not any(map(reaches, book.others))
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("why", ["it was shut down", "the cluster was without a majority"])
 def test_a_reboot_and_a_power_cut_of_all_discard_nothing(book: Book, why: str) -> None:
     home = book.home
@@ -197,7 +190,6 @@ def test_a_reboot_and_a_power_cut_of_all_discard_nothing(book: Book, why: str) -
     assert book.home is home and rows.keys() <= book.stored()
 
 
-@pytest.mark.variant
 def test_a_move_takes_a_guarded_service_without_data_along(book: Book) -> None:
     services = {"db": service(volumes=["data:/data"]), "side": service(network_mode="service:db")}
     app = Application(book.machines, "pair", services, volumes={"data": {}})
@@ -209,7 +201,6 @@ def test_a_move_takes_a_guarded_service_without_data_along(book: Book) -> None:
     book.home.ok("faering", "app", "remove", "pair", "--volumes", "--yes")
 
 
-@pytest.mark.variant
 def test_status_says_why_a_recovery_is_held_back_and_it_then_goes_on(book: Book) -> None:
     others = list(map(name_of, book.others))
     book.home.ok("faering", "machine", "drain", *others)
@@ -220,7 +211,6 @@ def test_status_says_why_a_recovery_is_held_back_and_it_then_goes_on(book: Book)
         book.await_successor()
 
 
-@pytest.mark.variant
 def test_a_unit_recovers_and_the_engine_refuses_what_its_file_hides(book: Book) -> None:
     def start(name: str, options: str) -> None:
         book.home.write(f"/root/{name}.service", f"""[Service]

@@ -14,7 +14,6 @@ pytestmark = needs_hosts
 GUARDED = ("--copy-every", "1min", "--recover-after", "5min")
 
 
-@pytest.mark.variant
 def test_it_is_refused_with_fewer_than_three_voters(tmp_path: Path) -> None:
     with host_machines(tmp_path, 2) as machines:
         done = Application(prepare(machines), "book", {"main": service(volumes=["/data"])}).try_deploy(*GUARDED)

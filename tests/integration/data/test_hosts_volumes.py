@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 COUNTER = """[Service]
 ExecStartPre=-docker rm -f %p

@@ -9,8 +9,6 @@ from machines import Machines
 from receivers import alerts
 from repositories import FILES, PASSWORD, RESTIC, SECONDS, Site, saving
 
-pytestmark = pytest.mark.variant
-
 PHOTOS = "/srv/photos"
 COPIES = "/var/lib/faering/fleet/copies"
 SCRATCH = f"{COPIES}/.verify"
@@ -45,6 +43,7 @@ def add_old_backups(site: Site, days: int = 0) -> None:
 
 # ---- append-only repositories and pruning ----
 
+@pytest.mark.variant
 @pytest.mark.parametrize("server, debian", [("append-only", 13), ("rclone-append-only", 12)])
 def test_an_append_only_repository_gives_no_alarm_and_is_pruned_from_elsewhere(machines: Machines, server: str, debian: int) -> None:
     with saving(machines, server, debian) as site:
@@ -94,6 +93,7 @@ def test_a_failed_prune_and_a_failed_save_are_told_apart(machines: Machines) -> 
         assert site.problems() == []
 
 
+@pytest.mark.variant
 def test_a_refusal_that_is_not_recognised_names_the_option(machines: Machines) -> None:
     with saving(machines, "rest", 13) as site:
         # That is how restic 0.18 ends when it has removed nothing.
@@ -106,6 +106,7 @@ def test_a_refusal_that_is_not_recognised_names_the_option(machines: Machines) -
         assert "is append-only" in site.offsite("run") and site.snapshots("backup")[-1]["at"] == 1000
 
 
+@pytest.mark.variant
 def test_a_run_waits_while_another_computer_has_the_repository(machines: Machines) -> None:
     with saving(machines, "rest", 13) as site:
         # It takes the lock, and stalls at the first index, which is a pipe.
@@ -152,6 +153,7 @@ def restart_service(site: Site) -> None:
     wait_for("the service runs again", lambda: site.sh("pgrep -f '[o]ffsite run --serve'") != before)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("server, debian", [("append-only", 13), ("sftp", 12), ("s3", 13)])
 def test_checks_come_to_each_part_and_damage_lasts_until_it_is_repaired(machines: Machines, server: str, debian: int) -> None:
     with saving(machines, server, debian, "--check-parts", "2") as site:
@@ -191,6 +193,7 @@ def test_a_check_that_cannot_run_is_neither_damage_nor_a_proof(machines: Machine
             assert "part 2 of 30" in site.offsite("check")
 
 
+@pytest.mark.variant
 def test_checks_run_on_their_schedule(machines: Machines) -> None:
     with saving(machines, "rest", 13, "--check-every", "1min") as site:
         for bad in (("--check-parts", "0"), ("--check-parts", "257"), ("--check-every", "5"), ("--append-only", "1")):

@@ -48,14 +48,12 @@ def test_a_backup_is_fetched_whole(site: Site) -> None:
     site.sh("faering restore --check --passphrase-file phrase fetched")
 
 
-@pytest.mark.variant
 def test_a_reading_that_a_prune_has_ended_in_silence_proves_nothing(site: Site) -> None:
     said = beside_prune(site, "dump", "restore", NOTES, then=f"code=0; mv {FILES}/data /root/data", code=1)
     site.sh(f"mv data {FILES}")
     assert "finds what is damaged" in said
 
 
-@pytest.mark.variant
 def test_a_snapshot_that_expires_meanwhile_is_not_called_damaged(site: Site) -> None:
     site.sh("mkdir expired")
     said = beside_prune(site, "stats", "restore", NOTES, then=f"mv {FILES}/snapshots/* /root/expired", code=1)

@@ -100,7 +100,6 @@ def test_a_group_runs_on_its_copy_cut_off_and_nothing_stays(three: Machines) -> 
             wait_for("the unit has gone", lambda: "drill" not in three.sh("m1", "fleetctl list-unit-files"))
 
 
-@pytest.mark.variant
 def test_postgresql_starts_from_a_whole_copy_and_not_from_a_damaged_one(three: Machines) -> None:
     system = [f"{path}:{path}:ro" for path in ("/usr", "/lib", "/lib64", "/etc/passwd") if os.path.exists(path)]
     script = f"""chmod 777 /rows /tmp; exec /usr/bin/setpriv --reuid 65534 sh -ec '
@@ -121,7 +120,6 @@ def test_postgresql_starts_from_a_whole_copy_and_not_from_a_damaged_one(three: M
         assert done.returncode == 0 and not problems(three), done.stderr
 
 
-@pytest.mark.variant
 def test_sidecars_bridges_and_all_kinds_of_mounts_are_drilled(three: Machines) -> None:
     services = {"fill": {"image": "bb", "command": "sh -c 'echo x >>/rows/once'", "volumes": ["rows:/rows"]},
                 "db": service("httpd -h /rows; touch /ram/a", volumes_from=["fill"],
@@ -140,7 +138,6 @@ def test_sidecars_bridges_and_all_kinds_of_mounts_are_drilled(three: Machines) -
         assert "project/up" in drill(three, "odd").stderr and is_clear(three, "m2")
 
 
-@pytest.mark.variant
 def test_what_cannot_be_cut_off_is_refused_by_name(three: Machines) -> None:
     assert "neither a volume nor an application" in drill(three, "nothing").stderr
     assert drill(three, "nothing", "--every", "5").returncode == 2
@@ -153,7 +150,6 @@ def test_what_cannot_be_cut_off_is_refused_by_name(three: Machines) -> None:
     three.sh("m1", "faering fleet destroy diary.service")
 
 
-@pytest.mark.variant
 def test_a_schedule_outlasts_kills_and_its_machine_and_nothing_stays(three: Machines) -> None:
     with held(three, "daily") as app:
         app.deploy()
@@ -177,7 +173,6 @@ def test_a_schedule_outlasts_kills_and_its_machine_and_nothing_stays(three: Mach
         assert is_clear(three, "m2") and is_clear(three, "m3")
 
 
-@pytest.mark.variant
 def test_copies_and_a_recovery_go_on_during_a_drill(three: Machines) -> None:
     with held(three, "lost") as app:
         app.file["x-faering"] = {"machines": ["m2", "m3"]}

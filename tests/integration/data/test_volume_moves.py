@@ -103,7 +103,6 @@ def test_refusals_change_nothing(shop: Shop) -> None:
     shop.check_rows("m1")
 
 
-@pytest.mark.variant
 def test_data_stays_while_the_engine_is_stopped_and_a_stopped_unit_has_no_container(shop: Shop) -> None:
     def writers() -> str:
         return shop.machines.sh("m1", "grep -las 'gate/writte[n]' /proc/[0-9]*/cmdline || true")
@@ -136,7 +135,6 @@ def test_data_stays_while_the_engine_is_stopped_and_a_stopped_unit_has_no_contai
         shop.faering(f"volume discard {copy['id']} --yes")
 
 
-@pytest.mark.variant
 def test_a_machine_is_not_drained_while_data_moves_to_it(shop: Shop) -> None:
     shop.machines.sh("m1", "touch /srv/gate/hold")
     with shop.begin("volume move shop_rows m2 --yes") as move:
@@ -173,7 +171,6 @@ def test_a_move_under_writes_loses_no_row(shop: Shop) -> None:
     assert shop.faering("volume copies --no-legend") == ""
 
 
-@pytest.mark.variant
 def test_a_cancelled_move_leaves_all_as_it_was(shop: Shop) -> None:
     shop.machines.sh("m2", "touch /srv/gate/hold")
     with shop.begin("volume move shop_rows m3 --yes") as move:
@@ -191,7 +188,6 @@ def read_until(command: subprocess.Popen, text: str) -> None:
     assert any(text in line for line in command.stdout), text
 
 
-@pytest.mark.variant
 def test_an_interrupted_move_goes_on_and_keeps_the_old_data_until_the_service_is_healthy(shop: Shop) -> None:
     shop.machines.sh("m3", "touch /srv/gate/sick")
     with shop.begin("volume move shop_rows m3 --yes") as move:
@@ -210,7 +206,6 @@ def test_an_interrupted_move_goes_on_and_keeps_the_old_data_until_the_service_is
     shop.check_rows("m3")
 
 
-@pytest.mark.variant
 def test_a_rewind_can_be_undone(shop: Shop) -> None:
     shop.note("a")
     assert "Copied shop_files, shop_rows to m2" in shop.faering("volume copy shop_rows --to m2")
@@ -236,7 +231,6 @@ def test_a_rewind_can_be_undone(shop: Shop) -> None:
     shop.wait_writing("m3")
 
 
-@pytest.mark.variant
 def test_a_drain_with_data_leaves_nothing_that_is_needed(shop: Shop) -> None:
     assert "Copied shop_files, shop_rows to m1" in shop.faering("machine drain m2 --with-data")  # it had the only copy
     shop.faering("machine cordon m1")
@@ -254,7 +248,6 @@ def test_a_drain_with_data_leaves_nothing_that_is_needed(shop: Shop) -> None:
     shop.faering("machine uncordon m3")
 
 
-@pytest.mark.variant
 def test_recovery_after_a_pulled_plug_sets_the_old_data_aside(shop: Shop) -> None:
     shop.faering("volume move shop_rows m2 --yes")
     copied = shop.note("c")
@@ -277,7 +270,6 @@ def test_recovery_after_a_pulled_plug_sets_the_old_data_aside(shop: Shop) -> Non
     assert shop.note() == latest
 
 
-@pytest.mark.variant
 def test_removing_a_volume_takes_its_copies_along(shop: Shop) -> None:
     shop.app("remove", "--yes")
     assert "copies are deleted, too" in shop.faering("volume remove shop_rows shop_files --yes")

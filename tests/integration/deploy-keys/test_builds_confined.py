@@ -188,7 +188,6 @@ def test_an_alias_stands_for_an_image_but_not_for_a_stage(site: Site) -> None:
     assert "first\nsecond" in built(build(site, text, aliases=json.dumps(["base", f"{TAG}shop.first"]))).text
 
 
-@pytest.mark.variant
 def test_the_machine_s_certificate_is_a_login(site: Site, tmp_path: Path) -> None:
     class Noting(ssl.SSLSocket):
         def do_handshake(self, block: bool = False) -> None:
@@ -234,7 +233,6 @@ def test_commands_reach_only_name_servers_and_other_machines(site: Site) -> None
     engine.request("DELETE", f"/containers/{neighbour}?force=1")
 
 
-@pytest.mark.variant
 def test_a_network_that_is_made_during_a_command_is_fenced(site: Site) -> None:
     def answer_when_made(request: Request) -> Answer | None:
         if request.path == "/make":
@@ -289,7 +287,6 @@ def test_a_registry_leads_a_pull_nowhere_inside(site: Site) -> None:
         assert site.local.requests
 
 
-@pytest.mark.variant
 def test_a_proxy_is_not_asked_for_a_fenced_address(site: Site) -> None:
     def configure(settings: dict) -> None:
         assert site.engine.run("sh", "-c", f"echo '{json.dumps(settings)}' >/etc/docker/daemon.json").returncode == 0

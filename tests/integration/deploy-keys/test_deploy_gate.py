@@ -20,7 +20,6 @@ from hosts import Host
 from waiting import wait_until
 
 pytestmark = needs_sshd
-variant = pytest.mark.variant
 
 SESSIONS = "faering-gate@*"
 RESTART_SSHD = "systemctl reset-failed ssh; systemctl restart ssh"  # without the reset, systemd allows five starts in ten seconds
@@ -108,7 +107,6 @@ def site_fixture(one: HostMachines) -> Iterator[Site]:
 
 # ---- the user and sshd ----
 
-@variant
 def test_the_user_has_no_shell_no_terminal_and_no_forwarding(site):
     key, host = site.key, site.host
     assert host.ok("id", "-Gn", USER).split() == [USER] and host.ok("getent", "shadow", USER).split(":")[1] in ("!*", "*")
@@ -140,7 +138,6 @@ def sshd_settings(host: Host, text: str) -> Iterator[None]:
         host.sh(RESTART_SSHD)
 
 
-@variant
 def test_settings_that_are_in_the_way_are_named_and_left_alone(site):
     for text, said in (("Nonsense yes\n{}", "broken already, and were left alone"),
                        ("UsePAM yes\n", 'Put "Include /etc/ssh/sshd_config.d/*.conf" at the top'),
@@ -158,7 +155,6 @@ def test_settings_that_are_in_the_way_are_named_and_left_alone(site):
     site.key.ok("ps site")
 
 
-@variant
 def test_status_names_a_voter_that_admits_no_keys(site, one):
     def status() -> str:
         return one.run("m1", "faering", "status").stdout
@@ -172,7 +168,6 @@ def test_status_names_a_voter_that_admits_no_keys(site, one):
     assert "deploy keys" not in status()
 
 
-@variant
 def test_a_user_that_somebody_has_changed_is_refused(site):
     shell = site.host.ok("getent", "passwd", USER).split(":")[-1].strip()
     for change, back, said in (("--shell /bin/sh", f"--shell {shell}", "has another shell"), ("--groups faering", "--groups ''", "is in the group faering")):
@@ -182,7 +177,6 @@ def test_a_user_that_somebody_has_changed_is_refused(site):
         assert done.returncode == 1 and said in done.stderr and not site.host.is_active("faering-gate.socket"), done.stderr
 
 
-@variant
 def test_global_settings_hold_for_the_others_and_not_for_deploy_keys(site, one):
     person, host = Key(one, "person"), site.host
     host.write("/etc/ssh/everybody", person.public)
@@ -200,7 +194,6 @@ def test_global_settings_hold_for_the_others_and_not_for_deploy_keys(site, one):
     host.sh("userdel someone")
 
 
-@variant
 @pytest.mark.parametrize("unit", ["ssh.service", "ssh.socket"])
 def test_sessions_outlive_the_reload(site, one, unit):
     person, host = Key(one, "person"), site.host
@@ -215,7 +208,6 @@ def test_sessions_outlive_the_reload(site, one, unit):
         host.sh("systemctl stop ssh.socket ssh.service; systemctl start ssh.service; rm /root/.ssh/authorized_keys")
 
 
-@variant
 def test_sshd_and_other_logins_do_not_need_the_gate(site, one):
     """A fall-back to 0.3.0 takes the program away, and leaves the drop-in."""
     person, host = Key(one, "person"), site.host
@@ -232,7 +224,6 @@ def test_sshd_and_other_logins_do_not_need_the_gate(site, one):
 
 # ---- removal ----
 
-@variant
 def test_removal_ends_open_logs_and_shared_connections(site):
     key = site.key
     shared = f"-oControlPath=/run/shared-{os.getpid()}"
@@ -248,7 +239,6 @@ def test_removal_ends_open_logs_and_shared_connections(site):
         assert done.returncode == 1 and "has been removed" in done.stderr and not done.stdout
 
 
-@variant
 def test_strangers_never_reach_the_socket(site, one):
     stranger, before = Key(one, "stranger"), site.host.show("faering-gate.socket", "NAccepted")
     for _ in range(5):
@@ -263,7 +253,6 @@ def status_of(process: Path) -> dict[str, list[str]]:
     return {name: value.split() for name, value in (line.split(":", 1) for line in (process / "status").read_text().splitlines())}
 
 
-@variant
 def test_the_kernel_confines_the_unpacking_and_the_command(site):
     host = site.host
     uid, group = host.ok("id", "-u", USER).strip(), host.ok("getent", "group", "faering").split(":")[2]
@@ -302,7 +291,6 @@ def test_the_kernel_confines_the_unpacking_and_the_command(site):
     assert "key:ci" in host.ok("faering", "events")
 
 
-@variant
 def test_a_project_reads_nothing_outside_of_itself(site):
     site.host.write("/etc/outside.env", "WORD=outside\n")
     for files in (site.files(env_file="/etc/outside.env"), site.files(env_file="../etc/outside.env"),
@@ -313,7 +301,6 @@ def test_a_project_reads_nothing_outside_of_itself(site):
     assert "SEEN=" in site.app.inspect("web.1")["Config"]["Env"]
 
 
-@variant
 def test_a_deploy_outlives_an_upgrade_and_finds_the_new_socket_of_fleet(site):
     """An upgrade of the package reloads fleet, and restarts the keeper, which sets the gate up again."""
     def count_lives() -> int:
@@ -333,7 +320,6 @@ def test_a_deploy_outlives_an_upgrade_and_finds_the_new_socket_of_fleet(site):
         assert deploy.wait() == 0
 
 
-@variant
 def test_commands_beyond_the_capacity_wait_and_other_keys_go_on(site, one):
     other = Key(one, "other")
     other.allow("site")
@@ -355,7 +341,6 @@ def test_commands_beyond_the_capacity_wait_and_other_keys_go_on(site, one):
 
 # ---- a client that goes ----
 
-@variant
 def test_a_deploy_goes_on_without_its_client_and_logs_do_not(site):
     ended = site.journal().count("key ci, logs site: ended")
     with site.key.start("deploy site --profile hunter2") as deploy, site.key.start("logs site -f") as logs:
@@ -371,7 +356,6 @@ def test_a_deploy_goes_on_without_its_client_and_logs_do_not(site):
     assert "hunter2" not in journal and "logs site: web" not in journal and site.app.states() == {"web.1": "running"}
 
 
-@variant
 def test_a_client_that_does_not_read_holds_no_deploy_up(site):
     web = {**site.app.services["web"], "build": "."}
     del web["image"]
@@ -385,7 +369,6 @@ def test_a_client_that_does_not_read_holds_no_deploy_up(site):
         assert b"of the output were left out" in deploy.stdout.read() and deploy.wait() == 0
 
 
-@variant
 def test_output_and_errors_stay_apart(site):
     done = site.key.run("ps site --json")
     assert json.loads(done.stdout)[0]["service"] == "web" and not done.stderr
@@ -394,7 +377,6 @@ def test_output_and_errors_stay_apart(site):
     assert "may have 32768 bytes" in site.key.run("ps " + "x" * 40000).stderr
 
 
-@variant
 def test_times_are_local(site):
     site.host.sh("mv /etc/localtime /root; ln -s /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
     try:
@@ -425,7 +407,6 @@ def as_other_systems_pack(files: dict, mode: int, attributes: dict[str, str]) ->
     return packed.getvalue()
 
 
-@variant
 def test_each_kind_of_archive_of_an_unchanged_project_changes_nothing(site):
     files, host = site.files(), site.host
     of_macos = {"LIBARCHIVE.xattr.com.apple.provenance": "AQIA", "SCHILY.xattr.com.apple.provenance": "\x01\x02", "SCHILY.fflags": "hidden"}
@@ -438,7 +419,6 @@ def test_each_kind_of_archive_of_an_unchanged_project_changes_nothing(site):
         assert "1 service, unchanged" in site.key.ok("deploy site", packed)
 
 
-@variant
 def test_private_and_uploaded_files_are_as_from_a_checkout_by_root(site):
     app, host = site.app, site.host
     app.services["web"]["volumes"].append("./large:/large")
@@ -457,7 +437,6 @@ def test_private_and_uploaded_files_are_as_from_a_checkout_by_root(site):
     host.sh("rm -r /srv/site")
 
 
-@variant
 def test_bad_archives_are_refused_with_a_reason_and_deploy_nothing(site):
     files, zipped = site.files("echo changed"), io.BytesIO()
     with zipfile.ZipFile(zipped, "w") as packed:
@@ -480,7 +459,6 @@ def test_bad_archives_are_refused_with_a_reason_and_deploy_nothing(site):
     assert site.versions() == 1
 
 
-@variant
 def test_an_archive_leaves_room_on_the_disk(site):
     site.host.sh("mount -t tmpfs -o size=20m,mode=1777 tmpfs /var/tmp")
     try:
@@ -491,7 +469,6 @@ def test_an_archive_leaves_room_on_the_disk(site):
         site.host.sh("umount --lazy /var/tmp")
 
 
-@variant
 def test_nothing_is_left_after_a_kill_or_a_power_cut(site):
     for end in (lambda: site.host.sh(f"systemctl kill --signal=KILL '{SESSIONS}'"), lambda: (site.host.pull_plug(), site.host.power_on())):
         with site.key.start("deploy site") as deploy:

@@ -1,14 +1,13 @@
 """Which machines admit a deploy key, and what `faering app allow` says about them."""
 import re
 
-import pytest
 from applications import Application, service
 from deploy_keys import DROP_IN, Key, archive, install_sshd, keyed_machines, needs_sshd, read_until
 from hosts import Host
 from machines import Machines
 from waiting import wait_until
 
-pytestmark = [*needs_sshd, pytest.mark.variant]
+pytestmark = needs_sshd
 
 
 def is_untouched(host: Host) -> bool:

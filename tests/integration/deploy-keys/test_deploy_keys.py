@@ -12,7 +12,7 @@ from host_machines import HostMachines
 from hosts import SWITCH_ADDRESS, wait_until
 from stores import ROOT
 
-pytestmark = [*needs_sshd, pytest.mark.variant]
+pytestmark = needs_sshd
 
 REGISTRY = f"{SWITCH_ADDRESS}:5000"
 

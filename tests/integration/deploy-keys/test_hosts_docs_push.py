@@ -14,7 +14,7 @@ from pages import Command
 from reboots import ReaderWithImages
 from setups import HOME
 
-pytestmark = [*needs_sshd, pytest.mark.variant]
+pytestmark = needs_sshd
 
 SECRETS = {"STAGING_KEY": f"{HOME}/staging-key", "PRODUCTION_KEY": f"{HOME}/production-key"}
 

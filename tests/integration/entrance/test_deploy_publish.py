@@ -19,7 +19,7 @@ from pages import blocks
 from probes import pack
 from released_build import older_programs, upgrade_programs
 
-pytestmark = [pytest.mark.variant, pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
 
 MIRROR = """global
     maxconn 100
@@ -94,6 +94,7 @@ def check_settings(machines, at="m1"):
     wait_for("the redirect is served", lambda: visit(machines, "https://set.test/", "-o", "/dev/null", "-w", "%{redirect_url}", at=at) == "https://shop.test/")
 
 
+@pytest.mark.variant
 def test_each_form_is_served_remembered_shown_and_rolled_back(three):
     with Application(three, "shop", {"web": mirror(ports=["2222:80"])}) as app, Application(three, "rival", {"web": service()}) as rival:
         app.deploy()
@@ -121,6 +122,7 @@ def test_each_form_is_served_remembered_shown_and_rolled_back(three):
         check_forms(three)
 
 
+@pytest.mark.variant
 def test_a_port_passes_between_a_service_and_the_entrance(three):
     with Application(three, "git", {"web": mirror(ports=["2225:80"])}) as app:
         app.deploy()
@@ -142,6 +144,7 @@ def test_the_plan_warns_of_ports_that_others_have(three):
     assert done.returncode == 1 and "which leads to no service of forge" in done.stderr, done.stderr
 
 
+@pytest.mark.variant
 def test_the_variable_covers_the_entrance_of_each_machine(three):
     web = mirror(environment={"TRUSTED": "${FAERING_PROXIES}"}, **{"x-faering": {"publish": "80=blog.test", "redirect": "old.test=blog.test"}})
     with Application(three, "blog", {"web": web}) as app:
@@ -166,6 +169,7 @@ def test_the_example_of_a_log_in_publishes_only_the_proxy(three):
     assert re.findall(".* leads to .*", done.stdout) == ["https://wiki.example.org leads to the port 4180 of login."]
 
 
+@pytest.mark.variant
 @needs_hosts
 def test_a_restored_cluster_serves_each_form(tmp_path, image):
     with Hosts(tmp_path, 2) as hosts:

@@ -100,7 +100,6 @@ def test_visitors_get_what_browsers_need(entrance: Entrance) -> None:
     assert entrance.curl("http://shop.test/", "-d", "item=1")[0] == 308
 
 
-@pytest.mark.variant
 def test_an_unsafe_request_is_carried_out_once_when_the_service_dies(entrance: Entrance) -> None:
     check_orders(entrance, SHOP, ("--http1.1", "--http2"))
 
@@ -122,7 +121,6 @@ def test_the_longest_path_wins_by_whole_segments(entrance: Entrance) -> None:
     entrance.sh("faering fleet destroy deep")
 
 
-@pytest.mark.variant
 def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     assert "is not an address or a range" in entrance.refused("faering entrance limit shop.test '10.0.0.0/8 if'")
     assert "is not a host name" in entrance.refused("faering entrance limit shop.test/api 10.0.0.0/8")
@@ -152,7 +150,6 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     assert entrance.state()["settings"] == {}
 
 
-@pytest.mark.variant
 def test_only_trusted_proxies_can_name_the_visitor(entrance: Entrance) -> None:
     def visitor(*options: str, url: str = SHOP, sender: str = "m2") -> str:
         return entrance.get(url, *options, sender=sender)["headers"]["x-forwarded-for"]
@@ -180,7 +177,6 @@ print(secure.makefile().read())""")
     entrance.sh("faering entrance set --proxies none --proxy-protocol off")
 
 
-@pytest.mark.variant
 def test_after_a_reload_a_websocket_stays_and_an_idle_connection_gets_the_new_rules(entrance: Entrance) -> None:
     entrance.start("live", site_unit("old", 8003, "live.test", fleet="MachineName=m1"))
     entrance.wait("https://live.test/")
@@ -229,7 +225,6 @@ def test_one_machine_orders_for_all_and_a_renewal_loses_no_request(entrance: Ent
     assert result["lost"] == [] and entrance.worker() == worker
 
 
-@pytest.mark.variant
 def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
     entrance.sh(f"""ip address add 10.66.0.200/32 dev lo
         nft 'table ip test {{ chain out {{ type nat hook output priority -100; ip daddr 10.66.0.200 tcp dport 80 dnat to 10.66.0.11:8000; }}
@@ -245,7 +240,6 @@ def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
     entrance.sh("nft delete table ip test;  faering fleet destroy wrong")
 
 
-@pytest.mark.variant
 def test_a_refused_configuration_leaves_the_earlier_one_and_instances_still_change(entrance: Entrance) -> None:
     entrance.machines.write("m1", "/root/pair@.service", site_unit("%i", "80%i", "pair.test", fleet="MachineName=m1"))
     entrance.sh("faering fleet submit /root/pair@.service; faering fleet start pair@11")
@@ -267,7 +261,6 @@ def test_a_refused_configuration_leaves_the_earlier_one_and_instances_still_chan
     wait_for("all is well", lambda: problems(entrance) == "")
 
 
-@pytest.mark.variant
 def test_a_restart_of_fleet_a_new_key_and_a_drain_reload_nothing(entrance: Entrance) -> None:
     for host in ("pair", "away"):  # the last changes have arrived
         entrance.wait(f"https://{host}.test/", status=404, through=("m2",))
@@ -280,7 +273,6 @@ def test_a_restart_of_fleet_a_new_key_and_a_drain_reload_nothing(entrance: Entra
     assert entrance.certificate("shop.test") == before
 
 
-@pytest.mark.variant
 def test_machines_can_be_chosen_and_the_others_forget_the_keys(entrance: Entrance) -> None:
     entrance.sh("faering entrance set --machines entrance=yes")
     wait_for("nobody has it", lambda: "no machine runs the entrance" in problems(entrance))
@@ -294,7 +286,6 @@ def test_machines_can_be_chosen_and_the_others_forget_the_keys(entrance: Entranc
     entrance.wait(SHOP, "--cacert", Pebble.ROOT, through=ALL)
 
 
-@pytest.mark.variant
 def test_the_entrance_goes_with_the_last_name_and_certificates_stay(entrance: Entrance) -> None:
     serial = entrance.serial("shop.test")
     entrance.sh("faering fleet destroy shop")
@@ -316,7 +307,6 @@ def test_a_thousand_names(entrance: Entrance) -> None:
     wait_for("their records go", lambda: entrance.sh(f"{ETCDCTL} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
 
 
-@pytest.mark.variant
 def test_traffic_goes_on_without_a_majority(entrance: Entrance) -> None:
     wait_for("all instances are known", lambda: {entrance.get(SHOP)["machine"] for _ in range(6)} == set(ALL))
     for machine in ("m2", "m3"):

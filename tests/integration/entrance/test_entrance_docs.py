@@ -10,7 +10,7 @@ from hosts import NET, Host, Hosts, needs_hosts, wait_until
 from pages import HostsReader
 from pebble import Pebble, needs_pebble
 
-pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order]
 
 
 @pytest.fixture(scope="module", name="reader")
@@ -64,6 +64,7 @@ def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(reader:
     assert "read-only" in voter.run(*client("bob"), "limit", "other.test", "none").stderr
 
 
+@pytest.mark.variant
 def test_an_idle_entrance_reads_nothing(reader: HostsReader) -> None:
     def reads() -> int:
         counts = json.loads(voter.sh("curl -fsS --unix-socket /run/faering/store/client.sock http://localhost/v2/stats/store"))
@@ -78,6 +79,7 @@ def test_an_idle_entrance_reads_nothing(reader: HostsReader) -> None:
     wait_until("two seconds pass without a read", is_quiet)
 
 
+@pytest.mark.variant
 def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -> None:
     voter = reader.hosts[0]
     before = voter.show(UNIT, "MainPID")
@@ -91,6 +93,7 @@ def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -
         voter.sh("systemctl kill --kill-who=main -s CONT faering-fleet")
 
 
+@pytest.mark.variant
 def test_refused_nonces_do_not_fail_an_order_and_a_restore_needs_none(reader: HostsReader) -> None:
     voter, other = reader.hosts
     pebble = Pebble(voter.sh, voter.address, bad_nonces=4)

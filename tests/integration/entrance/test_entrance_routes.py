@@ -10,7 +10,7 @@ from fleets import wait_for
 from machines import Machines
 from stores import ROOT
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.variant, pytest.mark.in_order]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
 PEERS = "/root/peers.py"
 M1, M2 = address_of("m1"), address_of("m2")
@@ -49,6 +49,7 @@ def problems(entrance: Entrance) -> str:
     return "\n".join(problem["text"] for problem in entrance.status()["problems"])
 
 
+@pytest.mark.variant
 def test_a_wildcard_serves_one_label_and_a_published_name_wins(entrance: Entrance) -> None:
     start(entrance, "wild", f"{SITE} serve wild 8001", "*.wild.test 8001")
     start(entrance, "part", f"{SITE} serve part 8002", "*.wild.test/api 8002")
@@ -94,6 +95,7 @@ def test_guessing_is_slowed_down_for_each_visitor(entrance: Entrance) -> None:
     entrance.sh("faering entrance set --proxies none; faering entrance password shop.test ann --remove; faering fleet destroy wild part")
 
 
+@pytest.mark.variant
 def test_a_redirect_keeps_the_path_and_has_a_certificate(entrance: Entrance) -> None:
     entrance.sh("faering entrance redirect WWW.shop.test. shop.test")
     entrance.wait("https://www.shop.test/", *TRUSTING, status=308, through=("m1", "m3"))
@@ -113,6 +115,7 @@ def test_a_redirect_keeps_the_path_and_has_a_certificate(entrance: Entrance) -> 
     entrance.wait("https://www.shop.test/", status=404)
 
 
+@pytest.mark.variant
 def test_a_prefix_is_stripped_and_hsts_is_sent_only_when_asked_for(entrance: Entrance) -> None:
     start(entrance, "api", f"{SITE} serve api 8004", "api.test/a/v1 8004 strip-prefix hsts", "api.test/b 8004")
     entrance.wait("https://api.test/a/v1")
@@ -125,6 +128,7 @@ def test_a_prefix_is_stripped_and_hsts_is_sent_only_when_asked_for(entrance: Ent
     entrance.sh("faering fleet destroy api")
 
 
+@pytest.mark.variant
 def test_services_may_speak_https_or_grpc(entrance: Entrance) -> None:
     start(entrance, "secure", f"{SITE} serve secure 8005 /root/inner.pem", "secure.test 8005 https")
     start(entrance, "plain", f"{PEERS} serve_grpc 8006", "plain.test 8006 h2c")
@@ -184,6 +188,7 @@ def test_a_taken_tcp_port_is_reported_and_holds_nothing_else_back(entrance: Entr
     entrance.wait("http://late.test/", status=404)
 
 
+@pytest.mark.variant
 def test_a_port_that_a_unit_reserves_is_left_to_it_while_it_does_not_listen(entrance: Entrance) -> None:
     entrance.start("owner", "[Service]\nExecStart=/bin/sleep 1001\n[X-Fleet]\nMachineName=m1\nPort=2201\n")
     start(entrance, "rival", f"{PEERS} serve_tcp 8011", ":2201 8011")
@@ -195,6 +200,7 @@ def test_a_port_that_a_unit_reserves_is_left_to_it_while_it_does_not_listen(entr
     wait_for("all is well", lambda: problems(entrance) == "")
 
 
+@pytest.mark.variant
 def test_instances_come_and_go_without_a_reload(entrance: Entrance) -> None:
     def sites() -> set[str]:
         return {entrance.get("https://pool.test/")["site"] for _ in range(6)}
@@ -216,6 +222,7 @@ def test_instances_come_and_go_without_a_reload(entrance: Entrance) -> None:
     entrance.sh("faering fleet destroy pool@11 pool@12 pool@13 pool@")
 
 
+@pytest.mark.variant
 def test_a_certificate_is_replaced_without_a_reload(entrance: Entrance) -> None:
     entrance.wait("https://pool.test/", status=404)
     worker = entrance.worker()
@@ -229,6 +236,7 @@ def test_a_certificate_is_replaced_without_a_reload(entrance: Entrance) -> None:
     assert entrance.worker() == worker
 
 
+@pytest.mark.variant
 def test_a_websocket_outlasts_any_number_of_reloads(entrance: Entrance) -> None:
     with entrance.visitor("hold", M1, "shop.test") as process:
         assert process.stdout.readline() == "101 200\n"
@@ -243,6 +251,7 @@ s.shutdown(socket.SHUT_WR); s.recv(1)' || true""")
     wait_for("the old worker ends", lambda: entrance.machines.run("m1", "kill", "-0", worker).returncode != 0)
 
 
+@pytest.mark.variant
 def test_a_withdrawn_instance_keeps_its_connections_unless_it_is_silent(entrance: Entrance) -> None:
     """What is sent to a dead machine would be sent again for a quarter of an hour."""
     def withdraw(port: int) -> None:

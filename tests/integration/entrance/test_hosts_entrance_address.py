@@ -9,7 +9,7 @@ from shared_address import (ADDRESS, COMMAND, ROUTED, UNIT, add_address, cloud, 
                             settle, visit)
 from statuses import await_status
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 NO_VRRP = "table inet faering-test {\nchain arriving {\ntype filter hook input priority -200;\nmeta l4proto 112 drop\n}\n}\n"
 NO_STORE = NO_VRRP.replace("112", "tcp iif host0 tcp dport != { 443, 8000 }")

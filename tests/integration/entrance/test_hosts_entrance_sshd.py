@@ -45,21 +45,18 @@ def test_the_ports_of_a_stopped_sshd_stay_free(host: Host) -> None:
     await_owners(host, {22: "sshd", 2201: "sshd"})
 
 
-@pytest.mark.variant
 def test_an_sshd_that_moves_to_a_published_port_gets_it(host: Host) -> None:
     host.write("/etc/default/ssh", 'SSHD_OPTS="-p 2202"\n')
     host.sh("rm /etc/ssh/more/port.conf; systemctl restart ssh || true")
     await_owners(host, {22: "haproxy", 2201: "haproxy", 2202: "sshd"})
 
 
-@pytest.mark.variant
 def test_the_entrance_gives_way_to_an_sshd_on_443(host: Host) -> None:
     host.sh("echo SSHD_OPTS=-oPort=https >/etc/default/ssh; systemctl restart ssh || true")
     await_owners(host, {443: "sshd", 80: ""})
     await_status(host, "sshd is set to listen on port 443")
 
 
-@pytest.mark.variant
 def test_a_socket_unit_decides_in_place_of_the_settings(host: Host) -> None:
     host.write("/etc/systemd/system/ssh.socket.d/port.conf", "[Socket]\nListenStream=\nListenStream=2201\n")
     host.sh("systemctl stop ssh; systemctl enable --now ssh.socket; rm /etc/default/ssh")

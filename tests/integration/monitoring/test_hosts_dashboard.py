@@ -81,7 +81,6 @@ def test_it_says_why_it_cannot_start(hosts: Hosts) -> None:
     assert "in the group faering" in hosts[0].run("setpriv", "--reuid=guest", "--regid=guest", "--clear-groups", "faering", "dashboard").stderr
 
 
-@pytest.mark.variant
 def test_other_users_and_other_pages_get_nothing(hosts: Hosts) -> None:
     host = hosts[0]
     with opened(host, "faering", "dashboard") as (server, page), dashboard(host.command("faering", "dashboard")) as other:
@@ -165,7 +164,6 @@ def test_a_command_that_a_signal_ends_leaves_no_tunnel(hosts: Hosts) -> None:
     wait_until("nothing is left", lambda: not has_tunnel(laptop))
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("context, options", [(["prod"], ["--read-only"]), (["viewer", "--read-only"], [])])
 def test_read_only_has_no_actions_in_the_page_or_in_the_server(hosts: Hosts, context: list[str], options: list[str]) -> None:
     laptop = hosts[3]

@@ -11,7 +11,7 @@ from host_units import SLEEPER, publish_site, start_service
 from hosts import Host, Hosts, needs_hosts
 from statuses import problem_texts
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 SECONDS = 90
 NEWER = '{"format":99,"version":99}'

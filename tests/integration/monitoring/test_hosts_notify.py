@@ -43,13 +43,11 @@ def sender_first(hosts: Hosts) -> list[Host]:
     return sorted(hosts, key=lambda host: host.name != name)
 
 
-@pytest.mark.variant
 def test_promtool_accepts_the_rules_and_notices_a_silent_cluster() -> None:
     subprocess.run([program("promtool"), "check", "rules", "--lint-fatal", RULES], check=True)
     assert alerts(None) == {"ClusterGone"}
 
 
-@pytest.mark.variant
 def test_the_url_is_nowhere_to_be_seen(hosts: Hosts, receiver: Receiver) -> None:
     assert hosts[0].run("faering", "store", "ls", "/_faering/notify").returncode != 0
     hosts[0].sh(f"echo {receiver.url()} | faering notify add --after 4s")
@@ -61,7 +59,6 @@ def test_the_url_is_nowhere_to_be_seen(hosts: Hosts, receiver: Receiver) -> None
     wait_alerts(hosts[0])
 
 
-@pytest.mark.variant
 def test_each_condition_begins_and_ends(hosts: Hosts, receiver: Receiver) -> None:
     one, two, three = hosts
     conditions = [("unit", "broken.service"), ("unit", "homeless.service"), ("disk", "h3"), ("backup", ""), ("offsite", ""),
@@ -92,7 +89,6 @@ def test_each_condition_begins_and_ends(hosts: Hosts, receiver: Receiver) -> Non
     wait_alerts(two)
 
 
-@pytest.mark.variant
 def test_a_second_writer_and_an_unfinished_deploy_are_told(hosts: Hosts, receiver: Receiver) -> None:
     host, conditions = hosts[0], [("writer", "till_rows"), ("change", "broken")]
     import_image(host)
@@ -125,7 +121,6 @@ def test_what_only_the_machines_know_is_told_too(hosts: Hosts, receiver: Receive
         assert len(receiver.about("problems", *condition)) == 1
 
 
-@pytest.mark.variant
 def test_the_sender_dies_and_returns(hosts: Hosts, receiver: Receiver) -> None:
     sender, other, _ = sender_first(hosts)
     start_service(other, "earlier", f"{SLEEPER}MachineMetadata=rack=none\n")
@@ -140,7 +135,6 @@ def test_the_sender_dies_and_returns(hosts: Hosts, receiver: Receiver) -> None:
     assert len(receiver.about("problems", "unit", "earlier.service")) == 1
 
 
-@pytest.mark.variant
 def test_a_reboot_for_an_update_is_not_a_loss(hosts: Hosts, receiver: Receiver) -> None:
     sender, _, rebooting = sender_first(hosts)
     receiver.requests.clear()
@@ -152,7 +146,6 @@ def test_a_reboot_for_an_update_is_not_a_loss(hosts: Hosts, receiver: Receiver) 
     assert not receiver.about("problems", "machine", rebooting.name)
 
 
-@pytest.mark.variant
 def test_a_voter_says_that_it_has_no_majority_also_after_a_boot(hosts: Hosts, receiver: Receiver) -> None:
     first, second = (host for host in hosts if host.leader)
     receiver.requests.clear()

@@ -22,7 +22,7 @@ from receivers import SECONDS, SECRET, Receiver, notify_refusal, receiving, remo
 from released_build import boot_build, build_release
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 USER, PASSWORD = "cluster@example.org", f"{SECRET} ä:/@%41"
 ADDRESSES = ["--from", USER, "--to", "ann@example.org,bob@example.org"]
@@ -102,6 +102,7 @@ def problems(host: Host) -> str:
     return " ".join(one["text"] for one in json.loads(host.sh("faering status -o json"))["problems"] if one["kind"] == "notify")
 
 
+@pytest.mark.variant
 def test_bad_options_are_refused(host: Host) -> None:
     mail, web = "smtps://127.0.0.1:9", f"http://127.0.0.1:9/{SECRET}"
     for words, text in [([f"smtps://ann:{SECRET}@127.0.0.1:9", *ADDRESSES], "give --user"), ([mail], "--from"), ([mail, "--from", USER], "--to"),
@@ -113,6 +114,7 @@ def test_bad_options_are_refused(host: Host) -> None:
     assert "notify" not in host.sh("faering files list")
 
 
+@pytest.mark.variant
 def test_each_chat_gets_what_it_takes(host: Host, receiver: Receiver) -> None:
     chats = {"discord": ("content", 2000), "gotify": ("message", 2800), "telegram": ("text", 4096), "mattermost": ("text", 4000), "slack": ("text", 4000)}
     start_service(host, "homeless@", HOMELESS, "$(seq -f homeless@%g 60)")
@@ -129,6 +131,7 @@ def test_each_chat_gets_what_it_takes(host: Host, receiver: Receiver) -> None:
     assert first["gotify"]["priority"] == 8 and first["gotify"]["title"].endswith("and 60 more")
 
 
+@pytest.mark.variant
 def test_refusals_hold_nothing_back(host: Host, receiver: Receiver) -> None:
     def dislikes(word: str, status: int):
         return lambda body: (status if word in body["text"] else 200, {}, "")

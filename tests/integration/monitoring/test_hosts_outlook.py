@@ -13,7 +13,7 @@ from host_units import SLEEPER, start_service
 from hosts import Host, Hosts, needs_hosts
 from statuses import problem_texts
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 SECONDS = 150
 

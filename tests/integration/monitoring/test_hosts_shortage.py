@@ -10,7 +10,7 @@ from fleets import wait_for
 from host_machines import HostMachines, form_cluster
 from hosts import Hosts, group_folders, needs_hosts, run
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 DAEMONS = "faering-store faering-fleet faering-containers"
 CHECK = {"test": ["CMD", "sh", "-c", "test ! -e /dev/shm/sick && echo >>/dev/shm/checks"], "interval": "200ms", "retries": 3}
 
@@ -60,6 +60,7 @@ def test_a_full_disk_is_the_only_problem_and_the_store_goes_on(web: Application)
     wait_for("all is well", lambda: not problems(machines))
 
 
+@pytest.mark.variant
 def test_the_kernel_kills_the_service_that_takes_all_memory(web: Application) -> None:
     machines = web.machines
     group = machines.hosts["m1"].group
@@ -77,6 +78,7 @@ def test_the_kernel_kills_the_service_that_takes_all_memory(web: Application) ->
     assert (daemons(machines), web.starts()) == (before, starts)
 
 
+@pytest.mark.variant
 def test_the_daemons_keep_their_code_in_memory_and_outlast_their_children(web: Application) -> None:
     host = web.machines.hosts["m1"]
     for unit in DAEMONS.split():

@@ -8,7 +8,7 @@ from host_units import start_unlinted
 from hosts import Host, Hosts, needs_hosts, wait_until
 from statuses import status_report
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 NAMES = ("ash", "birch", "cedar")
 SLEEPER = "[Service]\nExecStart=/bin/sleep 100000\n"
 

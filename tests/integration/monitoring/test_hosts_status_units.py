@@ -7,7 +7,7 @@ from host_machines import HostMachines, host_machines
 from hosts import needs_hosts
 from test_status_units import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 del globals()["test_the_pause_of_a_copy_is_no_problem"]  # only a local machine can stall a copy
 
 

@@ -3,11 +3,8 @@ import json
 import re
 from pathlib import Path
 
-import pytest
 from fleets import wait_for
 from machines import Machines
-
-pytestmark = pytest.mark.variant
 
 
 def start_idle(machines: Machines) -> str:

@@ -61,7 +61,6 @@ def test_an_application_has_locks_and_watches_and_sees_nothing_else(one: HostMac
                 assert '"errorCode":110' in one.sh("m1", f"setpriv --reuid 65534 curl -s -X {method} http://127.0.0.1:2379{target}")
 
 
-@pytest.mark.variant
 def test_a_stream_works_with_access_control_and_a_reader_sees_nothing(one: HostMachines) -> None:
     with deployed(one, "private") as (_, keys), contextlib.ExitStack() as stack:
         one.sh("m1", """faering store user add root:secret; faering store role add guest; cd /root; faering cert create --read-only reader
@@ -79,7 +78,6 @@ def test_a_stream_works_with_access_control_and_a_reader_sees_nothing(one: HostM
             assert "read-only" in one.sh("m1", f"cd /root/reader; curl -s --cacert ca.pem --cert cert.pem --key key.pem {url}")
 
 
-@pytest.mark.variant
 def test_a_full_directory_or_a_flood_harms_nobody_else(one: HostMachines) -> None:
     with deployed(one, "greedy") as (_, greedy), deployed(one, "modest") as (_, modest), contextlib.ExitStack() as stack:
         assert greedy.send("PUT", "/v2/keys/large", "value=" + "x" * 70000).status == 413
@@ -95,7 +93,6 @@ def test_a_full_directory_or_a_flood_harms_nobody_else(one: HostMachines) -> Non
         assert greedy.get("/0") == "small"
 
 
-@pytest.mark.variant
 @pytest.mark.parametrize("name, network", [("inner", {"networks": ["inner"]}), ("bridged", {"network_mode": "bridge"}), ("alone", {"network_mode": "none"})])
 def test_jobs_sidecars_and_one_offs_reach_the_keys_in_any_network(one: HostMachines, name: str, network: dict) -> None:
     job = {"image": "bb", "command": f"wget -qO- --post-data value=first {URL}/v2/keys", "x-faering": {"store": True, "once": True}, **network}
@@ -108,7 +105,6 @@ def test_jobs_sidecars_and_one_offs_reach_the_keys_in_any_network(one: HostMachi
             Keys(one.hosts["m1"], f"{name}.other.1").connect()
 
 
-@pytest.mark.variant
 def test_fleet_probes_the_store_only_while_a_container_has_keys(one: HostMachines) -> None:
     def count_reads() -> int:
         return int(one.sh("m1", "curl -s http://127.0.0.1:2379/metrics | grep 'received_total{method=\"GET\"}'").split()[1])
@@ -124,7 +120,6 @@ def test_fleet_probes_the_store_only_while_a_container_has_keys(one: HostMachine
         wait_until("fleet no longer probes", is_quiet)
 
 
-@pytest.mark.variant
 def test_keys_outlast_restarts_a_removal_and_a_restore(one: HostMachines) -> None:
     host = one.hosts["m1"]
     with deployed(one, "lasting") as (app, keys):

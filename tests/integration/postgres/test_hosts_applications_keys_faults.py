@@ -14,7 +14,7 @@ from host_clusters import join
 from host_machines import form_cluster
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 
 @pytest.fixture(scope="module", name="cluster")

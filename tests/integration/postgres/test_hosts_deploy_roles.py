@@ -113,7 +113,6 @@ def test_a_role_leads_to_its_holder_and_a_former_holder_loses_its_connections(th
         assert shop.problems() == [f"No instance holds the role db of shop, so that name refuses connections: none passes the check {ROLES['db']}."]
 
 
-@pytest.mark.variant
 def test_silence_and_redirects_count_as_failed(three):
     with Shop(three, "silent") as shop:
         holder = shop.on("m2")
@@ -126,7 +125,6 @@ def test_silence_and_redirects_count_as_failed(three):
         assert shop.reached() == {"Connection refused"}
 
 
-@pytest.mark.variant
 def test_connections_outlast_restarts_of_the_daemons_and_a_second_holder(three):
     with Shop(three, "lasting") as shop:
         for holder in shop.on("m1"), shop.on("m2"):
@@ -180,7 +178,6 @@ def test_depends_on_counts_more_than_the_role(three):
         assert shop.last_started() == "b.1"
 
 
-@pytest.mark.variant
 def test_a_version_in_which_nobody_holds_the_role_is_taken_back(three):
     with Shop(three, "wrong", pg=member()) as shop:
         shop.services["pg"]["x-faering"]["roles"] = {"db": "http://localhost:8008/master"}
@@ -189,7 +186,6 @@ def test_a_version_in_which_nobody_holds_the_role_is_taken_back(three):
         assert "Going back to version 1" in done.stdout and shop.reached() == {"pg.1"}
 
 
-@pytest.mark.variant
 def test_a_holder_in_another_network_does_not_count(three):
     with Shop(three, "two", a=member(), b={**member(), "networks": ["back"]}) as shop:
         shop.services["b"]["x-faering"]["roles"] = {"db": "http://localhost:8008/master"}
@@ -200,7 +196,6 @@ def test_a_holder_in_another_network_does_not_count(three):
         assert re.match(r"No instance holds the role db of two in the network \S*back,", problem)
 
 
-@pytest.mark.variant
 def test_the_status_names_a_machine_from_which_the_check_fails(three):
     with Shop(three, "far") as shop:
         shop.give_role(shop.on("m2"))

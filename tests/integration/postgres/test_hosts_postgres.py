@@ -14,7 +14,7 @@ sys.path.append(str(ROOT / "tests/soak"))
 
 from disks import Disk
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 SECONDS = 180
 INCLUDED = "/root/shop/postgres/compose.yaml"
@@ -239,6 +239,7 @@ def test_all_come_back_after_a_power_cut(shop):
     shop.power_on(*shop.hosts)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("process, why", [("head -1 ~/data/postmaster.pid", "the postmaster hangs"), ("pgrep -x patroni", "lock has not been renewed")],
                          ids=["postmaster", "patroni"])
 def test_a_primary_that_hangs_is_ended(shop, process, why):
@@ -248,6 +249,7 @@ def test_a_primary_that_hangs_is_ended(shop, process, why):
     shop.wait_for_takeover(standbys)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("rule", ["tcp dport 5432 drop", "tcp dport 5432 reject with tcp reset", "meta l4proto tcp drop"], ids=["drop", "reset", "all"])
 def test_a_primary_that_its_standbys_cannot_reach_is_ended(shop, rule):
     old, *standbys = shop.members()
@@ -256,6 +258,7 @@ def test_a_primary_that_its_standbys_cannot_reach_is_ended(shop, rule):
         shop.wait_red()
 
 
+@pytest.mark.variant
 def test_a_primary_whose_disk_hangs_is_ended(shop):
     old, *standbys = shop.members()
     disk = shop.disks[old.number - 1].seen
@@ -267,6 +270,7 @@ def test_a_primary_whose_disk_hangs_is_ended(shop):
             subprocess.run(["fsfreeze", "--unfreeze", disk], check=True)
 
 
+@pytest.mark.variant
 def test_a_primary_that_is_busy_and_out_of_connections_is_spared(shop):
     host = shop.members()[0]
     started = sql(host, "SELECT pg_postmaster_start_time()")
@@ -302,6 +306,7 @@ def test_a_primary_without_standbys_is_spared_and_confirms_nothing(shop):
         assert shop.confirmed() == rows
 
 
+@pytest.mark.variant
 def test_a_power_cut_in_a_rewind_and_in_the_next_clone(shop):
     """Stand-ins run the real programs without their last sync, and then wait for the power cut."""
     old, *standbys = shop.members()
@@ -322,6 +327,7 @@ def test_a_power_cut_in_a_rewind_and_in_the_next_clone(shop):
     inside(old, "rm /opt/member/pg_rewind /opt/member/pg_basebackup; sync -f /opt", "-u", "root")
 
 
+@pytest.mark.variant
 def test_a_standby_that_has_missed_too_much_is_cloned_again(shop):
     host, standby, _ = shop.members()
     with shop.says(standby, "does not continue its own"), stopped(standby):
@@ -330,6 +336,7 @@ def test_a_standby_that_has_missed_too_much_is_cloned_again(shop):
             sql(host, query)
 
 
+@pytest.mark.variant
 def test_keys_that_are_lost_while_it_runs(shop):
     python(shop.members()[0], FORGET_KEYS)
     shop.wait("the keys are back", lambda: python(shop.hosts[0], "import store; print(len(store.read().voters))") == "2\n")
@@ -392,6 +399,7 @@ def test_data_that_was_set_aside_comes_back_if_the_primary_is_lost(shop):
     assert shop.members()[0] is cloning
 
 
+@pytest.mark.variant
 def test_a_clone_that_was_never_started(shop):
     standby = shop.members()[1]
     data = volume_of(standby)["Source"]
@@ -457,10 +465,12 @@ def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
         shop.wait_for_rows()
 
 
+@pytest.mark.variant
 def test_a_deploy_with_a_wrong_password_goes_back(shop):
     assert "The primary refuses" in shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=other", code=1).stderr
 
 
+@pytest.mark.variant
 def test_a_deploy_changes_the_password_and_the_primary_once(shop):
     timeline = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"
     before = int(sql(shop.members()[0], timeline), 16)
@@ -471,6 +481,7 @@ def test_a_deploy_changes_the_password_and_the_primary_once(shop):
     assert int(sql(shop.members()[0], timeline), 16) == before + 1
 
 
+@pytest.mark.variant
 def test_a_deploy_waits_for_a_clone_that_takes_longer_than_its_patience(shop):
     first, standby, _ = shop.members()
     inside(standby, "touch ~/rewinding")
