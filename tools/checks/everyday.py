@@ -8,7 +8,7 @@ from .commands import CORES
 from .features import end_to_end_tests, feature_of, further_tests, tests_of
 from .report import Report
 from .selection import unit_tests_of
-from .suites import BOOTS_MACHINES, compile_tests, lint, prepare_pytest, run_files, run_meson_tests, simulate
+from .suites import compile_tests, lint, prepare_pytest, run_files, run_meson_tests, simulate
 
 SPARE_TIME = 0.1  # a weight: it gets the cores when the tests leave them idle
 FEW_REPETITIONS = {"FUZZ_MUTATIONS": "200", "FEW_SEEDS": "1"}  # ./check full has all
@@ -28,10 +28,7 @@ def prepare(report: Report, build: Build) -> bool:
 
 def integrate(report: Report, build: Build, files: Sequence[Path], meanwhile: Callable[[], bool]) -> bool:
     """`meanwhile` has no time limit, and so can use the cores while the tests wait. Returns its result."""
-    machines = [file for file in files if BOOTS_MACHINES.match(file.name)]
-    others = [file for file in files if file not in machines]
-    result, *_ = side_by_side(meanwhile, lambda: run_files(report, "tests of machines", build, machines),
-                              lambda: run_files(report, "tests of programs", build, others))
+    result, _ = side_by_side(meanwhile, lambda: run_files(report, "integration tests", build, files))
     return bool(result)
 
 

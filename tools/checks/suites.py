@@ -14,11 +14,9 @@ from .report import Report
 STOCK = BUILDS / "stock"
 # tests/integration/sanitizers.py has the reason for intercept_tls_get_addr.
 SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1:intercept_tls_get_addr=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
-# Integration tests mostly wait, so several files run at once. But a file that boots machines keeps a core busy for long spans. With more of
-# those at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
-WORKERS = min(2 * CORES, 8)
-# These files are mostly of that kind. Some others boot a machine or two, but then wait.
-BOOTS_MACHINES = re.compile(r"test_(host_image|hosts_|demo|entrance|machines|deploy|dry_runs|sealed|fleet_scenarios|upgrade_0_)")
+# Integration tests mostly wait, so several files run at once. But a file that boots machines keeps a core busy for long spans. With more files
+# at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
+WORKERS = min(3 * CORES, 8)
 EVENT = "check-event "  # see pytest_events.py
 
 
