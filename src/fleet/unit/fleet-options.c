@@ -176,9 +176,7 @@ static int split_quoted(const char *value, const char *name, StringList *list) {
                 if (i < length && (value[i] != ' ' || quoted)) {
                         r = buffer_append_byte(&part, value[i]);
                 } else {
-                        Slice text = {buffer_length(&part) ? buffer_data(&part) : "", buffer_length(&part)};
-
-                        r = substitute(text, name, list);
+                        r = substitute(buffer_text(&part), name, list);
                         buffer_clear(&part);
                 }
                 if (r < 0)
