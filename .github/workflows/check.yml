@@ -1,4 +1,4 @@
-# Runs ./check for each push. For a tag such as v1.2.3 it also runs ./check full and tools/release; see docs/RELEASING.md.
+# Runs .ci/run for each push. For a tag such as v1.2.3 it also runs ./check full and tools/release; see docs/RELEASING.md.
 # This workflow has not run on GitHub yet.
 name: check
 
@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false} # tests build earlier releases
-      - name: ./check and lint
+      - name: Tests and lint
         run: .github/in-debian .ci/run
       - name: List the steps of ./check full
         id: list

@@ -1,6 +1,6 @@
 """Generated Dockerfiles give the image that Debian 13's dockerd gives, through buildx and through the classic route.
 
-./check compares some with dockerd's recorded answers, and ./check full with dockerd itself, which also shows what differs.
+.ci/run compares some with dockerd's recorded answers, and ./check full with dockerd itself, which also shows what differs.
 After a change to the generator, the second test records them again if FAERING_RECORD=1 is set.
 """
 import hashlib
