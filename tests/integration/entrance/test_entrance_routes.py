@@ -49,7 +49,6 @@ def problems(entrance: Entrance) -> str:
     return "\n".join(problem["text"] for problem in entrance.status()["problems"])
 
 
-@pytest.mark.variant
 def test_a_wildcard_serves_one_label_and_a_published_name_wins(entrance: Entrance) -> None:
     start(entrance, "wild", f"{SITE} serve wild 8001", "*.wild.test 8001")
     start(entrance, "part", f"{SITE} serve part 8002", "*.wild.test/api 8002")
