@@ -33,6 +33,8 @@ with concurrent.futures.ThreadPoolExecutor(int(sys.argv[1])) as pool:
 HANGS_SECONDS = 500
 NO_CLUSTER = 'This machine belongs to no cluster: .* "faering context add" manages one from here'
 NO_FLEET = "Is faering-fleet running? --endpoint selects another address"  # which 0.3.0 also asked without a cluster
+# A plan spells times out, because "5M" means months. These are today's words, and those of 0.3.0.
+SPELLED_OUT = ("copied every 30 days, and copies are kept for 7 days.", "copied every 30d, and copies are kept for 7d.")
 # The lines that 0.3.0 did not print.
 ADDED_LINES = [
     r"^Endpoint=vip\n",
@@ -107,6 +109,7 @@ def parse(text: str) -> tuple[list[object], str]:
 
 
 def is_kept(old: Result, new: Result) -> bool:
+    new = new._replace(stdout=new.stdout.replace(*SPELLED_OUT))
     new = new._replace(stdout=re.sub("|".join(ADDED_LINES), "", new.stdout, flags=re.M), stderr=re.sub(NO_CLUSTER, NO_FLEET, new.stderr))
     if old == new or (old.stderr, old.code) != (new.stderr, new.code) or old.stdout[-1:] != new.stdout[-1:]:
         return old == new
