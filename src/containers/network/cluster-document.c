@@ -56,7 +56,7 @@ static bool is_key(const char *text) {
 
         return decode_base64(&bytes, BASE64_STANDARD, slice_from(text)) >= 0 && buffer_length(&bytes) == KEY_BYTES &&
                encode_base64(&again, BASE64_STANDARD, buffer_data(&bytes), KEY_BYTES) >= 0 &&
-               slice_equals(buffer_slice(&again), slice_from(text));
+               slice_equals(buffer_text(&again), slice_from(text));
 }
 
 static Slice address_key(const uint32_t *address) {

@@ -199,7 +199,7 @@ static int read_dhcp(Devices *devices, Device *device) {
                 return r;
         chosen = device->dhcp4 ? &four : &six;
         (void)buffer_append(&device->dhcp, buffer_data(chosen), buffer_length(chosen));
-        if (!device->dhcp4 || !device->dhcp6 || slice_equals(buffer_slice(&four), buffer_slice(&six)))
+        if (!device->dhcp4 || !device->dhcp6 || slice_equals(buffer_text(&four), buffer_text(&six)))
                 return 0;
         return planner_warn(devices->planner,
                             NETWORK_DOCUMENT "line %u: dhcp4-overrides and dhcp6-overrides of %s differ; "
