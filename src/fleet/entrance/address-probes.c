@@ -17,10 +17,14 @@ static void close_socket(int *fd) {
         *fd = -1;
 }
 
-void address_probes_reset(AddressProbes *probes) {
-        close_socket(&probes->haproxy);
+void address_probes_forget_vrrp(AddressProbes *probes) {
         close_socket(&probes->vrrp);
         json_decref(take_ptr(probes->heard));
+}
+
+void address_probes_reset(AddressProbes *probes) {
+        close_socket(&probes->haproxy);
+        address_probes_forget_vrrp(probes);
 }
 
 bool address_probe_haproxy(AddressProbes *probes) {

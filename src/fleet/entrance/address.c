@@ -332,7 +332,7 @@ void address_service_set_list(AddressService *service, json_t *list) {
                 return;
         fill_slots(service, list);
         service->ticks = 0;
-        (void)json_object_clear(service->probes.heard); /* a trial counts only what arrives from now on */
+        address_probes_forget_vrrp(&service->probes); /* a trial counts only what arrives from now on */
         if (list) {
                 if (!uv_is_active((uv_handle_t *)&service->timer))
                         (void)uv_timer_start(&service->timer, on_tick, 0, TICK_MSEC);

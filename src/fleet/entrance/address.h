@@ -48,6 +48,9 @@ typedef struct AddressProbes {
 
 void address_probes_reset(AddressProbes *probes);
 
+/* Forgets the peers that were heard, and the packets that have arrived but were not read yet. */
+void address_probes_forget_vrrp(AddressProbes *probes);
+
 /* Whether HAProxy's worker has answered. */
 bool address_probe_haproxy(AddressProbes *probes);
 
