@@ -142,9 +142,10 @@ def lint(files: list[Path], scripts: list[str], build: Path, depth: list[str]) -
         jobs.append(pool.submit(run, "/usr/bin/tsc", "--project", DASHBOARD))
         # A Node.js that is not Debian's does not look for Debian's modules by itself.
         jobs.append(pool.submit(run, "env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix", DASHBOARD))
-        if python:
+        # In one call, pylint would take a script such as tests/bench/fleet for the folder tests/integration/fleet, and would not check it.
+        for group in filter(None, ([path for path in python if path.endswith(".py")], [path for path in python if not path.endswith(".py")])):
             jobs.append(pool.submit(run, "/usr/bin/pylint", "--rcfile=/dev/null", "--disable=all", f"--enable={PYLINT}", "--score=n",
-                                    "--max-line-length=160", "--persistent=n", *python))
+                                    "--max-line-length=160", "--persistent=n", *group))
         if typed:
             jobs.append(pool.submit(run, "/usr/bin/mypy", "--config-file=", "--cache-dir=/dev/null", "--disallow-untyped-defs",
                                     "--follow-imports=silent", "--ignore-missing-imports", "--scripts-are-modules",
