@@ -16,6 +16,7 @@ from checks import cpu, full, sources, stress, suites
 from checks.builds import Build
 from checks.report import Report
 from checks.steps import Step, run_step, run_steps
+from hostimage.common import git
 
 
 class Steps:
@@ -50,7 +51,11 @@ class Steps:
 
 
 @pytest.fixture(name="steps")
-def steps_fixture(tmp_path: Path) -> Steps:
+def steps_fixture(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Steps:
+    """A note names its commit, and the sources under test may come from an archive. So the steps get a repository of their own."""
+    git(tmp_path, "init", "--quiet")
+    git(tmp_path, "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--quiet", "--allow-empty", "--message=test")
+    monkeypatch.setattr("checks.steps.ROOT", tmp_path)
     return Steps(tmp_path)
 
 

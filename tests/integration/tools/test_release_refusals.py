@@ -60,6 +60,8 @@ def test_tag_of_another_version(tmp_path):
 def test_step_that_has_not_passed_with_these_files_and_all_its_tests(tmp_path, monkeypatch):
     for name in [name for name in os.environ if name.startswith(SETTINGS)]:
         monkeypatch.delenv(name)
+    commit(tmp_path)
+    monkeypatch.setattr("checks.steps.ROOT", tmp_path)
     steps, notes = [Step(name, Report.succeed, lambda name=name: [tmp_path / name]) for name in "ab"], tmp_path / "notes"
     run_step(Report(), steps[0], notes)
     with pytest.raises(Failure, match="1 of 2 steps .*\n  b: it has not passed yet$"):
