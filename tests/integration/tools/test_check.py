@@ -4,6 +4,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
 from stores import ROOT
 
 
@@ -21,6 +22,19 @@ def test_missing_library_is_no_pass(tmp_path: Path):
     assert done.returncode != 0 and "passed" not in done.stdout
     assert "missing packages: libcmocka-dev\n" in done.stderr
     assert "apt-get install --no-install-recommends libcmocka-dev\n" in done.stderr
+
+
+@pytest.mark.parametrize("words, installs", [("store", True), ("store --build release", True), ("--build release store", True), ("changed main", True),
+                                             ("stoer", False), ("store nothing", False), ("--hlep", False)])
+def test_a_mistyped_word_installs_nothing(tmp_path: Path, words: str, installs: bool):
+    for folder in ("tools", "tests/integration/store"):
+        (tmp_path / folder).mkdir(parents=True)
+    shutil.copy(ROOT / "check", tmp_path)
+    (tmp_path / "tools/check.py").write_text("print('ran')\n")
+    (tmp_path / "tools/install-packages").write_text("#!/bin/sh\necho installed\n")
+    (tmp_path / "tools/install-packages").chmod(0o755)
+    said = subprocess.check_output([tmp_path / "check", *words.split()], text=True)
+    assert said.split() == (["installed", "ran"] if installs else ["ran"])
 
 
 def test_planted_faults_still_apply():
