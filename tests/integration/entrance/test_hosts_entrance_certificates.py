@@ -15,7 +15,7 @@ from pebble import needs_pebble
 from released_build import boot_build, build_release
 from stores import BUILD, ROOT
 
-pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant,
+pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order,
               pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("named", "lego")), reason="needs BIND and lego")]
 
 SECONDS = 60
@@ -207,6 +207,7 @@ def test_only_the_user_replaces_a_trusted_certificate(host: Host) -> None:
         served(host, name, GOOD)
 
 
+@pytest.mark.variant
 @pytest.mark.parametrize("name, path, status, form", [
     ("shop.test", "/order-plz", 429, "seconds"), ("shop.test", "/nonce-plz", 503, "date"), ("shop.test", "/dir", 503, "seconds"),
     ("shop.test", "/order-plz", 429, "detail"), ("home.test", "/order-plz", 429, "detail")])
@@ -232,6 +233,7 @@ def test_an_order_waits_as_the_server_asks(host: Host, name: str, path: str, sta
     host.sh(f"faering entrance renew {name}")
 
 
+@pytest.mark.variant
 def test_a_compose_file_names_the_provider(host: Host) -> None:
     def deploy(dns: object, options: str = "--yes") -> str:
         host.write("/srv/site/compose.yaml", json.dumps({"x-faering": {"dns": dns}, "services": {
@@ -252,6 +254,7 @@ def test_a_compose_file_names_the_provider(host: Host) -> None:
     host.sh("faering app remove site --yes; faering entrance dns site.test none")
 
 
+@pytest.mark.variant
 def test_a_lego_that_sleeps_for_hours_is_stopped(host: Host) -> None:
     host.write("/root/sleeper/Dockerfile", SLEEPER)
     host.sh(f"docker build -t sleeper /root/sleeper; {DNS} --image sleeper")

@@ -1,6 +1,7 @@
 """The entrance's certificates after a clock was ahead, and after its files were deleted. Each fault heals or is reported."""
 import json
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from clocks import give_clock, set_clock
@@ -12,7 +13,7 @@ from released_build import boot_build, build_release
 from statuses import problem_texts
 from stores import BUILD
 
-pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.full]
+pytestmark = [needs_hosts, pytest.mark.in_order]
 
 SECONDS = 120
 HOME = "/run/faering/entrance"
@@ -36,21 +37,29 @@ def await_health(host: Host, name: str, root: str = "") -> None:
 @pytest.fixture(scope="module", name="host")
 def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
     with Hosts(tmp_path_factory.mktemp("entrance"), 1) as hosts:
-        boot_build(hosts[0], build_release("2f994627"))
+        hosts.power_on()
         give_clock(hosts[0], "faering-fleet.service")
         hosts[0].ok("faering", "cluster", "init")
+        publish_site(hosts[0], "shop", 8000)
+        await_health(hosts[0], "shop")
         yield hosts[0]
 
 
-def test_a_local_ca_that_the_last_release_has_dated_ahead(host: Host) -> None:
-    set_clock(host, "+400d")
-    publish_site(host, "shop", 8000)
-    wait_for("visitors get an early certificate", lambda: visit(host, "shop") == 60, seconds=SECONDS)
-    key = host.sh("openssl x509 -in /root/ca -noout -pubkey -subject")
-    set_clock(host, "+0")
-    boot_build(host, BUILD)
-    await_health(host, "shop")
-    assert host.sh("openssl x509 -in /root/ca -noout -pubkey -subject") == key
+@pytest.mark.full
+def test_a_local_ca_that_the_last_release_has_dated_ahead(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 1) as hosts:
+        host = hosts[0]
+        boot_build(host, build_release("2f994627"))
+        give_clock(host, "faering-fleet.service")
+        host.ok("faering", "cluster", "init")
+        set_clock(host, "+400d")
+        publish_site(host, "shop", 8000)
+        wait_for("visitors get an early certificate", lambda: visit(host, "shop") == 60, seconds=SECONDS)
+        key = host.sh("openssl x509 -in /root/ca -noout -pubkey -subject")
+        set_clock(host, "+0")
+        boot_build(host, BUILD)
+        await_health(host, "shop")
+        assert host.sh("openssl x509 -in /root/ca -noout -pubkey -subject") == key
 
 
 def test_a_local_certificate_is_signed_again_when_the_clock_returns(host: Host) -> None:
