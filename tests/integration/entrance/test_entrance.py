@@ -300,7 +300,7 @@ def test_the_entrance_goes_with_the_last_name_and_certificates_stay(entrance: En
 def test_a_thousand_names(entrance: Entrance) -> None:
     entrance.sh("faering entrance acme none")
     entrance.start("many", site_unit("many", 8006, *(f"n{number}.test" for number in range(1000)), fleet="MachineName=m1"))
-    wait_for("all are signed", lambda: entrance.sh("faering entrance list").count("local CA") == 1000, seconds=300)
+    wait_for("all are signed", lambda: entrance.sh("faering entrance list").count("local CA"), lambda count: count == 1000, 300)
     for host in ("n0", "n500", "n999"):
         entrance.wait(f"https://{host}.test/", "--cacert", "/root/local.pem", through=ALL)
     entrance.sh("faering fleet destroy many")
