@@ -89,6 +89,15 @@ def trace(host: Host) -> list[str]:
     return host.sh("cat /run/trace").split()
 
 
+def take_the_lead(host: Host, rival: Host) -> None:
+    rival.ok("systemctl", "stop", "faering-fleet")
+    try:
+        host.ok(*FLEET, "start", write_unit(host, "placed", "ExecStart=/bin/sleep 1000"))
+    finally:
+        rival.ok("systemctl", "start", "faering-fleet")
+    wait_until("both are in fleet", lambda: len(host.ok(*FLEET, "list-machines", "--no-legend").splitlines()) == 2)
+
+
 def lose_engine(hosts: Hosts) -> None:
     """No unit gets or loses a place until the lease of the killed daemon has run out."""
     for host in hosts:
@@ -119,7 +128,9 @@ def test_new_unit_does_not_start_where_the_earlier_one_was_placed(hosts, how):
 
 @pytest.mark.variant
 def test_unit_that_is_made_again_while_its_daemon_stands_still_is_started_again(hosts):
+    """The other machine must lead. Else the unit is placed only when this one counts as dead, and has lost the state that tells the units apart."""
     other, host = hosts
+    take_the_lead(other, host)
     host.write("/run/trace", "")
     path = write_unit(other, "app", LEAVES_TRACE.format("run"), f"MachineID={host.id}")
     other.ok(*FLEET, "start", path)
