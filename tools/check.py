@@ -98,7 +98,7 @@ def check(report: Report, what: str) -> None:
 
 def main() -> int:
     builds = {build.name: build for build in (QUICK, RELEASE, SANITIZERS)}
-    features = textwrap.fill(f"The features and their parts are: {' '.join(all_names())}", 120, break_on_hyphens=False)
+    features = textwrap.fill(f"The features are: {' '.join(all_names())}", 120, break_on_hyphens=False)
     parser = argparse.ArgumentParser(prog="./check", description=__doc__, epilog=features, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", nargs="*", default=["all"], metavar="WHAT")
     parser.add_argument("--build", choices=builds, help="the build that FEATURE or TEST runs on (default: quick; release for tests/full and tests/image)")

@@ -64,7 +64,6 @@ def check_further(report: Report) -> None:
 
 
 def check_features(report: Report, build: Build, names: Sequence[str]) -> None:
-    """A name is that of a feature, or of a part of its integration tests."""
     if not prepare(report, build):
         return
     units = unit_tests_of(names, build)

@@ -67,17 +67,11 @@ def feature_of(file: str) -> str | None:
 
 
 def tests_of(name: str) -> list[Path]:
-    """The files of a feature, or of one part of it, such as data/copies."""
     return sorted((INTEGRATION / name).rglob("test_*.py"))
 
 
-def parts() -> list[str]:
-    """The folders that hold tests. A feature that takes long is divided into several."""
-    return [name for feature in FEATURES for name in sorted({str(file.parent.relative_to(INTEGRATION)) for file in tests_of(feature.name)})]
-
-
 def all_names() -> list[str]:
-    return sorted({*(feature.name for feature in FEATURES), *parts()})
+    return sorted(feature.name for feature in FEATURES)
 
 
 def end_to_end_tests() -> list[Path]:

@@ -7,7 +7,7 @@ from . import sources
 from .arm64 import check_arm64
 from .builds import BUILDS, GCC_SANITIZERS, RELEASE, SANITIZERS, Build, make, programs
 from .commands import CORES, ROOT
-from .features import parts, tests_of
+from .features import FEATURES, INTEGRATION, tests_of
 from .report import Report
 from .steps import Step
 from .suites import WORKERS, files_in, lint, prepare_pytest, run_files, run_meson_tests, simulate
@@ -39,6 +39,8 @@ CANDIDATES = {
     "image-old-machine": f"{HOST_IMAGE} src/host/update",
     "image-updates": f"{HOST_IMAGE} src/host/update tools/publish-image",
 }
+# These files of tests/integration repeat or compare for a long time. Each is a candidate step of its own, and owns its feature's sources.
+LONG_FILES = [INTEGRATION / "app/test_compose_probe.py", INTEGRATION / "data/test_copies_databases.py"]
 
 
 def unit_tests(build: Build, suites: list[str], report: Report) -> None:
@@ -65,9 +67,24 @@ def pytest_step(name: str, build: Build, files: list[Path], *options: str, worke
     return Step(name, run, lambda: sources.of_tests(files), owns)
 
 
+def step_name(file: Path) -> str:
+    return f"{file.parent.name}-{file.stem.removeprefix('test_').replace('_', '-')}"
+
+
+def feature_steps(name: str) -> list[Step]:
+    files = tests_of(name)
+    owns = partial(sources.of_feature, name)
+    return [
+        pytest_step(name, RELEASE, [file for file in files if file not in LONG_FILES], "--full", workers=WORKERS),
+        *(pytest_step(step_name(file), RELEASE, [file], "--full", workers=WORKERS, owns=owns) for file in files if file in LONG_FILES),
+        # Only this finds faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
+        pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--variants", workers=CORES + 1, owns=owns),
+    ]
+
+
 def file_step(file: Path) -> Step:
     """A candidate also owns the modules beside its test that this imports."""
-    name = f"{file.parent.name}-{file.stem.removeprefix('test_').replace('_', '-')}"
+    name = step_name(file)
 
     def owns() -> list[Path]:
         return [*sources.below(CANDIDATES[name]), *sorted(module for module in sources.modules_of([file], ROOT) if module.parent == file.parent)]
@@ -77,7 +94,6 @@ def file_step(file: Path) -> Step:
 
 def all_steps() -> list[Step]:
     """The exact ones come first, and of each class the quick ones."""
-    named_parts = {part.replace("/", "-"): part for part in parts()}
     steps = [
         Step("unit-sanitizers", partial(unit_tests, SANITIZERS, ["unit"]), sources.of_programs),
         Step("unit-release", partial(unit_tests, RELEASE, ["unit", "damage"]), sources.of_programs),
@@ -86,10 +102,7 @@ def all_steps() -> list[Step]:
         Step("simulations", partial(simulations, RELEASE, (2000, 5000, 2000)), sources.of_programs),
         Step("simulations-sanitizers", partial(simulations, SANITIZERS, (100, 100, 50)), sources.of_programs),
         Step("lint-deep", lint_deeply, sources.of_programs, partial(sources.below, ".clang-tidy tools/lint.py")),
-        *(pytest_step(name, RELEASE, tests_of(part), "--full", workers=WORKERS) for name, part in named_parts.items()),
-        # Only these find faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
-        *(pytest_step(f"{name}-sanitizers", SANITIZERS, tests_of(part), "--variants", workers=CORES + 1,
-                      owns=partial(sources.of_feature, part.partition("/")[0])) for name, part in named_parts.items()),
+        *(step for feature in FEATURES for step in feature_steps(feature.name)),
         *(file_step(file) for folder in ("full", "image") for file in files_in(folder)),
     ]
     return sorted(steps, key=lambda step: step.owns is not None)

@@ -17,15 +17,15 @@ def test_each_folder_of_src_has_a_feature_or_is_common_to_all():
     assert {folder for folder in without if "/".join(folder.parts[:2]) not in features.COMMON} == set()
 
 
-def test_each_test_lies_in_one_part_of_one_feature():
-    assert sorted(file for part in features.parts() for file in features.tests_of(part)) == sorted(ROOT.glob("tests/integration/**/test_*.py"))
+def test_each_test_lies_in_one_feature():
+    assert sorted(file for name in features.all_names() for file in features.tests_of(name)) == sorted(ROOT.glob("tests/integration/**/test_*.py"))
 
 
 def test_the_tables_name_only_what_exists():
     owned = [path for feature in features.FEATURES for path in feature.owns]
     assert len(owned) == len(set(owned))
     assert [path for path in owned + " ".join(full.CANDIDATES.values()).split() if not any(ROOT.glob(path))] == []
-    assert set(full.CANDIDATES) <= {step.name for step in full.all_steps()}
+    assert {*full.CANDIDATES, *map(full.step_name, full.LONG_FILES)} <= {step.name for step in full.all_steps()}
     for feature in features.FEATURES:
         assert set() < {f"test_{word}" for word in feature.end_to_end.split()} <= {file.stem for file in features.tests_of(feature.name)}
 
