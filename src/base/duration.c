@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/decimal.h"
 
@@ -111,11 +112,13 @@ int duration_read_seconds(void *target, const char *text, Error *error) {
 
         if (str_parse_u64(slice_from(text), UINT64_MAX, seconds) == 0) /* it may be more than a Usec holds */
                 return 0;
-        if (duration_parse(slice_from(text), &length) < 0 || length % USEC_PER_SEC != 0)
-                return error_set(error, -EINVAL, "\"%s\" is not a time in whole seconds, such as 90, 30min or 7d",
-                                 text);
-        *seconds = length / USEC_PER_SEC;
-        return 0;
+        if (duration_parse(slice_from(text), &length) >= 0 && length % USEC_PER_SEC == 0) {
+                *seconds = length / USEC_PER_SEC;
+                return 0;
+        }
+        if (text[strspn(text, "0123456789.")] == '\0') /* no unit was meant */
+                return error_set(error, -EINVAL, "\"%s\" is not a whole number", text);
+        return error_set(error, -EINVAL, "\"%s\" is not a time in whole seconds, such as 90, 30min or 7d", text);
 }
 
 DurationText duration_spell(Usec length) {

@@ -57,6 +57,7 @@ static void test_what_is_refused(void **state) {
 }
 
 static void test_seconds_are_never_rounded(void **state) {
+        Error error = ERROR_NONE;
         uint64_t seconds;
 
         (void)state;
@@ -65,6 +66,8 @@ static void test_seconds_are_never_rounded(void **state) {
         assert_int_equal(duration_read_seconds(&seconds, "9223372036854775807", NULL), 0);
         assert_int_equal(seconds, INT64_MAX);
         assert_int_equal(duration_read_seconds(&seconds, "500ms", NULL), -EINVAL);
+        assert_int_equal(duration_read_seconds(&seconds, "0.1", &error), -EINVAL);
+        assert_string_equal(error.text, "\"0.1\" is not a whole number");
 }
 
 static void test_words_are_read_back_exactly(void **state) {
