@@ -240,7 +240,7 @@ class Host:
         self.name, self.address = f"h{number}", hosts.address(10 + number)
         self.id = uuid.uuid4().hex
         self.disk = hosts.folder / self.name
-        self.group = f"{GROUP_PREFIX}{os.getpid()}-{self.name}"
+        self.group = f"{GROUP_PREFIX}{os.getpid()}-{hosts.keeper_id}-{self.name}"  # a process can have several Hosts
         self.root = hosts.outside(self.disk / "root")
         self.log = hosts.folder / f"{self.name}.console"
         self.process: subprocess.Popen | None = None
