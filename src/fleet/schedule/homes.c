@@ -6,6 +6,7 @@
 #include "fleet/schedule/picture-internal.h"
 #include "fleet/schedule/picture-touch.h"
 #include "fleet/schedule/teams.h"
+#include "fleet/unit/application-keys.h"
 
 typedef struct PictureHome {
         char *volume, *machine_id;
@@ -202,6 +203,30 @@ static bool has_room_for(const Picture *picture, const VolumeGroup *group, const
                (machine->cpu == 0 || cpu <= max_of(machine->cpu, machine->cpu_used));
 }
 
+/* Whether CopyTo= names this machine and no other. As the home, it would have all copies beside the data. */
+static bool is_only_holder(const VolumeGroup *group, const PictureMachine *machine) {
+        size_t named = 0;
+
+        for (size_t i = 0; i < group->users.length; i++) {
+                const StringList *holders = &group->users.items[i]->requirements->copying.to;
+
+                if (holders->length > 1 || !machine_names_admit(holders, machine->hostname ?: ""))
+                        return false;
+                named += holders->length;
+        }
+        return named > 0;
+}
+
+/* The wishes of Avoids= and Spread= come first, then a place for the copies, and then the load. */
+static bool is_better_home(const VolumeGroup *group, const PictureMachine *a, const PictureMachine *b) {
+        const PictureUnit *unit = group->users.items[0];
+        const bool suit_alike = schedule_is_no_worse(unit, a, b) && schedule_is_no_worse(unit, b, a);
+
+        if (suit_alike && is_only_holder(group, a) != is_only_holder(group, b))
+                return is_only_holder(group, b);
+        return schedule_prefers(unit, a, b);
+}
+
 const PictureMachine *schedule_choose_home(const Picture *picture, const VolumeGroup *group, HomeRank rank,
                                            void *userdata) {
         const PictureMachine *best = NULL;
@@ -214,8 +239,7 @@ const PictureMachine *schedule_choose_home(const Picture *picture, const VolumeG
                 if (!machine || !has_room_for(picture, group, machine))
                         continue;
                 own_rank = rank ? rank(userdata, machine) : 0;
-                if (own_rank < best_rank ||
-                    (best && own_rank == best_rank && !schedule_prefers(group->users.items[0], machine, best)))
+                if (own_rank < best_rank || (best && own_rank == best_rank && !is_better_home(group, machine, best)))
                         continue;
                 best = machine;
                 best_rank = own_rank;

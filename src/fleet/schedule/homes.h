@@ -39,6 +39,6 @@ int schedule_group_volumes(const Picture *picture, const char *volume, VolumeGro
 typedef int (*HomeRank)(void *userdata, const PictureMachine *machine);
 
 /* A first home for the group: of the machines that could run all its users, one of the best rank, and of these the one
- * that schedule_decide() would prefer. NULL: none. */
+ * that schedule_decide() would prefer, but rather not the only machine of CopyTo=. NULL: none. */
 const PictureMachine *schedule_choose_home(const Picture *picture, const VolumeGroup *group, HomeRank rank,
                                            void *userdata);
