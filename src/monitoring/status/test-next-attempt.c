@@ -93,6 +93,24 @@ static void test_a_machine_that_only_votes_takes_no_copy(void **state) {
         assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "m2 only votes, m3 is cordoned."));
 }
 
+static void test_copies_that_stay_beside_the_data_are_noted(void **state) {
+        json_auto_t *problems = json_array(), *notes = json_array(), *facts = json_object();
+        json_auto_t *machines = json_pack("[o]", machine("m1", "leader", "up"));
+        json_auto_t *volume = json_pack("{s:s, s:s, s:[s]}", "name", "db", "machine", "m1", "copyTo", "m1");
+        Judge judge = {.facts = facts, .machines = machines, .problems = problems, .notes = notes};
+
+        (void)state;
+        judge_next_copy(&judge, volume, "volume db");
+        assert_int_equal(json_array_size(notes), 0);
+        assert_int_equal(json_array_append_new(machines, machine("m2", "voter", "up")), 0);
+        judge_next_copy(&judge, volume, "volume db");
+        assert_non_null(strstr(json_item(notes, 0), "stay beside the data on m1"));
+        assert_int_equal(json_array_append_new(json_object_get(volume, "copyTo"), json_string("m2")), 0);
+        judge_next_copy(&judge, volume, "volume db");
+        assert_int_equal(json_array_size(notes), 1);
+        assert_int_equal(json_array_size(problems), 0);
+}
+
 static void test_not_knowing_is_a_problem_and_advice_is_quoted(void **state) {
         static const char *const cases[][2] = {
                 {"{\"backup\":{},\"usage\":{\"m1\":{}}}", NULL},
@@ -120,6 +138,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_takes_the_next_copy),
                                            cmocka_unit_test(test_the_obstacles_that_fleet_reports_count),
                                            cmocka_unit_test(test_a_machine_that_only_votes_takes_no_copy),
+                                           cmocka_unit_test(test_copies_that_stay_beside_the_data_are_noted),
                                            cmocka_unit_test(test_not_knowing_is_a_problem_and_advice_is_quoted)};
 
         return cmocka_run_group_tests(tests, NULL, NULL);
