@@ -213,12 +213,16 @@ void project_print_warnings(const Ui *ui, Project *project) {
                 ui_complain(ui, "warning: %s", project->compose.warnings.items[project->printed++]);
 }
 
-int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options) {
+int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, const Version *current,
+                          AppOptions *options) {
         const GuardCheck guarded = {options, project->draft.version, project->draft.work, &project->compose};
         Error error = ERROR_NONE;
-        const int r = app_copying_settle(&project->compose, &project->draft, &error)
-                              ?: app_copying_remember(options, project->draft.version, given);
+        int r = app_copying_settle(&project->compose, &project->draft, &error);
 
+        if (r >= 0)
+                r = app_copying_keep_spellings(options, current, project->draft.version);
+        if (r >= 0)
+                r = app_copying_remember(options, project->draft.version, given);
         if (r < 0)
                 return ui_check(ui, r, &error);
         project_print_warnings(ui, project);
@@ -285,7 +289,7 @@ int project_print(const Ui *ui, Project *project, const StringList *scale, const
                 if (r < 0)
                         return ui_check(ui, r, &error);
         }
-        code = project_settle_copies(ui, project, copies, options);
+        code = project_settle_copies(ui, project, copies, NULL, options);
         for (size_t i = 0; code == 0 && i < version->n_services; i++)
                 code = print_service(&app, project, version->services[i]);
         return code;

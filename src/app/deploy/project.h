@@ -49,8 +49,12 @@ bool project_is_empty(const Ui *ui, const Project *project);
 /* Prints each only once. */
 void project_print_warnings(const Ui *ui, Project *project);
 
-/* Once all services have their images: app_copying_settle(), notes the options in the head, and app_check_guarded(). */
-int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, AppOptions *options);
+/*
+ * Once all services have their images: app_copying_settle(), notes the options in the head, and app_check_guarded().
+ * Times keep the spellings of `current`, which may be NULL.
+ */
+int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, const Version *current,
+                          AppOptions *options);
 
 /* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N; `copies` and `publish` are checked options. */
 int project_print(const Ui *ui, Project *project, const StringList *scale, const CopySettings *copies,

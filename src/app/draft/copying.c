@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/draft/internal.h"
+#include "base/duration.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "fleet/unit/application-keys.h"
@@ -193,17 +194,59 @@ int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error) {
                             first_file_key(top));
 }
 
-/* ---- the options ---- */
+/* ---- what was deployed before ---- */
+
+static bool is_same_time(CopyKey key, const char *a, const char *b) {
+        Usec length_a, length_b;
+
+        if (key == COPY_KEY_TO || !a || !b)
+                return false;
+        if (duration_parse(slice_from(a), &length_a) < 0 || duration_parse(slice_from(b), &length_b) < 0)
+                return false;
+        return length_a == length_b;
+}
+
+/* The text that the current version has for the service's time, or NULL. The service's own text comes first. */
+static const char *known_spelling(const AppOptions *options, const Version *current, const Service *service,
+                                  CopyKey key) {
+        const Service *running = version_service(current, service->name);
+        const char *in_unit = copies_value(options, current, running, key);
+
+        if (running && is_same_time(key, running->copies[key], service->copies[key]))
+                return running->copies[key];
+        if (is_same_time(key, in_unit, service->copies[key]))
+                return in_unit;
+        /* A second text for one time would count as a change of the file, and so end an option. */
+        version_foreach (current, other)
+                if (is_same_time(key, other->copies[key], service->copies[key]))
+                        return other->copies[key];
+        return NULL;
+}
+
+int app_copying_keep_spellings(const AppOptions *options, const Version *current, Version *version) {
+        version_foreach (version, service)
+                for (CopyKey key = 0; key < COPY_KEYS; key++) {
+                        const char *known = known_spelling(options, current, service, key);
+
+                        if (known && keep_text(&service->room, known, &service->copies[key]) < 0)
+                                return -ENOMEM;
+                }
+        return 0;
+}
 
 int app_copying_remember(AppOptions *options, const Version *version, const CopySettings *given) {
         for (CopyKey key = 0; key < COPY_KEYS; key++) {
                 CopyOption *option = &options->copies[key];
+                const char *in_force;
+                char *value;
 
                 if (!given->values[key])
                         continue;
+                in_force = copies_overall(options, version, key);
+                value = strdup(is_same_time(key, in_force, given->values[key]) ? in_force : given->values[key]);
                 free(option->value);
                 string_list_deinit(&option->instead);
-                option->value = strdup(given->values[key]);
+                option->value = value;
                 if (!option->value || copies_written(version, key, &option->instead) < 0)
                         return -ENOMEM;
         }

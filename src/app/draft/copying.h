@@ -20,7 +20,16 @@ void copy_settings_deinit(CopySettings *settings);
  */
 int app_copying_read_option(CopyKey key, const char *text, CopySettings *given, Error *error);
 
-/* Notes them in the head's options. Each holds until the file's own value of that key changes. -ENOMEM. */
+/*
+ * A unit has a time as the user wrote it, and restarts when its text changes. So where `version` has 30m and `current`
+ * has 30min, the earlier text is kept. `current` may be NULL. -ENOMEM.
+ */
+int app_copying_keep_spellings(const AppOptions *options, const Version *current, Version *version);
+
+/*
+ * Notes the given values in the head's options. Each holds until the file's own value of that key changes. A time that
+ * is already in force keeps its spelling. -ENOMEM.
+ */
 int app_copying_remember(AppOptions *options, const Version *version, const CopySettings *given);
 
 /*

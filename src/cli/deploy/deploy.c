@@ -326,7 +326,8 @@ static int draft_version(Deploy *deploy) {
                 return code;
         if (app_check_published(app, deploy->project.draft.version) != 0 || resolve_images(deploy) != 0)
                 return CLI_FAILED;
-        code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, &app->state.head.options);
+        code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, app->state.current,
+                                     &app->state.head.options);
         if (code != 0)
                 return code;
         code = app->key ? 0 : takeover_plan(&deploy->takeover);

@@ -66,6 +66,20 @@ def test_a_plan_spells_out_the_times_of_each_service(one: Machines) -> None:
 
 
 @needs_root
+def test_another_spelling_of_a_time_restarts_nothing(one: Machines) -> None:
+    keys = {"x-faering": {"copy_every": "30min"}}
+    with Application(one, "spelt", {"db": service(volumes=["/data"], healthcheck=QUICK_CHECK)}, **keys) as app:
+        app.deploy("--copy-keep", "14d")
+        starts = app.starts()
+        for file, options in (({"copy_every": "30m"}, ()), ({"copy_every": "30m"}, ("--copy-every", "1800s", "--copy-keep", "2w")),
+                              ({"copy_every": "0.5h", "copy_keep": "336h"}, ())):
+            app.file["x-faering"] = file
+            assert "unchanged" in app.deploy(*options) and app.starts() == starts
+        app.file["x-faering"]["copy_every"] = "3M"
+        assert "copied every 3 months" in app.deploy("--dry-run")
+
+
+@needs_root
 @pytest.mark.full
 def test_times_are_stored_as_the_last_release_stores_them(one: Machines) -> None:
     keys = {"x-faering": {"copy_every": "90m", "copy_keep": "1 week", "copy_pause": "1500ms"}}
