@@ -12,7 +12,7 @@ void fleet_complain_no_unit(const FleetGroup *group, const char *name, const cha
         if (group->old)
                 fleet_complain(group, "Unit %s %s", name, complaint);
         else
-                fleet_complain(group, "Unit %s %.*s; see \"%s list-unit-files\"", name, (int)strcspn(complaint, "."), complaint, group->program);
+                fleet_complain(group, "Unit %s %.*s; see \"faering fleet list-unit-files\"", name, (int)strcspn(complaint, "."), complaint);
 }
 
 int fleet_show_unit(FleetGroup *group, const char *argument, const char *complaint, char **ret_name, json_t **ret_unit) {
