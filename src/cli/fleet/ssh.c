@@ -72,6 +72,18 @@ static int timeout_seconds(const char *text) {
         return (int)min_of(length / USEC_PER_SEC, (Usec)INT32_MAX);
 }
 
+/* Earlier releases took any text, so it is not refused. */
+static void warn_of_bad_timeout(const FleetGroup *group) {
+        const char *text = group->ssh.timeout;
+        Usec length;
+
+        if (!text || text[strspn(text, "+-.0123456789")] == '\0' || duration_parse(slice_from(text), &length) >= 0)
+                return;
+        length = (Usec)max_of(timeout_seconds(text), 1) * USEC_PER_SEC;
+        fleet_complain(group, "warning: --ssh-timeout \"%s\" is not a time such as 10s or 2min, and counts as %s", text,
+                       duration_spell(length).text);
+}
+
 /* What all calls of ssh have in common. `tunnel_folder`: through that tunnel; or NULL. */
 static int begin_command(const FleetSsh *ssh, const char *port, const char *tunnel_folder, StringList *command) {
         int whole = timeout_seconds(ssh->timeout ?: TIMEOUT_DEFAULT), r;
@@ -178,6 +190,7 @@ int fleet_tunnel_open(FleetGroup *group) {
         _cleanup_free_ char *text = NULL;
         Error error = ERROR_NONE;
 
+        warn_of_bad_timeout(group);
         if (!group->ssh.tunnel || !*group->ssh.tunnel)
                 return 0;
         group->tunnel_folder = str_printf("%s/fleetctl-XXXXXX", temporary && *temporary ? temporary : "/tmp");

@@ -384,6 +384,7 @@ def test_ssh_to_a_machine_and_to_a_units_machine(fleet, one, ssh, tmp_path):
     assert one.fleetctl("--strict-host-key-checking=false", "ssh", "here", path=ssh).returncode == 7
     assert calls(ssh)[-1] == ["-o", "ConnectTimeout=10", "-o", "StrictHostKeyChecking=no", "-p", "22", f"core@{one.address}"]
     assert one.fleetctl("--ssh-timeout=2min", "ssh", "here", path=ssh).returncode == 7 and "ConnectTimeout=120" in calls(ssh)[-1]
+    assert "counts as 5 seconds" in one.fleetctl("--ssh-timeout=5x", "ssh", "here", path=ssh).stderr and "ConnectTimeout=5" in calls(ssh)[-1]
     assert said(one.fleetctl("ssh", "nosuch", path=ssh)) == (1, "", "Unable to proceed: could not find matching unit or machine\n")
     assert one.fleetctl("ssh", "--machine", "zz", path=ssh).returncode == 1
 
