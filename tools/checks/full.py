@@ -39,8 +39,11 @@ CANDIDATES = {
     "image-old-machine": f"{HOST_IMAGE} src/host/update",
     "image-updates": f"{HOST_IMAGE} src/host/update tools/publish-image",
 }
-# These files of tests/integration repeat or compare for a long time. Each is a candidate step of its own, and owns its feature's sources.
-LONG_FILES = [INTEGRATION / "app/test_compose_probe.py", INTEGRATION / "data/test_copies_databases.py"]
+# These files of tests/integration repeat or compare for a long time. Each is a candidate step of its own, and owns these besides its feature.
+LONG_FILES = {
+    INTEGRATION / "app/test_compose_probe.py": "src/containers src/cli/containers tests/integration/probes.py",
+    INTEGRATION / "data/test_copies_databases.py": "src/containers src/units src/os tests/integration/databases.py",
+}
 
 
 def unit_tests(build: Build, suites: list[str], report: Report) -> None:
@@ -71,12 +74,19 @@ def step_name(file: Path) -> str:
     return f"{file.parent.name}-{file.stem.removeprefix('test_').replace('_', '-')}"
 
 
+def long_step(file: Path) -> Step:
+    def owns() -> list[Path]:
+        return [*sources.of_feature(file.parent.name), *sources.below(LONG_FILES[file])]
+
+    return pytest_step(step_name(file), RELEASE, [file], "--full", workers=WORKERS, owns=owns)
+
+
 def feature_steps(name: str) -> list[Step]:
     files = tests_of(name)
     owns = partial(sources.of_feature, name)
     return [
         pytest_step(name, RELEASE, [file for file in files if file not in LONG_FILES], "--full", workers=WORKERS),
-        *(pytest_step(step_name(file), RELEASE, [file], "--full", workers=WORKERS, owns=owns) for file in files if file in LONG_FILES),
+        *(long_step(file) for file in files if file in LONG_FILES),
         # Only this finds faults of memory in the daemons' input and output. More seeds and sizes would reach no other code.
         pytest_step(f"{name}-sanitizers", SANITIZERS, files, "--variants", workers=CORES + 1, owns=owns),
     ]

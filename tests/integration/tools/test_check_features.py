@@ -24,7 +24,7 @@ def test_each_test_lies_in_one_feature():
 def test_the_tables_name_only_what_exists():
     owned = [path for feature in features.FEATURES for path in feature.owns]
     assert len(owned) == len(set(owned))
-    assert [path for path in owned + " ".join(full.CANDIDATES.values()).split() if not any(ROOT.glob(path))] == []
+    assert [path for path in owned + " ".join([*full.CANDIDATES.values(), *full.LONG_FILES.values()]).split() if not any(ROOT.glob(path))] == []
     assert {*full.CANDIDATES, *map(full.step_name, full.LONG_FILES)} <= {step.name for step in full.all_steps()}
     for feature in features.FEATURES:
         assert set() < {f"test_{word}" for word in feature.end_to_end.split()} <= {file.stem for file in features.tests_of(feature.name)}
