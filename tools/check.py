@@ -111,18 +111,21 @@ def main() -> int:
     if arguments.list and arguments.what != ["full"]:
         parser.error("--list goes with full only, and without a step")
     if all(word.startswith("tests/") for word in arguments.what):
+        if missing := [word for word in arguments.what if not os.path.exists(word.partition("::")[0])]:
+            parser.error(f"there is no test {missing[0]}")
         return check_some(report, build, arguments.what)
     if set(arguments.what) <= set(all_names()):
         check_features(report, build, arguments.what)
         return report.finish()
     if what not in ("changed", "full", "fuzz", "stress") and (more or what not in ("quick", "all", "further", "arm64", "mutants")):
+        wrong = [word for word in arguments.what if word not in all_names()]
         parser.error("give features, paths that begin with tests/, or one of quick, changed, further, full, arm64, fuzz, mutants and stress, "
-                     f"not: {' '.join(arguments.what)}\n{features}")
+                     f"not: {' '.join(wrong)}\n{features}")
     if arguments.build and what not in ("changed", "stress"):
         parser.error("--build goes with FEATURE, changed and TEST only")
     if arguments.list:
         for step in all_steps():
-            print(f"{step.name}: {state_of(step, NOTES)[1]}")
+            print(f"{step.name}: {'candidate' if step.owns else 'exact'}; {state_of(step, NOTES)[1]}")
         return 0
     if what == "stress":
         if not more or not all(word.startswith("tests/") and os.path.exists(word.partition("::")[0]) for word in more):

@@ -139,7 +139,8 @@ def test_steps_run_each_file_once_on_each_build(monkeypatch):
 
 @pytest.mark.parametrize(("words", "said"), [("full unit-arm64 nothing", "there is no step nothing; the steps are:\n  unit-sanitizers\n"),
                                              ("stress", "stress needs files"), ("stress tests/integration/test_none.py", "stress needs files"),
-                                             ("store nothing", "The features are: app "), ("changed a b", "takes one commit"),
+                                             ("tests/integration/test_none.py::test", "there is no test tests/integration/test_none.py"),
+                                             ("store nothing", "not: nothing\nThe features are: app "), ("changed a b", "takes one commit"),
                                              ("changed no-such-commit", "git cannot compare the files with no-such-commit: "),
                                              ("fuzz nothing", "there is no fuzzer nothing"), ("quick --list", "--list goes with full only")])
 def test_mistake_in_usage_is_refused_before_anything_runs(words, said):
