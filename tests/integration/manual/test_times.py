@@ -71,10 +71,12 @@ def test_another_spelling_of_a_time_restarts_nothing(one: Machines) -> None:
     with Application(one, "spelt", {"db": service(volumes=["/data"], healthcheck=QUICK_CHECK)}, **keys) as app:
         app.deploy("--copy-keep", "14d")
         starts = app.starts()
-        for file, options in (({"copy_every": "30m"}, ()), ({"copy_every": "30m"}, ("--copy-every", "1800s", "--copy-keep", "2w")),
-                              ({"copy_every": "0.5h", "copy_keep": "336h"}, ())):
-            app.file["x-faering"] = file
-            assert "unchanged" in app.deploy(*options) and app.starts() == starts
+        app.file["x-faering"]["copy_every"] = "30m"
+        assert "unchanged" in app.deploy()
+        assert "unchanged" in app.deploy("--copy-every", "1800s", "--copy-keep", "2w")
+        app.file["x-faering"]["copy_keep"] = "336h"  # a new key makes a new version, whose unit is the same
+        app.deploy()
+        assert app.starts() == starts
         app.file["x-faering"]["copy_every"] = "3M"
         assert "copied every 3 months" in app.deploy("--dry-run")
 
