@@ -15,6 +15,7 @@ sys.path.append(str(ROOT / "tests/soak"))
 from disks import Disk
 
 pytestmark = needs_hosts
+second_cluster = pytest.mark.xdist_group("postgres-deploys")  # these tests mostly wait, and run beside the others
 
 SECONDS = 180
 INCLUDED = "/root/shop/postgres/compose.yaml"
@@ -454,6 +455,7 @@ def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
 
 
 @pytest.mark.full
+@second_cluster
 def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
     host, tree = shop.hosts[0], "3c89e9ec:data/examples/postgres/member"
     for name in subprocess.check_output(["git", "-C", ROOT, "ls-tree", "--name-only", tree], text=True).split():
@@ -466,11 +468,13 @@ def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
 
 
 @pytest.mark.variant
+@second_cluster
 def test_a_deploy_with_a_wrong_password_goes_back(shop):
     assert "The primary refuses" in shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=other", code=1).stderr
 
 
 @pytest.mark.variant
+@second_cluster
 def test_a_deploy_changes_the_password_and_the_primary_once(shop):
     timeline = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"
     before = int(sql(shop.members()[0], timeline), 16)
@@ -482,6 +486,7 @@ def test_a_deploy_changes_the_password_and_the_primary_once(shop):
 
 
 @pytest.mark.variant
+@second_cluster
 def test_a_deploy_waits_for_a_clone_that_takes_longer_than_its_patience(shop):
     first, standby, _ = shop.members()
     inside(standby, "touch ~/rewinding")
