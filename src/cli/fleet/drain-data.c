@@ -75,6 +75,20 @@ int drain_list_targets(FleetGroup *group, json_t *targets) {
         return code;
 }
 
+static int put_only_holder_last(const json_t *volume, json_t *targets) {
+        json_t *target;
+        size_t i;
+
+        json_array_foreach (targets, i, target) {
+                if (!copies_go_only_to(volume, json_text(target, "id")))
+                        continue;
+                if (json_array_append(targets, target) < 0)
+                        return -ENOMEM;
+                return json_array_remove(targets, i);
+        }
+        return 0;
+}
+
 static int order_move(FleetGroup *group, const json_t *volume, const char *named, json_t **ret_transfer) {
         json_auto_t *targets = named ? json_pack("[{s:s}]", "id", named) : json_array();
         _cleanup_buffer_ Buffer reasons = BUFFER_INIT;
@@ -84,6 +98,8 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
 
         if (code != 0)
                 return code;
+        if (put_only_holder_last(volume, targets) < 0)
+                return fleet_fail(group, "out of memory");
         json_array_foreach (targets, i, target) {
                 json_auto_t *plan = NULL,
                             *order = json_pack("{s:s, s:s, s:s}", "kind", "move", "name", json_text(volume, "name"),
@@ -176,6 +192,8 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
                 return code;
         copies_join(json_object_get(transfer, "volumes"), &name);
         printf("Moving %s to %s\n", buffer_string(&name) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
+        if (copies_go_only_to(volume, json_text(transfer, "to")))
+                fleet_complain(group, "warning: new copies will stay beside the data. " COPIES_NAME_ANOTHER);
         return fleet_transfer_follow_move(group, transfer);
 }
 

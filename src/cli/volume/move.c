@@ -28,6 +28,8 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Buff
                                     from.text, to.text);
         if (has_paths)
                 (void)buffer_printf(facts, "\nThe files of paths stay on %s, unused.", from.text);
+        if (copies_go_only_to(command->volume, json_text(plan, "to")))
+                (void)buffer_append_string(facts, "\nNew copies will stay beside the data. " COPIES_NAME_ANOTHER);
 }
 
 static int begin_move(FleetGroup *group, const VolumeCommand *command, const json_t *order, json_t **ret_transfer) {

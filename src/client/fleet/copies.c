@@ -102,6 +102,12 @@ json_t *copies_spare(const json_t *volume, const StringList *lost) {
         return NULL;
 }
 
+bool copies_go_only_to(const json_t *volume, const char *machine) {
+        const json_t *named = json_object_get(volume, "copyTo");
+
+        return json_array_size(named) == 1 && json_has_text(named, machine);
+}
+
 bool copies_depend_on(const json_t *volume, const StringList *machines) {
         const json_t *copy;
         size_t i;

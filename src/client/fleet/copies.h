@@ -40,6 +40,11 @@ bool copies_is_regular(const json_t *copy);
 /* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */
 json_t *copies_spare(const json_t *volume, const StringList *lost);
 
+/* Whether this is the only machine of the cluster that CopyTo= names. As the home, it has all copies beside the data. */
+bool copies_go_only_to(const json_t *volume, const char *machine);
+
+#define COPIES_NAME_ANOTHER "Name another machine with CopyTo= or --copy-to."
+
 /* Whether those machines hold a copy of the volume, and it has no spare one without them. */
 bool copies_depend_on(const json_t *volume, const StringList *machines);
 

@@ -57,6 +57,14 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
                           judge_advise_on_lost_home(judge, volume));
 }
 
+static char *advise_on_copy(const json_t *volume) {
+        if (!*json_text(volume, "copyProblem") && copies_go_only_to(volume, json_text(volume, "machine")) &&
+            copies_spare(volume, &(StringList){0}))
+                return strdup("Newer copies lie beside the data. " COPIES_NAME_ANOTHER);
+        return str_printf("\"faering volume copy %s\" tries it now, and shows what happens.",
+                          shell_word(json_text(volume, "name")).text);
+}
+
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
         const char *name = json_text(volume, "name"), *problem = json_text(volume, "copyProblem");
         const json_t *copy = json_object_get(volume, "copy");
@@ -77,9 +85,7 @@ static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
                 judge_next_copy(judge, volume, group);
                 return;
         }
-        judge_add_problem(
-                judge, PROBLEM_COPY, name, buffer_steal_string(&text, NULL),
-                str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", shell_word(name).text));
+        judge_add_problem(judge, PROBLEM_COPY, name, buffer_steal_string(&text, NULL), advise_on_copy(volume));
 }
 
 static bool has_troubled_user(const Judge *judge, const json_t *volume) {

@@ -1,6 +1,7 @@
 /* Copies and regular backups that have not failed yet, but whose next attempt would. */
 #include "base/json.h"
 #include "base/text.h"
+#include "client/fleet/copies.h"
 #include "fleet/copy/obstacle.h"
 #include "monitoring/status/amounts.h"
 #include "monitoring/status/judge.h"
@@ -91,14 +92,6 @@ static bool explain_lack_of_holders(const Judge *judge, const json_t *volume, Bu
         return true;
 }
 
-/* That may be meant, but a recovery or a move onto that machine also leads to it. */
-static bool names_only_its_home(const Judge *judge, const json_t *volume) {
-        const json_t *named = json_object_get(volume, "copyTo");
-
-        return json_array_size(judge->machines) > 1 && json_array_size(named) == 1 &&
-               json_has_text(named, json_text(volume, "machine"));
-}
-
 void judge_next_copy(Judge *judge, const json_t *volume, const char *group) {
         const char *name = json_text(volume, "name"), *home = json_text(volume, "machine");
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
@@ -114,11 +107,9 @@ void judge_next_copy(Judge *judge, const json_t *volume, const char *group) {
                 judge_add_problem(judge, PROBLEM_COPY, name,
                                   str_printf("No machine would take the next copy of %s: %s.", group, text_of(&why)),
                                   strdup("Correct that on one machine, or name another with CopyTo= or --copy-to."));
-        else if (names_only_its_home(judge, volume))
-                judge_add_note(judge,
-                               "New copies of %s stay beside the data on %s. Name another machine with CopyTo= or "
-                               "--copy-to.",
-                               group, machine_names_label(&judge->names, home).text);
+        else if (json_array_size(judge->machines) > 1 && copies_go_only_to(volume, home))
+                judge_add_note(judge, "New copies of %s stay beside the data on %s. " COPIES_NAME_ANOTHER, group,
+                               machine_names_label(&judge->names, home).text);
 }
 
 void judge_next_backup(Judge *judge) {
