@@ -38,15 +38,24 @@ bool app_copies_change(const App *app, const Version *version, const Service *se
 
 /* A mistyped name would otherwise show only when the next copy is due. The machine may also be about to join. */
 static void warn_of_unknown_holders(const App *app, const char *to) {
+        _cleanup_json_answer_ JsonAnswer overview = {0};
         const StringList *known = &fleet_names()->names;
+        const json_t *members;
         Slice rest = slice_from(to), word;
+        Error ignored = ERROR_NONE;
 
+        if (!*to)
+                return;
+        /* Removed machines have names, too. Without an answer, they count. */
+        (void)fleet_client_call(app->fleet, "GET", NULL, &overview, &ignored, "/faering/v1/overview");
+        members = json_object_get(overview.json, "machines");
         while (known->length > 0 && rest.length > 0 && slice_split(&rest, ' ', &word)) {
                 _cleanup_string_list_ StringList name = {0};
                 bool exists = string_list_take(&name, slice_dup(word)) < 0;
 
                 for (size_t i = 0; i < known->length && !exists; i++)
-                        exists = machine_names_admit(&name, known->items[i]);
+                        exists = machine_names_admit(&name, known->items[i]) &&
+                                 (!members || json_find(members, "id", fleet_names()->ids.items[i]));
                 if (!exists)
                         ui_complain(app->ui, "warning: the copies are to go to %s, but no machine has that name",
                                     name.items[0]);
@@ -207,10 +216,8 @@ static int copy_group(App *app, const char *name, Pairs *copies) {
                 return app_out_of_memory(app);
         cli_flush();
         if (fleet_transfer_run(app_group(app), order, &transfer) != 0)
-                return ui_fail(app->ui,
-                               "the data of %s could not be copied, so nothing was changed. --no-copy goes on without "
-                               "a copy",
-                               app->name);
+                return ui_fail(app->ui, "the data of %s could not be copied, so nothing was changed. %s", app->name,
+                               app->key ? "Ask the cluster's administrator" : "--no-copy goes on without a copy");
         copies_join(json_object_get(transfer, "volumes"), &volumes);
         printf("  The copy of %s is on %s. To return to it: faering volume rewind %s --to %s\n",
                buffer_string(&volumes) ?: name, fleet_machine_label(json_text(transfer, "to")).text,
@@ -270,6 +277,9 @@ int app_copy_before(App *app, const Version *version, AppCopyScope scope, Pairs 
         printf("Copying the data first\n");
         json_array_foreach (volumes, i, volume) {
                 code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name"), copies) : 0;
+                if (code != 0 && !app->key && !str_equals(earlier(app, COPY_KEY_TO), wanted(app, version, COPY_KEY_TO)))
+                        ui_complain(app->ui, "the new machines for copies count only after a deploy. To use them for "
+                                             "this copy, first deploy that change alone");
                 if (code != 0)
                         return code;
         }

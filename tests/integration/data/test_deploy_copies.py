@@ -109,6 +109,8 @@ def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
         done = app.try_deploy()
         assert done.returncode == 1 and "nothing was changed. --no-copy" in done.stderr, done.stderr
         assert app.sh("db", "echo $VERSION") == "1" and len(json.loads(app.app("versions", "--json"))) == 1
+        said = app.try_deploy("--copy-to", "m2,m3").stderr
+        assert "do not exist: nowhere" in said and "first deploy that change alone" in said
         app.deploy("--no-copy")
         assert app.sh("db", "echo $VERSION") == "2"
 

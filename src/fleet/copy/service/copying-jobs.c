@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "fleet/copy/keep.h"
 #include "fleet/unit/application-keys.h"
 
@@ -101,12 +102,16 @@ static int explain_holders(const JobView *view, const CopyGroup *group, const ch
                           : group->to.length > 0
                                   ? "the machines that CopyTo= names are away, run an older release, or do not exist"
                                   : "all other machines are away, cordoned, or run an older release";
+        _cleanup_buffer_ Buffer named = BUFFER_INIT;
         const char *more = "";
 
         map_foreach (registry_machines(view->registry), entry)
                 if (((const RegistryMachine *)entry->value)->record.only_votes)
                         more = "; a machine that only votes takes no copies";
-        return json_object_set_new(job, "whyNoHolder", json_sprintf("%s%s", why, more)) < 0 ? -ENOMEM : 0;
+        for (size_t i = 0; !*chosen && i < group->to.length; i++)
+                (void)buffer_printf(&named, "%s%s", i == 0 ? ": " : ", ", group->to.items[i]);
+        return json_object_set_new(job, "whyNoHolder", json_sprintf("%s%s%s", why, text_of(&named), more)) < 0 ? -ENOMEM
+                                                                                                               : 0;
 }
 
 /* ---- copies ---- */
