@@ -6,6 +6,7 @@
 #include "base/shell-word.h"
 #include "cli/volume/volume.h"
 #include "client/docker/tunnel.h"
+#include "data/drill/record.h"
 
 static int open_engine(FleetGroup *group, const char *machine, DockerClient **ret) {
         *ret = docker_open_machine(&group->client, &group->ui, machine, &group->error);
@@ -132,6 +133,16 @@ static int delete_files(FleetGroup *group, const json_t *volume) {
         return code;
 }
 
+/* A new volume of that name must not inherit a passed drill. A record that this release cannot read is left alone. */
+static void forget_drills(FleetGroup *group, const char *name) {
+        Error error = ERROR_NONE;
+        const int r = drill_record_forget(&group->client, name, &error);
+
+        if (r < 0 && r != -ENOTSUP && r != FLEET_TOO_OLD)
+                fleet_complain(group, "warning: the drills of %s, if it had any, are not forgotten: %s", name,
+                               error.text);
+}
+
 static int remove_one(FleetGroup *group, json_t *volume) {
         const char *name = json_text(volume, "name");
         int code = fleet_order_volume(group, "remove", volume, "");
@@ -141,10 +152,11 @@ static int remove_one(FleetGroup *group, json_t *volume) {
                 code = (has_files_to_delete(volume) ? delete_files(group, volume) : 0)
                                ?: fleet_order_volume(group, "drop", volume, "");
         }
-        if (code == 0)
-                printf("Volume %s is %s\n", name,
-                       has_files_to_delete(volume) ? "removed" : "forgotten; its files stay");
-        return code;
+        if (code != 0)
+                return code;
+        forget_drills(group, name);
+        printf("Volume %s is %s\n", name, has_files_to_delete(volume) ? "removed" : "forgotten; its files stay");
+        return 0;
 }
 
 int volume_remove(FleetGroup *group, json_t *volume) {

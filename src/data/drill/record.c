@@ -126,3 +126,12 @@ int drill_record_change(FleetClient *fleet, const char *volume, DrillChange *cha
                         return r;
         }
 }
+
+static void forget(DrillRecord *record, void *userdata) {
+        (void)userdata;
+        record->asked = 0;
+}
+
+int drill_record_forget(FleetClient *fleet, const char *volume, Error *error) {
+        return drill_record_change(fleet, volume, forget, NULL, error);
+}

@@ -44,3 +44,6 @@ int drill_record_load(FleetClient *fleet, const char *volume, DrillRecord *ret, 
 /* Reads the record, applies `change`, and writes it by compare-and-swap. It is deleted if `asked` is 0 then. */
 typedef void DrillChange(DrillRecord *record, void *userdata);
 int drill_record_change(FleetClient *fleet, const char *volume, DrillChange *change, void *userdata, Error *error);
+
+/* Ends the schedule, and drops the last result. */
+int drill_record_forget(FleetClient *fleet, const char *volume, Error *error);

@@ -58,11 +58,6 @@ static void note_result(DrillRecord *record, void *userdata) {
         record->result = done->result;
 }
 
-static void forget(DrillRecord *record, void *userdata) {
-        (void)userdata;
-        record->asked = 0;
-}
-
 static int report(const char *application, Error *error) {
         DrillRecord *record = &attempt.record;
         const bool has_passed = record->result.has_passed;
@@ -93,7 +88,7 @@ static int drill_if_held(FleetClient *fleet, const Ui *ui, const char *machine, 
         const json_t *volume = fleet_find_volume(all, record->volume), *copy = json_object_get(volume, "copy");
 
         if (!volume && json_has_text(json_object_get(all, "removed"), record->volume))
-                return drill_record_change(fleet, record->volume, forget, NULL, error);
+                return drill_record_forget(fleet, record->volume, error);
         if (r < 0 || !str_equals(json_text(copy, "machine"), machine) ||
             json_array_size(json_object_get(volume, "users")) == 0 || drill_must_yield(all, machine))
                 return r;

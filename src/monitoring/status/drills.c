@@ -5,7 +5,7 @@
 #include "data/drill/record.h"
 #include "monitoring/status/judge.h"
 
-static void judge_drill(Judge *judge, const DrillRecord *record) {
+static void judge_drill(Judge *judge, const DrillRecord *record, bool is_stopped) {
         const json_int_t now = json_int(judge->facts, "now"), due = drill_record_due(record, now);
         const CopiesText age = copies_span((uint64_t)max_of(now - record->ended_at, (json_int_t)0));
         const char *volume = record->volume;
@@ -17,6 +17,14 @@ static void judge_drill(Judge *judge, const DrillRecord *record) {
                         str_printf("\"faering volume drill %s\" tries the newest copy, and shows the log. With "
                                    "\"--every never\" it forgets this result.",
                                    shell_word(volume).text));
+        else if (is_stopped && record->every > 0 && record->answered == record->asked) /* a request brings the unit */
+                judge_add_problem(judge, PROBLEM_DRILL, volume,
+                                  str_printf("The next drill of %s would not run: " DRILL_UNIT
+                                             " was stopped or destroyed.",
+                                             volume),
+                                  str_printf("\"faering volume drill %s\" starts it again. With \"--every never\" it "
+                                             "ends the schedule.",
+                                             shell_word(volume).text));
         else if (due < now - (json_int_t)2 * DRILL_LIMIT_SEC)
                 judge_add_problem(judge, PROBLEM_DRILL, volume,
                                   str_printf("The drill of %s is overdue by %s.", volume,
@@ -43,6 +51,6 @@ void judge_drills(Judge *judge) {
                                                      json_text(row, "name"), DRILL_FORMAT),
                                           strdup("Upgrade this machine."));
                 if (r == 0 && json_array_size(json_object_get(json_find(volumes, "name", record.volume), "users")) > 0)
-                        judge_drill(judge, &record);
+                        judge_drill(judge, &record, json_flag(row, "stopped"));
         }
 }

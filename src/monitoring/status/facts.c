@@ -396,9 +396,22 @@ static int read_losses(Gathering *gathering, json_t **ret, Error *error) {
 }
 
 static int read_drills(Gathering *gathering, json_t **ret, Error *error) {
-        const int r = drill_records_load(&gathering->fleet, ret, error);
+        _cleanup_json_answer_ JsonAnswer unit = {0};
+        int r = drill_records_load(&gathering->fleet, ret, error);
+        json_t *row;
+        size_t i;
 
-        return r == -ENOTSUP ? FLEET_TOO_OLD : r;
+        if (r < 0 || json_array_size(*ret) == 0)
+                return r == -ENOTSUP ? FLEET_TOO_OLD : r;
+        r = fleet_client_get(&gathering->fleet, "/fleet/v1/units/" DRILL_UNIT, NULL, OVERVIEW_TIMEOUT, &unit, error);
+        if (r < 0 || str_equals(json_text(unit.json, "desiredState"), "launched"))
+                return r;
+        if (unit.status != 200 && unit.status != 404)
+                return error_set(error, -EIO, "fleet does not say whether " DRILL_UNIT " runs: %s",
+                                 fleet_answer_message(&unit));
+        json_array_foreach (*ret, i, row)
+                gathering->lacks_memory |= json_object_set(row, "stopped", json_true()) < 0;
+        return 0;
 }
 
 static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {

@@ -150,6 +150,21 @@ def test_what_cannot_be_cut_off_is_refused_by_name(three: Machines) -> None:
     three.sh("m1", "faering fleet destroy diary.service")
 
 
+def test_a_schedule_needs_its_unit_and_ends_with_its_volume(three: Machines) -> None:
+    app = held(three, "brief")
+    app.services["db"]["healthcheck"] = QUICK_CHECK
+    app.deploy()
+    copy_to(app, "m2")
+    assert drill(three, "brief", "--every", "1d").returncode == 0
+    for verb in ("stop", "destroy"):
+        three.sh("m1", f"faering fleet {verb} faering-drill")
+        assert "would not run" in problems(three)
+        assert drill(three, "brief_rows").returncode == 0 and not problems(three)
+    three.sh("m1", "faering app remove brief --yes --volumes")
+    assert "brief_rows" not in three.sh("m1", f"{FLEET}/drills")
+    wait_for("the unit has gone", lambda: "drill" not in three.sh("m1", "fleetctl list-unit-files"), seconds=60)
+
+
 def test_a_schedule_outlasts_kills_and_its_machine_and_nothing_stays(three: Machines) -> None:
     with held(three, "daily") as app:
         app.deploy()
