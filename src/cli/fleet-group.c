@@ -194,6 +194,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 {"version", 'v', OPTION_SWITCH, NULL, NULL, "print the version", &version, NULL},
                 {"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL},
                 {"h", 0, OPTION_SWITCH, NULL, NULL, NULL, &help, NULL},
+                {"outage", 0, OPTION_DURATION, "TIME", NULL, NULL, &group->client.outage, NULL}, /* for cluster/system-services.c */
                 /* old names */
                 {"etcd-certfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_CERTFILE", NULL, &group->client.tls.cert_file, NULL},
                 {"etcd-keyfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_KEYFILE", NULL, &group->client.tls.key_file, NULL},

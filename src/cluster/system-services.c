@@ -123,47 +123,34 @@ int system_start_keeper(Error *error) {
 /* ---- errands ---- */
 
 #define THIS_MACHINE "--context=default" /* whatever context the user has selected */
-#define FLEET_PATIENCE (30 * USEC_PER_SEC)
-#define FLEET_PAUSE (200 * USEC_PER_MSEC)
+
+/*
+ * After a long outage of the store, fleet refuses all requests until it has registered again. The old registration can
+ * also run out just after the store is back, between two requests. So each request waits for that by itself.
+ */
+#define PATIENTLY "--outage=30s"
 
 static const OwnUnit errands[] = {[ERRAND_RENEW] = OWN_UNIT_RENEW, [ERRAND_SECURE] = OWN_UNIT_SECURE};
 
 void system_end_errand(System *system, Errand errand) {
         _cleanup_free_ char *program = file_own_program();
-        const char *const destroy[] = {program, THIS_MACHINE, "fleet", "destroy", own_unit_info(errands[errand])->name,
-                                       NULL};
+        const char *const destroy[] = {
+                program, THIS_MACHINE, "fleet", PATIENTLY, "destroy", own_unit_info(errands[errand])->name, NULL};
 
         (void)system;
         if (program)
                 (void)run(destroy, NULL);
 }
 
-/* After a long outage of the store, fleet refuses all requests until it has registered again. */
-static int wait_for_fleet(System *system, const char *program, Error *error) {
-        const char *const list[] = {program, THIS_MACHINE, "fleet", "list-machines", NULL};
-        const Usec end = system_now(system) + FLEET_PATIENCE;
-
-        for (;;) {
-                int r = run(list, error);
-
-                if (r >= 0 || system_now(system) >= end)
-                        return r;
-                system_sleep(system, FLEET_PAUSE);
-        }
-}
-
 int system_begin_errand(System *system, Errand errand, Error *error) {
         _cleanup_free_ char *program = file_own_program(),
                             *path = str_printf(SYSTEM_RUN_FOLDER "/%s", own_unit_info(errands[errand])->name);
         _cleanup_free_ char *text = program ? own_unit_text(errands[errand], program) : NULL;
-        const char *const start[] = {program, THIS_MACHINE, "fleet", "start", "--no-block", path, NULL};
+        const char *const start[] = {program, THIS_MACHINE, "fleet", PATIENTLY, "start", "--no-block", path, NULL};
         int r;
 
         if (!path || !text)
                 return error_set_errno(error, -ENOMEM, "cannot start %s", own_unit_info(errands[errand])->name);
-        r = wait_for_fleet(system, program, error);
-        if (r < 0)
-                return r;
         system_end_errand(system, errand);
         r = file_replace(path, 0644, slice_from(text), false, error);
         if (r < 0)

@@ -119,7 +119,23 @@ static void batch_send(FleetBatch *batch) {
                 batch->r = -ENOMEM;
 }
 
+/* Only a single request can wait for the end of an outage. */
+static int run_in_turn(const FleetBatch *batch, Error *error) {
+        for (size_t i = 0; i < batch->length; i++) {
+                const BatchItem *item = &batch->items[i];
+                const FleetRequest request = {.what = batch->what, .method = batch->method, .target = item->target, .body = item->body};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                const int r = fleet_client_send(batch->client, &request, &answer, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 int fleet_batch_run(FleetBatch *batch, Error *error) {
+        if (batch->client->outage > 0)
+                return run_in_turn(batch, error);
         batch->error = error;
         (void)uv_timer_init(&batch->client->loop, &batch->silence);
         batch_restart_silence(batch);

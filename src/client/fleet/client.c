@@ -99,7 +99,8 @@ bool fleet_client_reach_again(FleetClient *client) {
 static bool may_repeat(const HttpCallSpec *spec, int r, const JsonAnswer *answer) {
         if (r >= 0)
                 return str_equals(fleet_answer_cause(answer), FLEET_CAUSE_NO_STORE);
-        return r == -ECONNREFUSED || (r != -ENOMEM && (!spec->method || str_equals(spec->method, "GET")));
+        return r == -ECONNREFUSED || r == -ENOENT ||
+               (r != -ENOMEM && (!spec->method || str_equals(spec->method, "GET")));
 }
 
 static int call(FleetClient *client, const HttpCallSpec *spec, JsonAnswer *ret, Error *error) {
