@@ -84,7 +84,7 @@ class Player:
         text = re.sub(r'"expiration":"[^"]*"', '"expiration":"TIME"', text)
         text = re.sub(r'("ttl":|TTL: )(\d{2,})', lambda found: f"{found[1]}{(int(found[2]) + 5) // 10 * 10}", text)
         text = re.sub(r"(etcdctl version: |VERSION:\n   )\d\S*", r"\1VERSION", text)
-        text = re.sub(r"\[?\b[0-9a-f]{15,16}\b\]?", lambda found: found[0].replace(found[0].strip("[]"), "OTHER-ID"), text)
+        text = re.sub(r"(?<= with ID )[1-9a-f][0-9a-f]{0,15}(?= to cluster)", "OTHER-ID", text)  # an ID has no leading zeros, so its length varies
         return text
 
     def outcome(self, code: int, out: str, err: str) -> dict:

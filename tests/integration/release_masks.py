@@ -56,8 +56,9 @@ MASKS = [
     (" notify list", r'^h[12](?= sends)|(?<="sender":")h[12]', "<machine>"),
     (" (store|etcdctl)", r"(?<=at index )\d+|(?<=^Index: )\d+|(?<=\) \[)\d+(?=\])", "<index>"),
     ("^no-store: ", r"(?<=the store: http://127\.0\.0\.1:)(2379|4001)", "<either port>"),
+    # A member's ID has no leading zeros, so its length varies.
+    (f"^({NO_DATA}): .*(member|health)", r'(^|^member |"id":")[1-9a-f][0-9a-f]{0,15}\b', r"\1<member>"),
     (f"^({NO_DATA}): ", r'(?<=")[0-9a-f]{8}(?=")', "<cluster>"),
-    (f"^({NO_DATA}): .*(member|health)", r"\b[0-9a-f]{12,16}\b", "<member>"),
 ]
 
 

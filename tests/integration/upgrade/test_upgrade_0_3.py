@@ -94,6 +94,12 @@ def test_masks_hide_the_width_of_a_value_but_not_the_alignment() -> None:
     assert masked("UNITS  LOAD  FREE  ID", "10     12.50  1.5G  1") != wanted
 
 
+def test_a_member_id_of_any_length_is_masked() -> None:
+    for line in ("%s  h3  leader\n", "%s: name=h3\n", "member %s is healthy\n", '{"id":"%s","name":"h3"}\n'):
+        for length in range(1, 17):
+            assert mask("empty", "etcdctl member list", line % "8e9e05c52164694d"[:length]) == line % "<member>"
+
+
 # ---- the stored data can be used ----
 
 def visit(host: Host, options: str = "-u 'ann:correct horse'") -> str:
