@@ -35,6 +35,29 @@ int service_provide_unit(FleetClient *fleet, OwnUnit unit, const char *argument,
         return fleet_client_put_unit(fleet, name, kept ? NULL : text, "launched", error);
 }
 
+int service_read_state(FleetClient *fleet, OwnUnit unit, Usec timeout, ServiceState *ret, Error *error) {
+        const char *name = own_unit_info(unit)->name;
+        _cleanup_free_ char *target = str_printf("/fleet/v1/units/%s", name);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error cause = ERROR_NONE;
+        int r;
+
+        if (!target)
+                return error_set_errno(error, -ENOMEM, "cannot ask whether %s runs", name);
+        r = fleet_client_get(fleet, target, NULL, timeout, &answer, &cause);
+        if (r < 0)
+                return error_set(error, r, "fleet does not say whether %s runs: %s", name, cause.text);
+        if (answer.status == 404) {
+                *ret = SERVICE_DESTROYED;
+                return 0;
+        }
+        if (answer.status != 200)
+                return error_set(error, -EIO, "fleet does not say whether %s runs: %s", name,
+                                 fleet_answer_message(&answer));
+        *ret = str_equals(json_text(answer.json, "desiredState"), "launched") ? SERVICE_LAUNCHED : SERVICE_STOPPED;
+        return 0;
+}
+
 int service_remove_unit(FleetClient *fleet, OwnUnit unit, Error *error) {
         const OwnUnitInfo *info = own_unit_info(unit);
         _cleanup_json_answer_ JsonAnswer answer = {0};

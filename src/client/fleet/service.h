@@ -19,6 +19,15 @@ typedef enum ServiceText {
 /* Makes sure that the unit exists and is launched. `argument` is that of own_unit_text(). */
 int service_provide_unit(FleetClient *fleet, OwnUnit unit, const char *argument, ServiceText existing, Error *error);
 
+typedef enum ServiceState {
+        SERVICE_LAUNCHED,
+        SERVICE_STOPPED,
+        SERVICE_DESTROYED,
+} ServiceState;
+
+/* Asks whether fleet is meant to run the unit. */
+int service_read_state(FleetClient *fleet, OwnUnit unit, Usec timeout, ServiceState *ret, Error *error);
+
 /* Destroys the unit if it exists, and then removes all versions of its bundle. */
 int service_remove_unit(FleetClient *fleet, OwnUnit unit, Error *error);
 

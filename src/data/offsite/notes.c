@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "client/fleet/copies.h"
+#include "client/fleet/service.h"
 #include "cluster/rules/keys.h"
 #include "data/offsite/schedule.h"
 #include "data/offsite/settings.h"
@@ -85,20 +86,18 @@ int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error 
 }
 
 void offsite_notes_add_unit(json_t *notes, FleetClient *fleet) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
+        ServiceState state = SERVICE_LAUNCHED;
         Error error = ERROR_NONE;
         int r;
 
         if (!*json_text(json_object_get(notes, "settings"), "bundle"))
                 return;
-        r = fleet_client_get(fleet, "/fleet/v1/units/" OFFSITE_UNIT, NULL, FLEET_SEC * USEC_PER_SEC, &answer, &error);
-        if (r < 0 || (answer.status != 200 && answer.status != 404))
-                (void)json_object_set_new(notes, "unread",
-                                          json_sprintf("fleet does not say whether " OFFSITE_UNIT " runs: %s",
-                                                       r < 0 ? error.text : fleet_answer_message(&answer)));
-        else if (answer.status == 404)
+        r = service_read_state(fleet, OWN_UNIT_OFFSITE, FLEET_SEC * USEC_PER_SEC, &state, &error);
+        if (r < 0)
+                (void)json_object_set_new(notes, "unread", json_string(error.text));
+        else if (state == SERVICE_DESTROYED)
                 (void)json_object_set_new(notes, "stopped", json_string("destroyed"));
-        else if (!str_equals(json_text(answer.json, "desiredState"), "launched"))
+        else if (state == SERVICE_STOPPED)
                 (void)json_object_set_new(notes, "stopped", json_string("stopped"));
 }
 

@@ -10,6 +10,7 @@
 #include "client/context/context.h"
 #include "client/fleet/entrance.h"
 #include "client/fleet/machines.h"
+#include "client/fleet/service.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/gate-report.h"
 #include "cluster/rules/keys.h"
@@ -396,19 +397,16 @@ static int read_losses(Gathering *gathering, json_t **ret, Error *error) {
 }
 
 static int read_drills(Gathering *gathering, json_t **ret, Error *error) {
-        _cleanup_json_answer_ JsonAnswer unit = {0};
+        ServiceState state = SERVICE_LAUNCHED;
         int r = drill_records_load(&gathering->fleet, ret, error);
         json_t *row;
         size_t i;
 
         if (r < 0 || json_array_size(*ret) == 0)
                 return r == -ENOTSUP ? FLEET_TOO_OLD : r;
-        r = fleet_client_get(&gathering->fleet, "/fleet/v1/units/" DRILL_UNIT, NULL, OVERVIEW_TIMEOUT, &unit, error);
-        if (r < 0 || str_equals(json_text(unit.json, "desiredState"), "launched"))
+        r = service_read_state(&gathering->fleet, OWN_UNIT_DRILL, OVERVIEW_TIMEOUT, &state, error);
+        if (r < 0 || state == SERVICE_LAUNCHED)
                 return r;
-        if (unit.status != 200 && unit.status != 404)
-                return error_set(error, -EIO, "fleet does not say whether " DRILL_UNIT " runs: %s",
-                                 fleet_answer_message(&unit));
         json_array_foreach (*ret, i, row)
                 gathering->lacks_memory |= json_object_set(row, "stopped", json_true()) < 0;
         return 0;
