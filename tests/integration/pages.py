@@ -1,6 +1,8 @@
 """Reads the manual as a person would, and types what it says.
 
-An indented block with prompts is a session. "m1# " is root on the first machine, "pc# " on the reader's own computer. A backslash continues a command.
+Each block is fenced, and names its language. A block of `text` is a drawing or an excerpt, and is skipped.
+
+A `console` block is a session. "m1# " is root on the first machine, "pc# " on the reader's own computer. A backslash continues a command.
 The lines under a command are all that it prints, in any order and with any spacing; without such lines the output is not compared. In them:
 
     …             any text; alone on a line, any other lines
@@ -10,8 +12,9 @@ The lines under a command are all that it prints, in any order and with any spac
 
 The comment of a command can say "exit code N". If it begins with "after", the command is repeated until it prints what the page shows.
 
-Any other indented block is a file. The paragraph before it ends with a colon, and the last name in backquotes is the file's. It is written on the
+Any other block is a file. The paragraph before it ends with a colon, and the last name in backquotes is the file's. It is written on the
 machine of the next command, or on m1 to m3 if the paragraph says "On each machine".
+A block of `yaml` may go without a name. It is then an example, and is not written. test_docs_examples.py reads each Compose file, with or without a name.
 
 A test follows a whole page, or some of its chapters. A chapter begins with a heading of the first or second level.
 """
@@ -76,6 +79,7 @@ class Block:
     chapter: str
     section: str
     before: str
+    language: str
     lines: list[str]
 
     def commands(self) -> list[Command]:
@@ -91,11 +95,16 @@ class Block:
 
     def file_name(self) -> str | None:
         names = re.findall(r"`([^`\s]+)`", self.before)
-        return names[-1] if names and self.before.endswith(":") and not self.commands() else None
+        if not names or not self.before.endswith(":") or self.commands():
+            return None
+        return names[-1] if self.language != "yaml" or names[-1].endswith((".yaml", ".yml", "user-data")) else None
+
+    def is_compose(self) -> bool:
+        return self.language == "yaml" and any(line.startswith(("services:", "include:")) for line in self.lines)
 
 
 def blocks(page: str, *chapters: str) -> Iterator[Block]:
-    """The indented blocks, blank lines and all, except for those in UNTYPED. Without chapters, those of the whole page."""
+    """The blocks, except for those in UNTYPED. Without chapters, those of the whole page."""
     found = [block for block in all_blocks(page) if (page, block.section) not in UNTYPED]
     assert set(chapters) <= {block.chapter for block in found}, (page, chapters)
     return (block for block in found if not chapters or block.chapter in chapters)
@@ -103,11 +112,15 @@ def blocks(page: str, *chapters: str) -> Iterator[Block]:
 
 def all_blocks(page: str) -> Iterator[Block]:
     text = next(path for path in MANUAL if path.stem == page).read_text()
-    text = re.sub(r"^```text\n.*?^```\n", "", text, flags=re.M | re.S)
-    for found in re.finditer(r"((?:^.+\n)+?)\n((?:^    .*\n\n*)+)", text, re.M):
-        section = re.findall(r"^#+ (.*)", text[:found.start(2)], re.M)[-1]
-        chapter = re.findall(r"^##? (.*)", text[:found.start(2)], re.M)[-1]
-        yield Block(chapter, section, found.group(1).strip(), [line[4:] for line in found.group(2).rstrip("\n").split("\n")])
+    text = re.sub(r"^```(?:.*\n)+?```$|(?<=\n\n)(    .*\n(?:\n*    .*\n)*)",
+                  lambda found: "```sh\n" + re.sub("(?m)^    ", "", found[1]) + "```\n" if found[1] else found[0], text, flags=re.M)
+    parts = re.split(r"^```(.*)\n((?:.*\n)*?)```$", text, flags=re.M)
+    chapter = section = ""
+    for prose, language, body in zip(parts[::3], parts[1::3], parts[2::3]):
+        section = [section, *re.findall(r"^#+ (.*)", prose, re.M)][-1]
+        chapter = [chapter, *re.findall(r"^##? (.*)", prose, re.M)][-1]
+        if language != "text":
+            yield Block(chapter, section, prose.strip().rpartition("\n\n")[2], language, body.splitlines())
 
 
 def pattern_of(shown: str) -> tuple[str, list[str]]:
