@@ -3,7 +3,6 @@ import json
 import platform
 import re
 import subprocess
-import textwrap
 from pathlib import Path
 
 import pytest
@@ -115,7 +114,7 @@ def test_toolbox_sees_the_machine_and_keeps_changes_until_reset(host):
 
 
 def test_the_documented_extension(host):
-    assert textwrap.indent(EXTENSION, "    ") in (TOOLS.parent / "docs/host.md").read_text()
+    assert EXTENSION in (TOOLS.parent / "docs/host.md").read_text()
     assert host.sh("sudo sh -e; hello", EXTENSION.encode()) == "hello"
     assert host.ssh("sudo rm -r /var/lib/extensions/hello; sudo systemd-sysext refresh; hello").returncode == 127
 
