@@ -112,8 +112,6 @@ def blocks(page: str, *chapters: str) -> Iterator[Block]:
 
 def all_blocks(page: str) -> Iterator[Block]:
     text = next(path for path in MANUAL if path.stem == page).read_text()
-    text = re.sub(r"^```(?:.*\n)+?```$|(?<=\n\n)(    .*\n(?:\n*    .*\n)*)",
-                  lambda found: "```sh\n" + re.sub("(?m)^    ", "", found[1]) + "```\n" if found[1] else found[0], text, flags=re.M)
     parts = re.split(r"^```(.*)\n((?:.*\n)*?)```$", text, flags=re.M)
     chapter = section = ""
     for prose, language, body in zip(parts[::3], parts[1::3], parts[2::3]):

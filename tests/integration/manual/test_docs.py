@@ -141,6 +141,12 @@ def test_each_block_is_typed_or_has_a_reason() -> None:
         assert sum(len(block.commands()) for block in all_blocks(page)) == len(re.findall(r"^ *(?:m\d|pc)# ", text, re.M)), page
 
 
+def test_each_block_is_fenced_and_names_its_language() -> None:
+    assert [page for page, text in PAGES.items() if re.search(r"\n\n    |^ +```", re.sub(r"^```.*?^```$", "", text, flags=re.M | re.S), re.M)] == []
+    assert [(page, block.lines) for page in PAGES for block in all_blocks(page) if not block.language] == []
+    assert [(page, block.lines) for page in PAGES for block in all_blocks(page) if block.commands() and block.language != "console"] == []
+
+
 def test_output_that_differs_is_noticed() -> None:
     assert compare(["ID  NAME", "8d1f5ea4 m2"], "ID NAME\n0123abcd   m2\n") == {"8d1f5ea4": "0123abcd"}
     assert compare(["a … c", "…"], "x\na b c\n") == {}
