@@ -6,6 +6,7 @@ base_sources = files(
   'encode.c',
   'error.c',
   'heap.c',
+  'help.c',
   'histogram.c',
   'human.c',
   'json-count.c',
@@ -45,7 +46,7 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'own-units', 'pass-files', 'protobuf',
+  'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'help', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'own-units', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
