@@ -4,6 +4,7 @@
 The first program is `faering`, whose groups and commands are asked, too. So the tables in the code are the only source.
 EMULATOR is the command that runs programs of another architecture.
 """
+import functools
 import re
 import subprocess
 import sys
@@ -12,6 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROW = re.compile(r"^ {2,6}(\S.*?)(?: {2,}(.*))?$")
+ELSEWHERE = re.compile(r'^"faering (.+)" lists the (options for .+)\.$', re.M)
 OLD_NAMES = {"store": "etcdctl", "fleet": "fleetctl", "containers": "docker", "boot": "coreos-cloudinit"}
 
 
@@ -22,9 +24,15 @@ class Help:
     usage: str = ""
     about: str = ""
     sections: dict[str, list[tuple[str, str]]] = field(default_factory=dict)
+    elsewhere: tuple[str, str] | None = None  # the words that print further options, and how their headings begin there
+    shared: list[tuple[str, str]] = field(default_factory=list)  # those options
 
     def rows(self, section: str) -> list[tuple[str, str]]:
         return self.sections.get(section, [])
+
+    def options(self) -> list[tuple[str, str]]:
+        """Those that this screen lists, under any heading."""
+        return [row for heading, rows in self.sections.items() if "options" in heading.lower() for row in rows]
 
 
 @dataclass
@@ -34,18 +42,19 @@ class Command:
     name: str
     help: Help
     below: list["Command"] = field(default_factory=list)
+    connecting: Help | None = None  # only of `faering` itself: what "faering help connecting" says
 
 
 def parse(text: str) -> Help:
     found = Help()
-    paragraphs = re.sub(r"\A(.*\n)(?=\w)", r"\1\n", text.strip()).split("\n\n")  # `faering` has no blank line after its usage
+    if note := ELSEWHERE.search(text):
+        found.elsewhere = (note[1], note[2])
+    paragraphs = re.split(r"\n\n+", ELSEWHERE.sub("", text).strip())
     found.usage = paragraphs[0].removeprefix("Usage: ")
     for paragraph in paragraphs[1:]:
         lines = paragraph.splitlines()
-        if lines[0].endswith(":") and len(lines) > 1:
+        if lines[0].endswith(":") and len(lines) > 1 and lines[1].startswith(" "):
             heading, lines = lines[0][:-1], lines[1:]
-        elif ROW.match(lines[0]):
-            heading = "Options"
         else:
             found.about += ("\n\n" if found.about else "") + " ".join(lines)
             continue
@@ -53,28 +62,38 @@ def parse(text: str) -> Help:
         for line in lines:
             row = ROW.match(line)
             if row and (row[2] is not None or not line.startswith("      ") or line.lstrip().startswith("-")):
-                rows.append((row[1], row[2] or ""))
+                rows.append((row[1].rstrip(), row[2] or ""))
             elif rows:
-                rows[-1] = (rows[-1][0], f"{rows[-1][1]} {line.strip()}".strip())
+                blank = "" if re.search(r"://\S+,$", rows[-1][1]) and "://" in line.split()[0] else " "  # a list of URLs was divided
+                rows[-1] = (rows[-1][0], f"{rows[-1][1]}{blank}{line.strip()}".strip())
     return found
 
 
+@functools.cache
+def screen(*command: str) -> str:
+    return subprocess.run(command, capture_output=True, text=True, check=True, stdin=subprocess.DEVNULL).stdout
+
+
 def ask(*command: str) -> Help:
-    done = subprocess.run([*command, "--help"], capture_output=True, text=True, check=True, stdin=subprocess.DEVNULL)
-    return parse(done.stdout)
+    return parse(screen(*command, "--help"))
 
 
 def collect(program: str, path: list[str], emulator: Sequence[str] = ()) -> Command:
     """The command at `path`, and all below it."""
     found = Command(" ".join(["faering", *path]), ask(*emulator, program, *path))
+    if not path:
+        found.connecting = parse(screen(*emulator, program, "help", "connecting"))
+    if found.help.elsewhere:
+        where, which = found.help.elsewhere
+        sections = parse(screen(*emulator, program, *where.split())).sections
+        found.help.shared = [row for heading, rows in sections.items() if heading.lower().startswith(which.lower()) for row in rows]
     names: list[list[str]] = []
     for heading, rows in found.help.sections.items():
-        if heading in ("Groups", "Commands") or heading.startswith("Local machines"):
-            for row, text in rows:
+        if heading == "Commands" or (not path and heading != "Options"):
+            for row, _ in rows:
                 words = [word for word in row.split() if re.fullmatch(r"[a-z][a-z-]*", word)]
                 # "member add NAME": a command of two words
                 names.append(words[:2] if path == ["store"] and len(words) > 1 else words[:1])
-                names += [[name] for name in re.findall(r"see also ([a-z]+)$", text) if not path]  # a group without a row
     for name in names:
         found.below.append(collect(program, [*path, *name], emulator))
     return found
@@ -94,6 +113,9 @@ def write_parts(help_text: Help, page: list[str], level: str) -> None:
         page.append(f'{level} "{escape(heading)}"')
         for row, text in rows:
             page += [".TP", f".B {escape(row)}", escape(text) or "\\&"]
+    if help_text.elsewhere:
+        where, which = help_text.elsewhere
+        page += [".PP", escape(f"{'faering-store' if where.startswith('store') else 'faering'}(1) lists the {which}.")]
 
 
 def write_page(folder: Path, name: str, section: int, command: Command) -> None:
@@ -101,6 +123,9 @@ def write_page(folder: Path, name: str, section: int, command: Command) -> None:
     page = [f'.TH "{name.upper()}" {section} "" "Faering" "Faering"', ".SH NAME", f"{name} \\- {escape(first)}", ".SH SYNOPSIS",
             escape(command.help.usage), ".SH DESCRIPTION"]
     write_parts(command.help, page, ".SH")
+    if command.connecting:
+        page.append(".SH Connecting")
+        write_parts(command.connecting, page, ".SS")
     for below in command.below:
         if " " not in below.name.removeprefix("faering ") and below.below:
             page += [f'.SH "{escape(below.name)}"', f"See {below.name.replace(' ', '-')}(1)."]
@@ -113,7 +138,7 @@ def write_page(folder: Path, name: str, section: int, command: Command) -> None:
 # ---- completions ----
 
 def options_of(command: Command) -> list[str]:
-    return sorted({word for row, _ in command.help.rows("Options") for word in re.findall(r"--[a-z][a-z0-9-]*", row)} | {"--help"})
+    return sorted({word for row, _ in command.help.options() + command.help.shared for word in re.findall(r"--[a-z][a-z0-9-]*", row)} | {"--help"})
 
 
 def table(command: Command, prefix: str = "") -> list[tuple[str, list[str]]]:

@@ -52,11 +52,16 @@ def summary(command: Command) -> str:
 
 
 def options_of(command: Command) -> set[tuple[str, str]]:
-    return {(row, text) for row, text in command.help.rows("Options") if text != "print the version"}
+    """The store's verbs take the options of their group, which has those for connecting on its own screen."""
+    shared = command.help.shared if command.name.startswith("faering store ") else []
+    return {(row, text) for row, text in command.help.options() + shared if text != "print the version"}
 
 
-def describe(command: Command, level: int, model: Command | None = None) -> Iterator[str]:
-    """The paragraphs of a command. It takes the options of `model`, so these are not repeated."""
+def describe(command: Command, level: int, model: Command | None, is_covered: bool) -> Iterator[str]:
+    """The paragraphs of a command. It takes the options of `model`, so these are not repeated.
+
+    `is_covered`: the top of the page has said where the options for connecting are.
+    """
     known = options_of(model) if model else set()
     yield f"{'#' * level} {command.name}"
     examples = "".join(f" Example: `{row}`" for row, _ in command.help.rows("Example"))
@@ -70,11 +75,14 @@ def describe(command: Command, level: int, model: Command | None = None) -> Iter
             yield f"{title}: " + as_text(" ".join(row for row, _ in rows))
         elif cells := [(link_to_command(row, command), text) for row, text in rows if not row.endswith("--help") and (row, text) not in known]:
             yield table(title, cells)
+    if command.help.elsewhere and not is_covered:
+        yield f"{'Its commands take' if command.below else 'It takes'} the [{command.help.elsewhere[1]}](README.md#connecting)."
 
 
 def describe_all(command: Command, level: int = 1, earlier: Sequence[Command] = ()) -> Iterator[str]:
     models = [other for other in earlier if len(options_of(other)) >= MANY_OPTIONS and options_of(other) <= options_of(command)]
-    yield from describe(command, level, next(iter(models), None))
+    of_group = earlier[0].help.options() + earlier[0].help.shared if earlier else []
+    yield from describe(command, level, next(iter(models), None), set(command.help.shared) <= set(of_group))
     for at, below in enumerate(command.below):
         yield from describe_all(below, level + 1, [command, *command.below[:at]])
 
@@ -83,16 +91,31 @@ def list_pages(title: str, commands: list[Command]) -> str:
     return table(title, [(f"[`{one.name}`]({page_of(one)})", re.split(r"(?<=\.)\s", summary(one))[0]) for one in commands])
 
 
-def ask_daemons(build: Path) -> list[Command]:
+def overview(faering: Command, daemons: list[Command]) -> Iterator[str]:
+    yield from ("# Commands", OVERVIEW, f"`{faering.help.usage}`")
+    for title, rows in faering.help.sections.items():
+        if commands := [one for one in faering.below if one.name.split()[1] in dict(rows)]:
+            yield list_pages(title.partition(", which")[0], commands)
+    yield list_pages("Daemons", daemons)
+    assert faering.connecting
+    yield from ("## Connecting", as_text(faering.connecting.about))
+    for title, rows in faering.connecting.sections.items():
+        yield table(title, [(as_code(row), text) for row, text in rows])
+
+
+def find_daemons(build: Path) -> dict[str, str]:
     installed = json.loads((build / "meson-info/intro-installed.json").read_text(encoding="utf-8"))
-    daemons = {Path(target).name: built for built, target in installed.items() if Path(target).parent.name == "sbin"}
-    return [Command(name, ask(daemons[name])) for name in sorted(daemons)]
+    return {Path(target).name: built for built, target in installed.items() if Path(target).parent.name == "sbin"}
+
+
+def ask_daemons(build: Path) -> list[Command]:
+    return [Command(name, ask(path)) for name, path in sorted(find_daemons(build).items())]
 
 
 def make_pages(faering: Command, daemons: list[Command]) -> dict[str, str]:
     """By the names of their files."""
     pages = {page_of(command): list(describe_all(command)) for command in (*faering.below, *daemons)}
-    pages["README.md"] = ["# Commands", OVERVIEW, f"`{faering.help.usage}`", list_pages("Commands", faering.below), list_pages("Daemons", daemons)]
+    pages["README.md"] = list(overview(faering, daemons))
     return {name: "\n\n".join([*paragraphs, NOTICE]) + "\n" for name, paragraphs in pages.items()}
 
 

@@ -6,19 +6,28 @@ print_help() {
     cat <<END
 Usage: $PROGRAM [OPTIONS] [USER@]HOST[:PORT]…
 
-make a cluster of these machines over ssh, or add those that are new, and upgrade the others
+make a cluster of these machines over ssh, or add those that are new, and
+upgrade the others
 
 Options:
-      --packages DIR         take the packages from DIR (default: build this clone on a machine)
+      --packages DIR         take the packages from DIR (default: build this
+                             clone on a machine)
       --repository URL       take them from the apt repository of a release
-      --repository-key FILE  the public key that must have signed that repository
-      --network NETWORK      the machines reach each other in this range, or by this interface
-      --vote-only LOGIN      add a small machine that votes and runs no services; can be repeated
-      --install-only         install Faering on new machines and make no cluster, as for a restore
+      --repository-key FILE  the public key that must have signed that
+                             repository
+      --network NETWORK      the machines reach each other in this range, or by
+                             this interface
+      --vote-only LOGIN      add a small machine that votes and runs no
+                             services; can be repeated
+      --install-only         install Faering on new machines and make no
+                             cluster, as for a restore
       --reboot               reboot the cluster's machines, one after the other
-      --wait TIME            how long a machine and its services may take to be back (default: 10m)
-      --accept-problems      go on although the last run has stopped at a new problem
-      --context NAME         name of the context that is added (default: the cluster's name)
+      --wait TIME            how long a machine and its services may take to be
+                             back (default: 10m)
+      --accept-problems      go on although the last run has stopped at a new
+                             problem
+      --context NAME         name of the context that is added (default: the
+                             cluster's name)
       --dry-run              only check the machines and show the plan
   -y, --yes                  do not ask
   -h, --help                 print this help

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/duration.h"
+#include "base/help.h"
 #include "base/suggest.h"
 
 enum { OPTIONS_MAX = 192 };
@@ -18,7 +19,7 @@ static size_t options_count(const Option *options) {
 
 static const Option *options_find(const Option *options, Slice name) {
         for (const Option *option = options; option->name; option++)
-                if (slice_equals(name, slice_from(option->name)))
+                if (option->type != OPTION_HEADING && slice_equals(name, slice_from(option->name)))
                         return option;
         return NULL;
 }
@@ -90,7 +91,7 @@ static int options_unknown(const Option *options, const char *dashes, Slice name
         for (size_t i = 0; i < count; i++)
                 names[i] = options[i].name;
         nearest = suggest_nearest(word, names, count);
-        if (nearest)
+        if (nearest && *nearest) /* a heading has no name */
                 return error_set(error, -EINVAL, "unknown option %s%s; did you mean %s%s?", dashes, word, dashes, nearest);
         return error_set(error, -EINVAL, "unknown option %s%s; see --help", dashes, word);
 }
@@ -218,25 +219,25 @@ int option_default(char **target, const char *value) {
 }
 
 int options_format_help(const Option *options, const char *dashes, Buffer *buffer) {
-        size_t width = 0;
+        size_t column = 0;
 
+        if (options->type != OPTION_HEADING)
+                (void)buffer_append_string(buffer, "\nOptions:\n");
         for (int pass = 0; pass < 2; pass++)
                 for (const Option *option = options; option->name; option++) {
-                        char left[128];
+                        const char letter[] = {'-', option->letter, ',', '\0'};
+                        char term[128];
 
                         if (!option->help)
                                 continue;
-                        if (option->letter)
-                                (void)snprintf(left, sizeof(left), "  -%c, %s%s %s", option->letter, dashes, option->name,
-                                               option->argument ?: "");
-                        else
-                                (void)snprintf(left, sizeof(left), "      %s%s %s", dashes, option->name,
-                                               option->argument ?: "");
+                        (void)snprintf(term, sizeof(term), "%3s %s%s%s%s", option->letter ? letter : "", dashes, option->name,
+                                       option->argument ? " " : "", option->argument ?: "");
                         if (pass == 0)
-                                width = max_of(width, str_width(left));
+                                column = help_widen(column, term);
+                        else if (option->type == OPTION_HEADING)
+                                (void)buffer_printf(buffer, "\n%s:\n", option->help);
                         else
-                                (void)buffer_printf(buffer, "%s%*s  %s\n", left, (int)(width - str_width(left)), "",
-                                                    option->help);
+                                help_row(buffer, column, term, option->help);
                 }
         return buffer_failed(buffer);
 }

@@ -18,6 +18,7 @@ typedef enum OptionType {
         OPTION_SIZE,     /* uint64_t bytes, with suffix */
         OPTION_LIST,     /* StringList: each use adds one */
         OPTION_CALL,     /* `call` */
+        OPTION_HEADING,  /* not an option: see OPTIONS_HEADING() */
 } OptionType;
 
 typedef struct Option Option;
@@ -27,11 +28,14 @@ struct Option {
         OptionType type;
         const char *argument;    /* what --help calls the value; NULL for switches */
         const char *environment; /* variable that gives the value unless the command line does, or NULL */
-        const char *help;        /* one line; NULL hides the option */
+        const char *help;        /* a phrase; NULL hides the option */
         void *target;
         /* OPTION_CALL: takes the value (NULL: a switch was given); returns < 0 with `error` set to refuse it. */
         int (*call)(void *target, const char *value, Error *error);
 };
+
+/* A row that begins a group in --help. tools/manual.py knows such a group by the word "options" in its heading. */
+#define OPTIONS_HEADING(text) {"", 0, OPTION_HEADING, NULL, NULL, text, NULL, NULL}
 
 typedef enum OptionsFlags {
         OPTIONS_GNU = 0,
@@ -50,5 +54,5 @@ int options_set(const Option *options, const char *name, const char *value, Erro
 /* Gives an OPTION_STRING's target a copy of `value` if nothing did. -ENOMEM. */
 int option_default(char **target, const char *value);
 
-/* The table as aligned text for --help, without a heading. `dashes`: "--" or "-". */
+/* Appends an empty line and the table for --help, under "Options:" or its own headings. `dashes`: "--" or "-". */
 int options_format_help(const Option *options, const char *dashes, Buffer *buffer);

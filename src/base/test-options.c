@@ -159,7 +159,7 @@ static void test_configuration_files_and_help_use_the_same_table(void **state) {
         assert_int_equal(options_set(options, "cuont", "12", &error), -ENOENT);
         assert_int_equal(options_set(options, "count", "-1", &error), -EINVAL);
         assert_int_equal(options_format_help(options, "--", &help), 0);
-        assert_string_equal(buffer_string(&help), "  -c, --count N  how many\n      --sum N…   columns, not bytes\n");
+        assert_string_equal(buffer_string(&help), "\nOptions:\n  -c, --count N  how many\n      --sum N…   columns, not bytes\n");
 }
 
 int main(void) {

@@ -3,10 +3,29 @@
 
 #include <errno.h>
 
+#include "base/help.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "cli/fleet-context.h"
 #include "cli/fleet-ssh.h"
 #include "client/fleet/names.h"
+
+#define MORE_OPTIONS "\"faering help connecting\" lists the options for connecting."
+
+#define CONNECTING_OPTIONS(group)                                                                                      \
+        OPTIONS_HEADING("Options for connecting"),                                                                     \
+        {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",                                                     \
+         "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &(group)->client.endpoint_text, NULL},  \
+        {"request-timeout", 0, OPTION_DURATION, "TIME", "FLEETCTL_REQUEST_TIMEOUT",                                    \
+         "how long to wait for an answer of faering-fleet (default: 30s)", &(group)->client.request_timeout, NULL},    \
+        {"cert-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CERT_FILE",                                                  \
+         "client certificate for an https:// endpoint", &(group)->client.tls.cert_file, NULL},                         \
+        {"key-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KEY_FILE",                                                    \
+         "private key of the certificate", &(group)->client.tls.key_file, NULL},                                       \
+        {"ca-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CA_FILE",                                                      \
+         "CA certificates to trust (default: the system's)", &(group)->client.tls.ca_file, NULL},                      \
+        OPTIONS_HEADING("Options for connecting by SSH"),                                                              \
+        FLEET_SSH_OPTIONS((group)->ssh, true)
 
 /* Verbs that do not talk to the API. */
 static bool is_local(const Verb *verb) {
@@ -71,6 +90,7 @@ static VerbCall make_call(const FleetGroup *group, const Verb *verb, int argc, c
         VerbCall call = verb_call(verb, group->about ? group->program : "faering", argc, argv);
 
         call.refuse_as_old = group->old ? refuse_as_fleetctl : NULL;
+        call.more_options = group->old || is_local(verb) ? NULL : MORE_OPTIONS;
         return call;
 }
 
@@ -99,6 +119,30 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
         return code;
 }
 
+void fleet_print_connecting_help(void) {
+        FleetGroup unused = {0};
+        const Option options[] = {CONNECTING_OPTIONS(&unused), {0}};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        help_begin(&text,
+                   "Commands reach the cluster of this machine, or that of the selected context (see \"faering context --help\"). "
+                   "You need these options only to connect in another way. They work with each command whose help refers to "
+                   "them. Each also has a variable, such as FLEETCTL_CA_FILE for --ca-file.",
+                   "faering COMMAND [OPTIONS]");
+        (void)options_format_help(options, "--", &text);
+        printf("%s", text_of(&text));
+}
+
+/* `options` begins with --version and --help. "fleetctl" has no other screen for the rest, so it lists them here. */
+static void print_group_help(const FleetGroup *group, const Option *options) {
+        const Option general[] = {options[0], options[1], {0}};
+
+        verb_print_group_help(group->verbs, group->program, group->about ?: "", group->old ? options : general);
+        if (!group->old)
+                printf(MORE_OPTIONS "\n");
+        printf("\n%s version %s\n", group->program, FAERING_VERSION);
+}
+
 /* help VERB. */
 static int help_verb(FleetGroup *group, char *name) {
         const Verb *verb = find_verb(group->verbs, spell_out(group, name));
@@ -123,7 +167,7 @@ static const Option *find_option(const Option *options, const char *word) {
         for (const Option *option = options; option->name; option++)
                 if (option->letter && word[1] == option->letter && !word[2])
                         return option;
-                else if (str_starts_with(word, "--") && strlen(option->name) == length - 2 && strncmp(word + 2, option->name, length - 2) == 0)
+                else if (length > 2 && str_starts_with(word, "--") && strlen(option->name) == length - 2 && strncmp(word + 2, option->name, length - 2) == 0)
                         return option;
         return NULL;
 }
@@ -173,26 +217,13 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         _cleanup_free_ char *unused = NULL, *unused_text = NULL;
         bool unused_switch;
         const Option options[] = {
-                {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",
-                 "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &group->client.endpoint_text, NULL},
-                {"request-timeout", 0, OPTION_DURATION, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "give up when faering-fleet has "
-                                                                                        "not answered for so long (default: 30s)",
-                 &group->client.request_timeout, NULL},
-                {"cert-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CERT_FILE", "client certificate for an https:// "
-                                                                              "endpoint",
-                 &group->client.tls.cert_file, NULL},
-                {"key-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KEY_FILE", "private key of the "
-                                                                            "certificate", &group->client.tls.key_file, NULL},
-                {"ca-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CA_FILE", "CA certificates to trust (default: the "
-                                                                          "system's)",
-                 &group->client.tls.ca_file, NULL},
+                {"version", 'v', OPTION_SWITCH, NULL, NULL, "print the version", &version, NULL},
+                {"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL},
+                CONNECTING_OPTIONS(group),
                 {"driver", 0, OPTION_STRING, "NAME", "FLEETCTL_DRIVER", NULL, &unused, NULL},
-                FLEET_SSH_OPTIONS(group->ssh),
                 {"etcd-key-prefix", 0, OPTION_STRING, "KEY", "FLEETCTL_ETCD_KEY_PREFIX", NULL, &unused_text, NULL},
                 {"experimental-api", 0, OPTION_SWITCH, NULL, "FLEETCTL_EXPERIMENTAL_API", NULL, &unused_switch, NULL},
                 {"debug", 0, OPTION_SWITCH, NULL, "FLEETCTL_DEBUG", NULL, &unused_switch, NULL},
-                {"version", 'v', OPTION_SWITCH, NULL, NULL, "print the version", &version, NULL},
-                {"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL},
                 {"h", 0, OPTION_SWITCH, NULL, NULL, NULL, &help, NULL},
                 {"outage", 0, OPTION_DURATION, "TIME", NULL, NULL, &group->client.outage, NULL}, /* for cluster/system-services.c */
                 /* old names */
@@ -234,8 +265,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         if (help && words.n_verb > 0)
                 return help_verb(group, words.verb[0]);
         if (help || words.n_verb == 0 || str_equals(words.verb[0], "help")) {
-                verb_print_group_help(group->verbs, group->program, group->about ?: "", options);
-                printf("\n%s version %s\n", group->program, FAERING_VERSION);
+                print_group_help(group, options);
                 return CLI_OK;
         }
         verb = find_verb(group->verbs, spell_out(group, words.verb[0]));

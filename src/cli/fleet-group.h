@@ -35,6 +35,9 @@ int fleet_group_main_of(const Verb *verbs, const char *about, const char *progra
 /* For a command without verbs, such as "faering events". `verbs` has one row. */
 int fleet_command_main(const Verb *verbs, const char *program, int argc, char **argv);
 
+/* Prints "faering help connecting": the options that all those groups and commands take. */
+void fleet_print_connecting_help(void);
+
 /* For a command that asks fleet among others, and has none of its options. 0 or the exit code. */
 int fleet_group_init(FleetGroup *group, const char *program);
 void fleet_group_deinit(FleetGroup *group);

@@ -9,6 +9,7 @@ cli_sources = files(
   'refuse-context.c',
   'table.c',
   'this-machine.c',
+  'verb-help.c',
   'verb-read.c',
   'verb.c',
 )

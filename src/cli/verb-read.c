@@ -1,5 +1,5 @@
 /*
- * Reads the command line of a verb, and prints its help. How many arguments it takes follows from the synopsis in that
+ * Reads the command line of a verb. How many arguments it takes follows from the synopsis in its
  * help, so the two cannot disagree.
  *
  * In a synopsis, [ ] is optional, … or ... repeats, and "--" stands before a command. An option, such
@@ -80,30 +80,6 @@ bool verb_check_arguments(VerbCall *call) {
         return false;
 }
 
-static void print_options(const Option *options) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-        if (options_format_help(options, "--", &text) >= 0)
-                (void)fwrite(buffer_data(&text), 1, buffer_length(&text), stdout);
-}
-
-void verb_print_group_help(const Verb *verbs, const char *program, const char *what, const Option *options) {
-        size_t width = 0;
-
-        printf("Usage: %s [OPTIONS] COMMAND [ARGUMENTS]\n\n%s\n\nCommands:\n", program, what);
-        for (const Verb *verb = verbs; verb->name; verb++)
-                width = max_of(width, str_width(verb->name) + str_width(verb->arguments));
-        for (const Verb *verb = verbs; verb->name; verb++)
-                if (!verb_has_moved(program, verb->name))
-                        printf("  %s %s%*s  %s\n", verb->name, verb->arguments,
-                               (int)(width - str_width(verb->name) - str_width(verb->arguments)), "", verb->summary);
-        if (options) {
-                printf("\nOptions:\n");
-                print_options(options);
-        }
-        printf("\n\"%s COMMAND --help\" describes a command.\n", program);
-}
-
 int verb_set_form(void *target, const char *value, Error *error) {
         bool *json = target;
 
@@ -153,10 +129,7 @@ bool verb_read_options(VerbCall *call, const Option *options) {
         }
         if (!help)
                 return true;
-        printf("Usage: %s %s [OPTIONS] %s\n\n%s\n\nOptions:\n", call->program, verb->name, verb->arguments,
-               verb->summary);
-        print_options(table);
-        printf("\nExample:\n  %s %s\n", call->program, verb->example);
+        verb_print_help(call, table);
         call->printed_help = true;
         call->exit_code = CLI_OK;
         return false;

@@ -43,6 +43,7 @@ struct VerbCall {
         int argc;
         char **argv; /* argv[0] is the verb as it was typed */
         const char *hint; /* a line to add if the arguments are too few or too many; may be NULL */
+        const char *more_options; /* a line of the help that says where further options are listed; may be NULL */
         /* Under the name of an old program: words that mistake as it was released, and returns the exit code. */
         int (*refuse_as_old)(const VerbCall *call);
 
@@ -95,6 +96,9 @@ void verb_complain(const Verb *verbs, const char *program, const char *name);
 
 /* The group's help: usage line, verbs, options. */
 void verb_print_group_help(const Verb *verbs, const char *program, const char *what, const Option *options);
+
+/* The help of one verb. */
+void verb_print_help(const VerbCall *call, const Option *options);
 
 /* OPTION_CALL of -o for verbs whose text is for people: `target` is a bool, true for json. */
 int verb_set_form(void *target, const char *value, Error *error);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/help.h"
 #include "base/json-write.h"
 #include "base/list.h"
 #include "base/secret.h"
@@ -270,8 +271,8 @@ static const Option *join_options(JoinSettings *s) {
 int join_settings_format_help(Buffer *buffer) {
         JoinSettings unused = {0};
 
-        (void)buffer_append_string(buffer, "Usage: faering-join [OPTIONS]\n\nAdmits machines that know a token to this "
-                                           "machine's cluster (\"faering cluster join\").\n\n");
+        help_begin(buffer, "Admits machines that know a token to this machine's cluster (\"faering cluster join\").",
+                   "faering-join [OPTIONS]");
         return options_format_help(join_options(&unused), "--", buffer);
 }
 

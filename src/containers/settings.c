@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/help.h"
 #include "base/volume-files.h"
 #include "containers/daemon-file.h"
 #include "os/file.h"
@@ -94,9 +95,10 @@ static const Option *containers_options(ContainersSettings *s) {
 int containers_settings_format_help(Buffer *buffer) {
         ContainersSettings unused = {0};
 
-        (void)buffer_append_string(buffer, "Usage: faering-containers [OPTIONS]\n\nRuns the containers of this machine and "
-                                           "serves the Docker Engine API. "
-                                           "Containers keep running while it is stopped.\n\n");
+        help_begin(buffer,
+                   "Runs the containers of this machine and serves the Docker Engine API. "
+                   "Containers keep running while it is stopped.",
+                   "faering-containers [OPTIONS]");
         return options_format_help(containers_options(&unused), "--", buffer);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/duration.h"
 #include "base/encode.h"
+#include "base/help.h"
 #include "base/random.h"
 #include "base/version.h"
 #include "base/vote-only.h"
@@ -131,9 +132,10 @@ static const Option *fleet_options(FleetSettings *s) {
 int fleet_settings_format_help(Buffer *buffer) {
         FleetSettings unused = {0};
 
-        (void)buffer_append_string(buffer, "Usage: faering-fleet [OPTIONS]\n\nRuns the units placed on this machine, "
-                                           "and takes part in scheduling the cluster's units. Each option can also be "
-                                           "set in the configuration file or as an environment variable FLEET_…\n\n");
+        help_begin(buffer,
+                   "Runs the units placed on this machine, and takes part in scheduling the cluster's units. "
+                   "Each option can also be set in the configuration file or as an environment variable FLEET_…",
+                   "faering-fleet [OPTIONS]");
         return options_format_help(fleet_options(&unused), "--", buffer);
 }
 

@@ -101,7 +101,7 @@ int main(int argc, char **argv) {
         }
         if (help && options_format_help(options, "--", &text) >= 0) {
                 printf("Usage: faering-init [OPTIONS]\n\nInit process of a local machine. Started by \"faering "
-                       "local up\".\n\n%.*s",
+                       "local up\".\n%.*s",
                        (int)buffer_length(&text), buffer_data(&text));
                 return EXIT_OK;
         }

@@ -170,7 +170,7 @@ int main(int argc, char **argv) {
                 return EXIT_USAGE;
         }
         if (settings.help && options_format_help(options, "--", &text) >= 0) {
-                printf("Usage: faering-machines [OPTIONS]\n\nRuns local machines. Started by \"faering local up\".\n\n%.*s",
+                printf("Usage: faering-machines [OPTIONS]\n\nRuns local machines. Started by \"faering local up\".\n%.*s",
                        (int)buffer_length(&text), buffer_data(&text));
                 return EXIT_OK;
         }

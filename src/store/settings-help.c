@@ -2,9 +2,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/help.h"
 #include "store/settings.h"
 
-enum { COLUMNS = 100, INDENT = 10 };
+enum { INDENT = 10 };
 
 static const struct {
         const char *heading;
@@ -40,32 +41,6 @@ static const Option *find(const Option *options, const char *name) {
         return NULL;
 }
 
-/* How wide it is on a terminal: bytes within a character take no column. */
-static size_t width_of(Slice text) {
-        size_t width = 0;
-
-        for (size_t i = 0; i < text.length; i++)
-                width += ((unsigned char)text.data[i] & 0xc0) != 0x80;
-        return width;
-}
-
-static void wrap(Buffer *buffer, const char *text) {
-        Slice rest = slice_from(text), word;
-        size_t at = 0;
-
-        while (slice_split(&rest, ' ', &word)) {
-                size_t width = width_of(word);
-
-                if (at > 0 && INDENT + at + 1 + width > COLUMNS) {
-                        (void)buffer_append_byte(buffer, '\n');
-                        at = 0;
-                }
-                (void)buffer_printf(buffer, "%*s%.*s", at > 0 ? 1 : INDENT, "", (int)word.length, word.data);
-                at += width + (at > 0);
-        }
-        (void)buffer_append_byte(buffer, '\n');
-}
-
 static const char *default_of(const Option *option) {
         if (!option->environment || strstr(option->help, "default: "))
                 return "";
@@ -74,14 +49,17 @@ static const char *default_of(const Option *option) {
 
 static int format_option(Buffer *buffer, const Option *option) {
         _cleanup_free_ char *text = str_printf("%s%s", option->help, default_of(option));
+        const size_t start = buffer_length(buffer);
 
         if (!text)
                 return -ENOMEM;
         (void)buffer_printf(buffer, "  --%s%s%s", option->name, option->argument ? " " : "", option->argument ?: "");
-        if (option->environment)
+        if (option->environment && buffer_length(buffer) - start + strlen("  []") + strlen(option->environment) > HELP_COLUMNS)
+                (void)buffer_printf(buffer, "\n%*s[%s]", INDENT, "", option->environment);
+        else if (option->environment)
                 (void)buffer_printf(buffer, "  [%s]", option->environment);
         (void)buffer_append_byte(buffer, '\n');
-        wrap(buffer, text);
+        help_wrap(buffer, INDENT, text);
         return 0;
 }
 

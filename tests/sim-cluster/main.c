@@ -213,7 +213,7 @@ static void print_help(const Option *options) {
 
         (void)options_format_help(options, "--", &text);
         printf("sim-cluster: the commands of \"faering cluster\" under faults; tests/sim-cluster/README.md says "
-               "more.\n\n    sim-cluster --seeds 1-200\n\n%s",
+               "more.\n\n    sim-cluster --seeds 1-200\n%s",
                buffer_string(&text));
 }
 

@@ -191,7 +191,7 @@ static void print_help(const Option *options) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)options_format_help(options, "--", &text);
-        printf("sim-fleet: simulated fleets under faults; tests/sim-fleet/README.md says more.\n\n    sim-fleet --seeds 1-200\n\n%s",
+        printf("sim-fleet: simulated fleets under faults; tests/sim-fleet/README.md says more.\n\n    sim-fleet --seeds 1-200\n%s",
                buffer_string(&text));
 }
 

@@ -267,7 +267,7 @@ static void print_help(const Option *options) {
 
         (void)options_format_help(options, "--", &text);
         printf("sim-store: simulated clusters of the store under faults; tests/sim/README.md says more.\n\n"
-               "    sim-store --seeds 1-200\n    sim-store --seed 17 --trace\n\n%s",
+               "    sim-store --seeds 1-200\n    sim-store --seed 17 --trace\n%s",
                buffer_string(&text));
 }
 

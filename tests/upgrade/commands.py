@@ -151,10 +151,12 @@ def commands_of(text: str) -> list[str]:
 def walk_help(host: Host, words: tuple[str, ...]) -> dict[str, list[str] | None]:
     """The arguments of each verb below `words`, as its help shows them. A group has None."""
     text = host.run(*words, "--help").stdout
+    if words == ("faering",):  # its commands may stand under several headings
+        text = "\nCommands:\n" + "".join(re.findall(r"^  [a-z].*\n", text, re.M))
     if "\nCommands:\n" not in text:
         return {" ".join(words): text.splitlines()[0].partition("[OPTIONS]")[2].split()}
     found: dict[str, list[str] | None] = {" ".join(words): None}
-    for row in text.partition("\nCommands:\n")[2].partition("\n\n")[0].splitlines():
+    for row in re.findall(r"^  \S.*", text.partition("\nCommands:\n")[2].partition("\n\n")[0], re.M):
         verb, *rest = re.split(r"\s{2,}", row.strip())[0].split()
         if words[1:] != ("store",):
             found |= walk_help(host, (*words, verb))

@@ -17,7 +17,7 @@ static int run(void *userdata, VerbCall *call) {
                  NULL},
                 {"dir", 0, OPTION_STRING, "DIR", "FAERING_LOCAL_DIR",
                  "directory of local machines, which are shown if they run", &place.directory, NULL},
-                FLEET_SSH_OPTIONS(group.ssh),
+                FLEET_SSH_OPTIONS(group.ssh, false),
                 {"feed", 0, OPTION_STRING, "NAME", NULL, NULL, &feed, NULL},
                 {0},
         };
@@ -25,6 +25,7 @@ static int run(void *userdata, VerbCall *call) {
 
         if (code != 0)
                 return code;
+        call->more_options = "\"faering help connecting\" lists the options for connecting by SSH.";
         if (!verb_read_options(call, options) || (!feed && !verb_check_arguments(call)))
                 return call->exit_code;
         if (feed && str_equals(feed, "cluster"))

@@ -529,6 +529,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object(), .names = json_object()};
         const Option options[] = {
+                OPTIONS_HEADING("Options for the project"),
                 {"file", 'f', OPTION_LIST, "FILE", NULL, "a Compose file; later ones override earlier ones",
                  &deploy.request.files, NULL},
                 {"name", 0, OPTION_STRING, "NAME", NULL, "name of the application (default: as in Compose)",
@@ -540,8 +541,18 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  &deploy.request.env_files, NULL},
                 {"env", 'e', OPTION_LIST, "NAME=VALUE", NULL, "set a variable for this deploy", &deploy.variables.given,
                  NULL},
+                {"only", 0, OPTION_LIST, "SERVICE", NULL, "deploy this service, and leave the others as they are",
+                 &deploy.only.named, NULL},
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},
+
+                OPTIONS_HEADING("Options for images"),
+                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now",
+                 &deploy.images.pull, NULL},
+                {"no-cache", 0, OPTION_SWITCH, NULL, NULL, "build the images without the cache",
+                 &deploy.images.no_cache, NULL},
+
+                OPTIONS_HEADING("Options for publishing"),
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
                  "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Further words: https, "
                  "h2c, strip-prefix, hsts, proxy-protocol",
@@ -550,6 +561,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  &deploy.wishes[WISH_REDIRECT], NULL},
                 {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name, TCP port or redirect",
                  &deploy.wishes[WISH_UNPUBLISH], NULL},
+
+                OPTIONS_HEADING("Options for data"),
                 {"copy-every", 0, OPTION_STRING, "TIME", NULL,
                  "copy the data to another machine this often, such as 1h, or never; the cluster remembers this",
                  &deploy.copy_options[COPY_KEY_EVERY], NULL},
@@ -564,26 +577,24 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  "start from the copy when the data's machine is away this long, such as 5min, or never; experimental",
                  &deploy.copy_options[COPY_KEY_RECOVER], NULL},
                 APP_NO_COPY_OPTION(deploy.no_copy),
-                APP_WAIT_OPTION(deploy.change),
-                APP_NO_ROLLBACK_OPTION(deploy.change),
                 {"delete-files", 0, OPTION_SWITCH, NULL, NULL,
                  "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,
                  NULL},
-                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now",
-                 &deploy.images.pull, NULL},
-                {"only", 0, OPTION_LIST, "SERVICE", NULL, "deploy this service, and leave the others as they are",
-                 &deploy.only.named, NULL},
-                {"recreate", 0, OPTION_SWITCH, NULL, NULL, "make new containers, although nothing has changed",
-                 &deploy.recreate, NULL},
-                {"force-recreate", 0, OPTION_SWITCH, NULL, NULL, NULL, &deploy.recreate, NULL},
-                {"no-cache", 0, OPTION_SWITCH, NULL, NULL, "build the images without the cache",
-                 &deploy.images.no_cache, NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
                  "where to copy the data of docker compose from: a machine, docker, or none", &deploy.takeover.from,
                  NULL},
+
+                OPTIONS_HEADING("Options for the rollout"),
+                APP_WAIT_OPTION(deploy.change),
+                APP_NO_ROLLBACK_OPTION(deploy.change),
+                {"recreate", 0, OPTION_SWITCH, NULL, NULL, "make new containers, although nothing has changed",
+                 &deploy.recreate, NULL},
+                {"force-recreate", 0, OPTION_SWITCH, NULL, NULL, NULL, &deploy.recreate, NULL},
+
+                OPTIONS_HEADING("General options"),
+                DRY_RUN_OPTION(true, deploy.dry),
                 {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.change.yes, NULL},
-                DRY_RUN_OPTION(true, deploy.dry),
                 {0},
         };
         int code;

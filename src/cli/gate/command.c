@@ -9,6 +9,7 @@
 
 #include "base/deploy-keys.h"
 #include "base/encode.h"
+#include "base/help.h"
 #include "base/options.h"
 #include "base/text.h"
 
@@ -118,14 +119,23 @@ static bool may_use(const DeployKey *key, const GateVerb *verb) {
 
 static int write_overview(const DeployKey *key, GateCommand *command) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_free_ char *about =
+                str_printf("The key %s opens the application %s, and gives no shell.", key->name, key->application);
+        const size_t column =
+                strlen("  rollback  [FROM [TO]]  ") + min_of(strlen(key->application), (size_t)HELP_COLUMNS / 4);
 
-        (void)buffer_printf(&text, "The key %s opens the application %s, and gives no shell. Its commands are:\n\n",
-                            key->name, key->application);
-        for (const GateVerb *verb = verbs; verb < verbs + ARRAY_SIZE(verbs); verb++)
+        if (!about)
+                return -ENOMEM;
+        help_wrap(&text, 0, about);
+        (void)buffer_append_string(&text, "\nCommands:\n");
+        for (const GateVerb *verb = verbs; verb < verbs + ARRAY_SIZE(verbs); verb++) {
+                _cleanup_free_ char *term = str_printf("%-8s %s%s", verb->name, key->application, verb->arguments);
+
+                if (!term)
+                        return -ENOMEM;
                 if (may_use(key, verb))
-                        (void)buffer_printf(&text, "  %-8s %s%s%*s%s\n", verb->name, key->application, verb->arguments,
-                                            (int)(sizeof(" [FROM [TO]] ") - str_width(verb->arguments)), "",
-                                            verb->summary);
+                        help_row(&text, column, term, verb->summary);
+        }
         (void)buffer_append_string(&text, "\n\"COMMAND --help\" lists the options.\n");
         command->help = buffer_steal_string(&text, NULL);
         return command->help ? 0 : -ENOMEM;
@@ -134,8 +144,8 @@ static int write_overview(const DeployKey *key, GateCommand *command) {
 static int write_help(const DeployKey *key, const GateVerb *verb, const Option *options, GateCommand *command) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        (void)buffer_printf(&text, "Usage: ssh " DEPLOY_KEY_USER "@MACHINE %s %s%s [OPTIONS]\n\n%s\n\nOptions:\n",
-                            verb->name, key->application, verb->arguments, verb->summary);
+        help_begin(&text, verb->summary, "ssh " DEPLOY_KEY_USER "@MACHINE %s %s%s [OPTIONS]", verb->name,
+                   key->application, verb->arguments);
         (void)options_format_help(options, "--", &text);
         command->help = buffer_steal_string(&text, NULL);
         return command->help ? 0 : -ENOMEM;

@@ -1,5 +1,7 @@
 #include "cli/store/store.h"
 
+#include "base/help.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "cli/store/etcdctl.h"
 
@@ -50,8 +52,12 @@ const StoreFlag store_global_flags[] = {
 
 /* ---- our own voice: help ---- */
 
-static void print_verbs(const char *group) {
-        size_t width = 0;
+#define MORE_OPTIONS "\"faering store --help\" lists the options for connecting."
+
+enum { OPTIONS_MAX = 64 };
+
+static void format_verbs(const char *group, Buffer *text) {
+        size_t column = 0;
 
         for (int pass = 0; pass < 2; pass++)
                 for (const StoreCommand *const *at = store_verbs; *at; at++) {
@@ -63,33 +69,60 @@ static void print_verbs(const char *group) {
                         (void)snprintf(left, sizeof(left), "%s%s%s %s", verb->group ?: "", verb->group ? " " : "",
                                        verb->alias ?: verb->name, verb->arguments);
                         if (pass == 0)
-                                width = max_of(width, strlen(left));
+                                column = help_widen(column, left);
                         else
-                                printf("  %-*s  %s\n", (int)width, left, verb->summary);
+                                help_row(text, column, left, verb->summary);
                 }
 }
 
-static void print_options(const Option *options) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static bool is_for_connecting(const Option *option) {
+        static const char names[] = "ca-file cert-file debug discovery-srv endpoints insecure-discovery key-file no-sync timeout "
+                                    "total-timeout username";
 
-        printf("\nOptions:\n");
-        if (options_format_help(options, "--", &text) >= 0)
-                (void)fwrite(buffer_data(&text), 1, buffer_length(&text), stdout);
+        return slice_find_word(slice_from(names), ' ', slice_from(option->name)) >= 0;
+}
+
+/* Only the group's first screen lists the options for connecting. */
+static void format_options(const Option *options, bool is_first_screen, Buffer *text) {
+        Option shown[OPTIONS_MAX + 2] = {{0}};
+        size_t count = 0;
+
+        for (const Option *option = options; option->name; option++)
+                if (!is_for_connecting(option))
+                        shown[count++] = *option;
+        if (is_first_screen)
+                shown[count++] = (Option)OPTIONS_HEADING("Options for connecting");
+        for (const Option *option = options; is_first_screen && option->name; option++)
+                if (is_for_connecting(option))
+                        shown[count++] = *option;
+        (void)options_format_help(shown, "--", text);
+        if (!is_first_screen)
+                (void)buffer_append_string(text, "\n" MORE_OPTIONS "\n");
 }
 
 static int print_group_help(const StoreGroup *group, const StoreCommandGroup *below, const Option *options) {
-        printf("Usage: %s %s%s[OPTIONS] COMMAND "
-               "[ARGUMENTS]\n\n%s\n\nCommands:\n", group->program, below ? below->name : "",
-               below ? " " : "", below ? below->summary : "Manages keys and members of the replicated store.");
-        print_verbs(below ? below->name : NULL);
-        print_options(options);
-        printf("\n\"%s COMMAND --help\" describes a command.\n", group->program);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        help_begin(&text, below ? below->summary : "Manages keys and members of the replicated store.",
+                   "%s %s%s[OPTIONS] COMMAND [ARGUMENTS]", group->program, below ? below->name : "", below ? " " : "");
+        (void)buffer_append_string(&text, "\nCommands:\n");
+        format_verbs(below ? below->name : NULL, &text);
+        format_options(options, !below, &text);
+        printf("%s\n\"%s COMMAND --help\" describes a command.\n", text_of(&text), group->program);
+        return CLI_OK;
+}
+
+static int print_verb_help(const StoreGroup *group, const StoreCommand *verb, const Option *options) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        help_begin(&text, verb->summary, "%s %s%s%s [OPTIONS] %s", group->program, verb->group ?: "", verb->group ? " " : "",
+                   verb->alias ?: verb->name, verb->arguments);
+        format_options(options, false, &text);
+        printf("%s\nExample:\n  %s %s\n", text_of(&text), group->program, verb->example);
         return CLI_OK;
 }
 
 /* ---- our own voice: parsing ---- */
-
-enum { OPTIONS_MAX = 64 };
 
 static int complain_verb(const StoreGroup *group, const char *below, const char *word) {
         const char *nearest = store_verb_suggest(below, word), *space = below ? " " : "";
@@ -131,13 +164,8 @@ static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char 
         options[count] = (Option){0};
         if (options_parse(options, OPTIONS_GNU, argc, argv, &arguments.words, &error) < 0)
                 return cli_refuse(group->program, "%s: %s", verb->name, error.text[0] ? error.text : "out of memory");
-        if (group->help) {
-                printf("Usage: %s %s%s%s [OPTIONS] %s\n\n%s\n", group->program, verb->group ?: "",
-                       verb->group ? " " : "", verb->alias ?: verb->name, verb->arguments, verb->summary);
-                print_options(options);
-                printf("\nExample:\n  %s %s\n", group->program, verb->example);
-                return CLI_OK;
-        }
+        if (group->help)
+                return print_verb_help(group, verb, options);
         arguments.verb = verb;
         return choose_output(group) != 0 ? CLI_USAGE : verb->run(group, &arguments);
 }

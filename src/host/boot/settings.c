@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/help.h"
 #include "base/options.h"
 #include "host/boot/session.h"
 
@@ -218,10 +219,9 @@ int boot_settings_parse(BootSettings *s, const char *program, int argc, char **a
                 r = take_all(s, options, error);
         if (r < 0)
                 return r;
-        (void)buffer_printf(
-                help,
-                "Usage: %s -from-… [FLAGS]\n\nApplies a machine's user-data, a #cloud-config or a script, as "
-                "coreos-cloudinit does. If several sources are given, the first available one is used.\n\n",
-                program);
+        help_begin(help,
+                   "Applies a machine's user-data, a #cloud-config or a script, as coreos-cloudinit does. If several "
+                   "sources are given, the first available one is used.",
+                   "%s -from-… [FLAGS]", program);
         return options_format_help(options, "-", help);
 }

@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "base/help.h"
 #include "base/log.h"
 #include "base/version.h"
 #include "host/update/disk.h"
@@ -23,16 +24,21 @@ static const struct {
 };
 
 static int print_help(void) {
-        _cleanup_buffer_ Buffer options = BUFFER_INIT;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        size_t column = 0;
 
-        if (update_settings_format_help(&options) < 0 || !buffer_string(&options))
-                return EXIT_FAILURE;
-        printf("Usage: faering-update [OPTIONS] SERVICE\n\n"
-               "Keeps the host image up to date. Variables are also read from /etc/faering/update.env.\n"
-               "\"faering host\" has the commands for people.\n\nServices:\n");
+        help_begin(&text,
+                   "Keeps the host image up to date. Variables are also read from /etc/faering/update.env. "
+                   "\"faering host\" has the commands for people.",
+                   "faering-update [OPTIONS] SERVICE");
+        (void)buffer_append_string(&text, "\nServices:\n");
         for (size_t i = 0; i < ARRAY_SIZE(services); i++)
-                printf("  %-10s  %s\n", services[i].name, services[i].summary);
-        printf("\nOptions:\n%s", buffer_string(&options));
+                column = help_widen(column, services[i].name);
+        for (size_t i = 0; i < ARRAY_SIZE(services); i++)
+                help_row(&text, column, services[i].name, services[i].summary);
+        if (update_settings_format_help(&text) < 0 || !buffer_string(&text))
+                return EXIT_FAILURE;
+        printf("%s", buffer_string(&text));
         return EXIT_SUCCESS;
 }
 

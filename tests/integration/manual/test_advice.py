@@ -38,6 +38,7 @@ def commands_fixture() -> dict[str, tuple[bool, set[str]]]:
         found.setdefault(command.name.rpartition(" ")[0], (True, inherited))  # such as "faering store member"
         found[command.name] = bool(command.below), options
         waiting += [(below, options) for below in command.below]
+    found["faering help"], found["faering help connecting"] = (True, set()), (False, set())  # collect() has run it
     found["faering fleet ls"] = found["faering fleet list-units"]
     found["faering containers system"], found["faering containers system df"] = (True, set()), found["faering containers df"]
     return found
