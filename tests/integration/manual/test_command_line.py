@@ -1,16 +1,27 @@
 """The shape of `faering`: its help, short spellings and hints. No daemon runs here."""
 import re
 import subprocess
+import sys
+from collections.abc import Iterator
 
 import pytest
-from stores import BUILD
+from stores import BUILD, ROOT
+
+sys.path.append(str(ROOT / "tools"))
+
+import manual
+import reference
+
+PROGRAM = str(BUILD / "src/cli/faering")
 
 
 def faering(*words: str, name: str = "faering") -> subprocess.CompletedProcess:
-    return subprocess.run([name, *words], executable=BUILD / "src/cli/faering", capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
+    return subprocess.run([name, *words], executable=PROGRAM, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
 
 
 def verbs(*group: str) -> list[str]:
+    if not group:
+        return re.findall(r"^  ([a-z]+)  +[a-z]", faering("--help").stdout, re.M)
     rows = re.findall(r"^  (\S+(?: [a-z]+(?= ))?)", faering(*group, "--help").stdout.partition("Commands:\n")[2].partition("\n\n")[0], re.M)
     return rows if group == ("store",) else [row.split()[0] for row in rows]
 
@@ -19,10 +30,46 @@ def leaves() -> list[list[str]]:
     return [[group, *verb.split()] for group in verbs() for verb in verbs(group)]
 
 
-def test_the_help_fits_one_screen_and_begins_with_status() -> None:
-    lines = faering("--help").stdout.splitlines()
-    assert len(lines) <= 24 and max(map(len, lines)) <= 80
-    assert verbs()[:5] == ["status", "deploy", "app", "fleet", "machine"]
+def walk(command: manual.Command) -> Iterator[manual.Command]:
+    yield command
+    for below in command.below:
+        yield from walk(below)
+
+
+@pytest.fixture(scope="module", name="commands")
+def commands_fixture() -> dict[str, manual.Command]:
+    return {command.name: command for command in walk(manual.collect(PROGRAM, []))}
+
+
+def test_no_screen_is_wider_than_a_terminal(commands: dict[str, manual.Command]) -> None:
+    """Only command lines stay whole, so that they can be copied."""
+    screens = [manual.screen(PROGRAM, *name.split()[1:], "--help") for name in commands]
+    screens += [faering(*words.split()).stdout for words in ("help connecting", "store member --help")]
+    screens += [faering("--help", name=name).stdout for name in ("fleetctl", "docker", "coreos-cloudinit")]
+    screens += [manual.screen(daemon, "--help") for daemon in reference.find_daemons(BUILD).values()]
+    assert len(screens) > 200
+    assert [line for screen in screens for line in screen.splitlines() if len(line) > 80 and not line.startswith(("Usage: ", "  faering "))] == []
+
+
+def test_the_options_for_connecting_stand_once_and_work_where_the_help_says(commands: dict[str, manual.Command]) -> None:
+    listing = [name for name, command in commands.items() for row, _ in command.help.options() if row.startswith(("--tunnel", "--ca-file"))]
+    assert listing == ["faering store"]
+    assert [len(commands[f"faering {name}"].help.shared) for name in ("deploy", "app", "app logs", "dashboard", "store get")] == [10, 10, 10, 5, 11]
+    assert "--tunnel" in faering("--help", name="fleetctl").stdout
+    for name, command in commands.items():
+        if command.help.shared:
+            option = "--timeout=1s" if name.startswith("faering store") else "--ssh-timeout=1s"
+            assert faering(*name.split()[1:], option, "--help").returncode == 0, name
+
+
+def test_help_takes_the_name_of_a_command() -> None:
+    for words in (["deploy"], ["app"], ["app", "logs"], ["store", "get"]):
+        assert faering("help", *words).stdout == faering(*words, "--help").stdout != ""
+
+
+def test_the_help_lists_every_command_and_begins_with_daily_work() -> None:
+    assert verbs() == re.findall(r'^ +\{"(\w+)", ', (ROOT / "src/cli/main.c").read_text(), re.M)
+    assert verbs()[:3] == ["status", "deploy", "app"]
     assert "no volumes" in faering("--help").stdout and "volumes" in faering("backup", "--help").stdout
 
 

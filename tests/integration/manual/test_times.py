@@ -26,7 +26,7 @@ def one_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
 
 
 def time_options(command: manual.Command) -> Iterator[list[str]]:
-    for row, _ in command.help.rows("Options"):
+    for row, _ in command.help.options() + command.help.shared:
         if found := re.search(r"(--\S+) (TIME|SECONDS)$", row):
             yield [*command.name.split()[1:], found[1]]
     for below in command.below:

@@ -55,6 +55,16 @@ def test_completions_follow_the_words_before(made):
     assert "--network" in completed(made, "containers", "run", "--net")
 
 
+def test_options_under_other_headings_and_on_other_screens_are_complete(made):
+    for words in ("deploy", "app", "app logs", "machine drain", "dashboard"):
+        assert completed(made, *words.split(), "--tun") == ["--tunnel"], words
+    assert completed(made, "store", "get", "--end") == ["--endpoints"]
+    assert completed(made, "dashboard", "--end") == completed(made, "status", "--tun") == []
+    assert {"--file", "--publish", "--copy-to", "--yes"} <= set(completed(made, "deploy", "--"))
+    assert (made / "faering.1").read_text().count("\\-\\-tunnel HOST") == 1
+    assert "faering(1) lists the options for connecting." in (made / "faering-app.1").read_text()
+
+
 def test_each_command_has_an_example_that_it_takes(manual):
     """Behind --help nothing is done, but flags after it are still looked at."""
     waiting = list(manual[1].below)
