@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "cli/fleet-context.h"
 #include "cli/fleet-ssh.h"
+#include "cli/hints.h"
 #include "client/fleet/names.h"
 
 #define MORE_OPTIONS "\"faering help connecting\" lists the options for connecting."
@@ -143,6 +144,14 @@ static void print_group_help(const FleetGroup *group, const Option *options) {
         printf("\n%s version %s\n", group->program, FAERING_VERSION);
 }
 
+/* "app up" was released as short for "app update", but a user of Compose means something else by it. */
+static void warn_of_other_meaning(const FleetGroup *group, const Verb *verb, const char *typed) {
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT;
+
+        if (hints_find(group->program, typed, &commands))
+                cli_complain(group->program, "warning: \"%s\" is short for \"%s\"; did you mean %s?", typed, verb->name, text_of(&commands));
+}
+
 /* help VERB. */
 static int help_verb(FleetGroup *group, char *name) {
         const Verb *verb = find_verb(group->verbs, spell_out(group, name));
@@ -273,6 +282,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 verb_complain(group->verbs, group->program, words.verb[0]);
                 return CLI_USAGE;
         }
+        warn_of_other_meaning(group, verb, words.verb[0]);
         return run_verb(group, verb, (int)words.n_verb, words.verb);
 }
 

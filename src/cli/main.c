@@ -18,6 +18,7 @@
 #include "cli/events/events.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
+#include "cli/hints.h"
 #include "cli/host/host.h"
 #include "cli/local/local.h"
 #include "cli/machine/machine.h"
@@ -33,8 +34,6 @@
 #include "cli/volume/volume.h"
 
 #define PROGRAM "faering"
-
-enum { HINTS_MAX = 3 };
 
 typedef struct TopCommand {
         const char *name;        /* faering NAME … */
@@ -165,15 +164,12 @@ static const char *find_verb_in(const TopCommand *command, const char *name) {
 static void find_elsewhere(const char *name, Buffer *found) {
         size_t count = 0;
 
-        if (str_equals(name, "list-machines") || str_equals(name, "machines") || str_equals(name, "nodes")) {
-                (void)buffer_append_string(found, "\"faering machine list\"");
+        if (hints_find(PROGRAM, name, found))
+                return;
+        if (find_command(name)) {
+                (void)buffer_printf(found, "\"faering %s\"", name);
                 return;
         }
-        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
-                if (str_equals(commands[i].name, name)) {
-                        (void)buffer_printf(found, "\"faering %s\"", name);
-                        return;
-                }
         for (size_t i = 0; i < ARRAY_SIZE(commands) && count < HINTS_MAX; i++) {
                 const char *verb = find_verb_in(&commands[i], name);
 

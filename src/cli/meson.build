@@ -5,6 +5,7 @@ cli_sources = files(
   'fleet-group.c',
   'fleet-requests.c',
   'group.c',
+  'hints.c',
   'listing.c',
   'refuse-context.c',
   'table.c',

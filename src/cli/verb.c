@@ -8,6 +8,7 @@
 
 #include "base/suggest.h"
 #include "cli/confirm.h"
+#include "cli/hints.h"
 
 enum { VERBS_MAX = 64 };
 
@@ -85,7 +86,7 @@ void verb_set_finder(VerbFinder *finder) {
 bool verb_complain_elsewhere(const char *program, const char *name) {
         _cleanup_buffer_ Buffer commands = BUFFER_INIT;
 
-        if (find_elsewhere)
+        if (find_elsewhere && !hints_find(program, name, &commands))
                 find_elsewhere(name, &commands);
         if (buffer_length(&commands) == 0 || !buffer_string(&commands))
                 return false;

@@ -111,6 +111,26 @@ def test_a_verb_in_the_wrong_group_gets_a_hint(typed: str, hint: str) -> None:
     assert done.returncode != 0 and f'"{hint}"' in done.stderr.partition("did you mean ")[2]
 
 
+@pytest.mark.parametrize("typed, hint", [("secrets", "app env"), ("app secrets", "app env"), ("config:set", "app env"), ("ingress", "entrance list"),
+                                         ("node ls", "machine list"), ("app down", "app remove"), ("logs", "app logs"), ("stack deploy", "deploy"),
+                                         ("snapshot", "volume copy"), ("volume restore", "volume rewind")])
+def test_a_word_of_another_tool_gets_a_hint(typed: str, hint: str) -> None:
+    done = faering(*typed.split())
+    assert done.returncode == 2 and f'did you mean "faering {hint}"' in done.stderr
+
+
+def test_each_hint_is_given_and_names_commands_that_exist(commands: dict[str, manual.Command]) -> None:
+    source = (ROOT / "src/cli/hints.c").read_text()
+    rows = re.findall(r'\{"(\w*)",\s+"([^"]+)",\s+\{([^}]+)\}\}', source)
+    assert len(rows) == source.count("}},") > 50
+    for group, words, listed in rows:
+        hints = [f"faering {hint}" for hint in re.findall(r'"([^"]+)"', listed)]
+        for name, _, option in (hint.partition(" --") for hint in hints):
+            assert f"--{option or 'help'}" in manual.options_of(commands[name])
+        for word in words.split():
+            assert re.findall(r'"([^"]+)"', faering(*group.split(), word, "--help").stderr.partition("did you mean")[2]) == hints, (group, word)
+
+
 def test_the_old_names_give_no_such_hints() -> None:
     for name in ("fleetctl", "docker", "etcdctl"):
         assert "faering" not in faering("join", name=name).stderr
