@@ -86,7 +86,8 @@ int deploy_key_set_public(DeployKey *key, Slice line, Error *error) {
                                  "with \"ssh-keygen -t ed25519\"");
         if (decode_base64(&bytes, BASE64_STANDARD, encoded) < 0 || buffer_length(&bytes) > KEY_BYTES_MAX ||
             !is_whole(buffer_text(&bytes), type, types[i].fields))
-                return error_set(error, -EINVAL, "the key is damaged or incomplete. It must be on one line");
+                return error_set(error, -EINVAL,
+                                 "the key is damaged or incomplete. In OpenSSH's format, it must be on one line");
         (void)buffer_printf(&text, "%s ", types[i].name);
         (void)encode_base64(&text, BASE64_STANDARD, buffer_data(&bytes), buffer_length(&bytes));
         free(key->public_key);

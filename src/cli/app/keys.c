@@ -1,5 +1,6 @@
 /* "faering app allow", "keys" and "disallow": the ssh keys that open one application each. */
 #include <errno.h>
+#include <unistd.h>
 
 #include "app/deploy/confine.h"
 #include "app/deploy/event.h"
@@ -318,8 +319,11 @@ int app_verb_disallow(void *group, VerbCall *call) {
         if (ui_check(app.ui, deploy_keys_load(app.fleet, app.name, &keys, &error), &error) != 0)
                 return CLI_FAILED;
         key = find_key(&keys, app.name, word);
-        if (!key && read_key_file(word, &in_file, NULL) == 0 && deploy_key_fingerprint(&in_file, fingerprint) == 0)
+        if (!key && read_key_file(word, &in_file, &error) == 0 && deploy_key_fingerprint(&in_file, fingerprint) == 0)
                 key = find_key(&keys, app.name, fingerprint);
+        if (!key && *error.text && access(word, F_OK) == 0)
+                return ui_fail(app.ui, "%s has no key of that name, and the file cannot be used: %s", app.name,
+                               error.text);
         if (!key)
                 return ui_fail(app.ui, "%s has no key \"%s\"; \"faering app keys\" lists all", app.name, word);
         if (disallow(&app, key) != 0)

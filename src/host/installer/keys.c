@@ -3,13 +3,15 @@
 
 #include <errno.h>
 
-#include "base/encode.h"
-#include "base/utf16.h"
+#include "base/text-file.h"
 #include "host/boot/config/logins.h"
 #include "host/boot/sources/fetch.h"
+#include "host/installer/key-block.h"
 #include "host/installer/printable.h"
 #include "os/run-program.h"
 #include "os/user-file.h"
+
+#define PUTTY_PRIVATE "PuTTY-User-Key-File"
 
 enum { FINGERPRINT_WIDTH = 77 };
 
@@ -23,14 +25,48 @@ static int add_key(Slice line, StringList *keys) {
         return string_list_take(keys, printable(key));
 }
 
-int public_keys_split(Slice file, StringList *keys, Error *error) {
-        _cleanup_buffer_ Buffer decoded = BUFFER_INIT, text = BUFFER_INIT;
-        Slice rest, line;
-        int r = utf16_decode_file(file, &decoded, error);
+static const char *find(Slice text, const char *part) {
+        return text.data ? memmem(text.data, text.length, part, strlen(part)) : NULL;
+}
 
+/* `rest` begins after the block's first line, whose number is *number. Both move to the block's end. */
+static int add_block(Slice *rest, size_t *number, StringList *keys, Error *error) {
+        _cleanup_buffer_ Buffer key = BUFFER_INIT;
+        const char *end = find(*rest, KEY_BLOCK_END);
+        Slice line;
+        int r;
+
+        if (!end)
+                return error_set(error, -EINVAL,
+                                 "the key lacks its last line, \"" KEY_BLOCK_END
+                                 "\". Give the whole file, or the single line that PuTTYgen shows for authorized_keys");
+        r = key_block_convert((Slice){rest->data, (size_t)(end - rest->data)}, &key, error);
         if (r < 0)
-                return r;
-        r = text_normalize(buffer_text(&decoded), &text, error);
+                return error_prefix(error, r, "line %zu", *number);
+        while (rest->data && rest->data <= end && slice_split(rest, '\n', &line))
+                ++*number;
+        return add_key(buffer_text(&key), keys);
+}
+
+static int refuse_line(Slice line, size_t number, Error *error) {
+        if (find(line, PUTTY_PRIVATE))
+                return error_set(error, -EINVAL,
+                                 "that is a private key of PuTTY (.ppk); load it in PuTTYgen, and give the file that "
+                                 "\"Save public key\" writes");
+        if (line.data[0] == '-' && find(line, "PRIVATE KEY"))
+                return error_set(error, -EINVAL, "that is a private key; give the public one, from the .pub file");
+        if (find(line, "BEGIN PUBLIC KEY") || find(line, "BEGIN RSA PUBLIC KEY"))
+                return error_set(error, -EINVAL,
+                                 "that key is in PEM format; convert it with \"ssh-keygen -i -m %s -f FILE\"",
+                                 find(line, "RSA") ? "PEM" : "PKCS8");
+        return error_set(error, -EINVAL, "line %zu is not a public key such as \"ssh-ed25519 AAAA...\"", number);
+}
+
+int public_keys_split(Slice file, StringList *keys, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Slice rest, line;
+        int r = text_file_decode(file, &text, error);
+
         if (r < 0)
                 return r;
         rest = buffer_text(&text);
@@ -38,15 +74,14 @@ int public_keys_split(Slice file, StringList *keys, Error *error) {
                 line = slice_trim(line);
                 if (line.length == 0 || line.data[0] == '#')
                         continue;
-                if (line.data[0] == '-' && memmem(line.data, line.length, "PRIVATE KEY", strlen("PRIVATE KEY")))
-                        return error_set(error, -EINVAL,
-                                         "that is a private key; give the public one, from the .pub file");
-                if (!ssh_key_starts(line))
-                        return error_set(error, -EINVAL, "line %zu is not a public key such as \"ssh-ed25519 AAAA...\"",
-                                         number);
                 if (keys->length == PUBLIC_KEYS_MAX)
                         return error_set(error, -EINVAL, "there are more than %d keys; use --config", PUBLIC_KEYS_MAX);
-                r = add_key(line, keys);
+                if (slice_equals(line, slice_from(KEY_BLOCK_BEGIN)))
+                        r = add_block(&rest, &number, keys, error);
+                else if (ssh_key_starts(line))
+                        r = add_key(line, keys);
+                else
+                        r = refuse_line(line, number, error);
                 if (r < 0)
                         return r;
         }
@@ -78,7 +113,7 @@ static int read_answer(const char *answer, Buffer *to, Error *error) {
                 return download(answer, to, error);
         if (*answer == '/' || access(answer, F_OK) == 0)
                 return user_file_read(answer, FILE_SMALL_MAX, to, error);
-        if (*answer == '-' || ssh_key_starts(slice_from(answer)))
+        if (*answer == '-' || str_starts_with(answer, PUTTY_PRIVATE) || ssh_key_starts(slice_from(answer)))
                 return buffer_append_string(to, answer);
         return error_set(error, -EINVAL, "type gh:NAME, a URL with http:// or https://, a file, or a public key");
 }

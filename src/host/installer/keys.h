@@ -5,7 +5,8 @@
 
 enum { PUBLIC_KEYS_MAX = 64 };
 
-/* Adds the keys of a file, one a line, made printable. Pure. -EINVAL with `error`: it has none, or something else. */
+/* Adds the keys of a file as printable lines. Each is a line or a block of RFC 4716 there. Pure.
+ * -EINVAL with `error`: it has none, or something else. */
 int public_keys_split(Slice file, StringList *keys, Error *error);
 
 /* Appends what ssh-keygen says of one line of authorized_keys. -EIO: it is no key that sshd accepts. */

@@ -4,6 +4,7 @@ installer_sources = files(
   'disks.c',
   'firmware.c',
   'invitation.c',
+  'key-block.c',
   'keys.c',
   'printable.c',
 )

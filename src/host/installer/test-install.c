@@ -9,6 +9,7 @@
 #include "host/boot/config/plan.h"
 #include "host/installer/answers.h"
 #include "host/installer/disks.h"
+#include "host/installer/key-block.h"
 #include "host/installer/keys.h"
 #include "host/installer/printable.h"
 
@@ -115,6 +116,9 @@ static void test_cluster_answers(void **state) {
         assert_int_equal(answer.choice, CLUSTER_CHOICE_NEW);
 }
 
+#define BLOCK(lines) KEY_BLOCK_BEGIN "\r\n" lines KEY_BLOCK_END "\r\n"
+#define BODY "AAAAC3NzaC1l\r\nZDI1NTE5AAAA\r\n"
+#define LINE "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAA"
 #define KEY "ssh-ed25519 AAAA Jürgen: \"PC\\new\" #1 $private_ipv4"
 
 static void test_answers_reach_the_plan_unchanged(void **state) {
@@ -139,6 +143,59 @@ static void test_answers_reach_the_plan_unchanged(void **state) {
         }
 }
 
+static void test_keys_as_putty_saves_them(void **state) {
+        static const char file[] =
+                BLOCK("Subject: x\\\r\ny\r\ncomment: \"my \\\r\nkey\"\r\n" BODY) LINE " plain\r\n" BLOCK(BODY);
+        _cleanup_string_list_ StringList keys = {0};
+        char wide[2 * sizeof(file)] = "\xff\xfe";
+
+        (void)state;
+        for (size_t i = 0; file[i]; i++)
+                wide[2 + 2 * i] = file[i];
+        assert_int_equal(public_keys_split(slice_from(file), &keys, NULL), 0);
+        assert_int_equal(public_keys_split((Slice){wide, sizeof(wide)}, &keys, NULL), 0);
+        assert_int_equal(keys.length, 6);
+        for (size_t i = 0; i < keys.length; i += 3) {
+                assert_string_equal(keys.items[i], LINE " my key");
+                assert_string_equal(keys.items[i + 1], LINE " plain");
+                assert_string_equal(keys.items[i + 2], LINE);
+        }
+}
+
+static void test_other_files_of_keys_are_named(void **state) {
+        static const char *const cases[][2] = {
+                {"PuTTY-User-Key-File-3: ssh-ed25519\r\n", "private key of PuTTY"},
+                {"-----BEGIN OPENSSH PRIVATE KEY-----\n", "private key"},
+                {"---- BEGIN SSH2 ENCRYPTED PRIVATE KEY ----\n", "private key"},
+                {"-----BEGIN PUBLIC KEY-----\n", "-m PKCS8"},
+                {KEY_BLOCK_BEGIN, "lacks its last line"},
+                {BLOCK(""), "line 1: the key is damaged"},
+                {BLOCK("AAAAC3NzaC1l\r\n"), "line 1: the key is damaged"},
+                {BLOCK(BODY) "x", "line 5 is not"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_string_list_ StringList keys = {0};
+                Error error = ERROR_NONE;
+
+                assert_int_equal(public_keys_split(slice_from(cases[i][0]), &keys, &error), -EINVAL);
+                assert_non_null(strstr(error.text, cases[i][1]));
+        }
+}
+
+static void test_a_block_in_a_cloud_config_is_reported(void **state) {
+        static const char text[] = "#cloud-config\nssh_authorized_keys:\n- |\n  " KEY_BLOCK_BEGIN "\n  AAAA\n";
+        const BootFacts facts = {.hostname = "old", .rule = RULE_EVERY_BOOT};
+        _cleanup_boot_plan_ BootPlan plan = {0};
+        Error error = ERROR_NONE;
+
+        (void)state;
+        assert_int_equal(boot_plan_make(&facts, slice_from(text), &plan, &error), 0);
+        assert_int_equal(plan.warnings.length, 1);
+        assert_non_null(strstr(plan.warnings.items[0], "line 3: ssh_authorized_keys has a key in PuTTY's format"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_disks_that_must_not_be_erased),
@@ -147,6 +204,9 @@ int main(void) {
                 cmocka_unit_test(test_text_cannot_control_the_terminal),
                 cmocka_unit_test(test_cluster_answers),
                 cmocka_unit_test(test_answers_reach_the_plan_unchanged),
+                cmocka_unit_test(test_keys_as_putty_saves_them),
+                cmocka_unit_test(test_other_files_of_keys_are_named),
+                cmocka_unit_test(test_a_block_in_a_cloud_config_is_reported),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -129,6 +129,31 @@ static int add_to_user(Planner *planner, unsigned line, const char *user, const 
         return once_track_keys(planner, find_keys(planner, user, key_name(planner)));
 }
 
+static bool contains(Slice text, const char *part) {
+        return text.length > 0 && memmem(text.data, text.length, part, strlen(part));
+}
+
+/* The text goes into authorized_keys as it is, and sshd passes over other forms in silence. */
+static int read_key(Planner *planner, const ConfigNode *node, StringList *keys) {
+        const int r = string_list_add_slice(keys, node->text);
+        const char *what;
+
+        if (r < 0)
+                return r;
+        if (contains(node->text, "PuTTY-User-Key-File") || contains(node->text, "PRIVATE KEY--"))
+                what = "a private key";
+        else if (contains(node->text, "BEGIN SSH2 PUBLIC KEY"))
+                what = "a key in PuTTY's format";
+        else
+                return 0;
+        return planner_tolerate(planner,
+                                planner_warn(planner,
+                                             "line %u: ssh_authorized_keys has %s, which sshd ignores; give the public "
+                                             "key as one line, such as \"ssh-ed25519 AAAA...\"",
+                                             node->line, what),
+                                NULL);
+}
+
 /* One key, a list of keys, or a mapping whose values are keys. An odd one is left out, and the others count. */
 static int read_keys(Planner *planner, const ConfigNode *node, StringList *keys) {
         int r = 0;
@@ -137,7 +162,7 @@ static int read_keys(Planner *planner, const ConfigNode *node, StringList *keys)
         if (config_is_null(node))
                 return 0;
         if (node->kind == CONFIG_SCALAR)
-                return string_list_add_slice(keys, node->text);
+                return read_key(planner, node, keys);
         for (size_t i = 0; i < node->length && r >= 0; i++) {
                 const ConfigNode *one = node->entries[i].value;
 
