@@ -23,6 +23,7 @@ base_sources = files(
   'process-figures.c',
   'protobuf.c',
   'rate.c',
+  'size.c',
   'str.c',
   'suggest.c',
   'table.c',
@@ -52,4 +53,5 @@ unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
 fuzzers += [{'name': 'duration', 'dependencies': [base_dep]}]
 fuzzers += [{'name': 'moment', 'dependencies': [base_dep]}]
+fuzzers += [{'name': 'size', 'dependencies': [base_dep]}]
 fuzzers += [{'name': 'text-file', 'dependencies': [base_dep]}]

@@ -5,6 +5,7 @@
 
 #include "base/duration.h"
 #include "base/help.h"
+#include "base/size.h"
 #include "base/suggest.h"
 
 enum { OPTIONS_MAX = 192 };
@@ -67,7 +68,7 @@ static int option_apply(const Option *option, const char *value, Error *error) {
                 r = duration_parse(slice_from(value), option->target);
                 break;
         case OPTION_SIZE:
-                r = str_parse_size(slice_from(value), option->target);
+                r = size_parse(slice_from(value), option->target);
                 break;
         case OPTION_LIST:
                 return string_list_add(option->target, value);

@@ -162,6 +162,23 @@ static void test_configuration_files_and_help_use_the_same_table(void **state) {
         assert_string_equal(buffer_string(&help), "\nOptions:\n  -c, --count N  how many\n      --sum N…   columns, not bytes\n");
 }
 
+static void test_a_size_may_have_a_fraction(void **state) {
+        static const char *const good[] = {"1.5g", "1.5 GB", "1.50GiB", "1536m", "1610612736"};
+        static const char *const bad[] = {"1.5", "1,5g", "1.g", "1 5g", "1.5.5g", "-1.5g", "1.5gigs", "g", "99999999.5t"};
+        uint64_t size = 0;
+        const Option options[] = {{.name = "size", .type = OPTION_SIZE, .target = &size}, {0}};
+        Error error = ERROR_NONE;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
+                size = 0;
+                assert_int_equal(options_set(options, "size", good[i], &error), 0);
+                assert_int_equal(size, 1536 << 20);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
+                assert_true(options_set(options, "size", bad[i], &error) < 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_gnu_long_short_and_clusters),
@@ -170,6 +187,7 @@ int main(void) {
                 cmocka_unit_test(test_what_is_wrong_is_named),
                 cmocka_unit_test(test_the_environment_speaks_when_the_command_line_does_not),
                 cmocka_unit_test(test_configuration_files_and_help_use_the_same_table),
+                cmocka_unit_test(test_a_size_may_have_a_fraction),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

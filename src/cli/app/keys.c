@@ -16,7 +16,7 @@
 
 #define NOT_GIVEN UINT64_MAX
 
-enum { MILLI = 1000, CPUS_MAX = 100000 };
+enum { MILLI = 1000, CPUS_MAX = 100000, CONTAINER_MEMORY_MIN = 6 << 20 };
 
 /* `word` is a name or a fingerprint. */
 static DeployKey *find_key(const DeployKeys *keys, const char *application, const char *word) {
@@ -216,6 +216,11 @@ int app_verb_allow(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         app = app_of_group(group, call->arguments.items[0]);
+        if (wishes.bounds.memory > 0 && wishes.bounds.memory < CONTAINER_MEMORY_MIN)
+                ui_complain(app.ui,
+                            "warning: --max-memory is %llu bytes, which is too little for any container. Write it as "
+                            "512m or 1.5g",
+                            (unsigned long long)wishes.bounds.memory);
         return allow(&app, call->arguments.items[1], &wishes);
 }
 

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/size.h"
 #include "cli/containers/containers.h"
 
 /* ---- commit ---- */
@@ -79,7 +80,7 @@ static int take_number(const char *option, const char *text, bool is_size, const
                 return 0;
         if (str_equals(text, "-1"))
                 return json_object_set_new(body, key, json_integer(-1));
-        r = is_size ? str_parse_size(slice_from(text), &value) : str_parse_u64(slice_from(text), INT64_MAX, &value);
+        r = is_size ? size_parse(slice_from(text), &value) : str_parse_u64(slice_from(text), INT64_MAX, &value);
         if (r < 0 || value > INT64_MAX)
                 return error_set(error, -EINVAL, "--%s \"%s\" is not a %s", option, text,
                                  is_size ? "size, such as 512m" : "number");

@@ -1,6 +1,7 @@
 /* Flags of run and create that each become one member of HostConfig. */
 #include <errno.h>
 
+#include "base/size.h"
 #include "cli/containers/spec.h"
 
 typedef enum PlainKind {
@@ -64,7 +65,7 @@ int containers_parse_number(Slice text, bool is_size, json_int_t *ret) {
         const Slice digits = {text.data + negative, text.length - negative};
         uint64_t number;
 
-        if ((is_size ? str_parse_size(digits, &number) : str_parse_u64(digits, INT64_MAX, &number)) < 0 ||
+        if ((is_size ? size_parse(digits, &number) : str_parse_u64(digits, INT64_MAX, &number)) < 0 ||
             number > INT64_MAX)
                 return -EINVAL;
         *ret = negative ? -(json_int_t)number : (json_int_t)number;

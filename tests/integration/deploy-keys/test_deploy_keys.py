@@ -191,6 +191,8 @@ def test_data_copies_and_bounds(one):
             one.sh("m1", f"faering app allow data ci {option}")
         key.ok("deploy data", larger)
         assert len(app.ps()) == 4 and "instances=4,memory=128m" in app.app("keys")
+        assert "warning: --max-memory is 512 bytes" in one.sh("m1", "faering app allow data ci --max-memory 512 2>&1")
+        assert "--max-memory" not in one.sh("m1", "faering app allow data ci --max-memory 1.5g 2>&1") and "memory=1536m" in app.app("keys")
 
 
 def test_an_application_that_amounts_to_root(one):
