@@ -48,10 +48,12 @@ static int read_key_file(const char *path, DeployKey *key, Error *error) {
 
 /* ---- allow ---- */
 
+typedef enum Choice { CHOICE_NOT_GIVEN, CHOICE_OFF, CHOICE_ON } Choice;
+
 /* The options of "allow". */
 typedef struct Wishes {
         char *name;
-        bool is_read_only, amounts_to_root;
+        Choice read_only, amounts_to_root;
         DeployBounds bounds; /* each may be NOT_GIVEN */
         StringList images;
 } Wishes;
@@ -59,6 +61,15 @@ typedef struct Wishes {
 static void wishes_deinit(Wishes *wishes) {
         free(wishes->name);
         string_list_deinit(&wishes->images);
+}
+
+static int read_choice(void *target, const char *text, Error *error) {
+        bool is_on = true;
+
+        if (text && str_parse_bool(slice_from(text), &is_on) < 0)
+                return error_set(error, -EINVAL, "\"%s\" is not true or false", text);
+        *(Choice *)target = is_on ? CHOICE_ON : CHOICE_OFF;
+        return 0;
 }
 
 static int read_cpus(void *target, const char *text, Error *error) {
@@ -103,8 +114,10 @@ static int apply_wishes(Wishes *wishes, const char *word, DeployKey *key, Error 
         uint64_t *const own[] = {&key->bounds.instances, &key->bounds.memory, &key->bounds.millicpus};
         const uint64_t given[] = {wishes->bounds.instances, wishes->bounds.memory, wishes->bounds.millicpus};
 
-        key->is_read_only |= wishes->is_read_only;
-        key->amounts_to_root |= wishes->amounts_to_root;
+        if (wishes->read_only != CHOICE_NOT_GIVEN)
+                key->is_read_only = wishes->read_only == CHOICE_ON;
+        if (wishes->amounts_to_root != CHOICE_NOT_GIVEN)
+                key->amounts_to_root = wishes->amounts_to_root == CHOICE_ON;
         for (size_t i = 0; i < ARRAY_SIZE(own); i++)
                 if (given[i] != NOT_GIVEN)
                         *own[i] = min_of(given[i], (uint64_t)INT64_MAX);
@@ -144,7 +157,8 @@ static int check_others(const DeployKeys *keys, const DeployKey *key, Error *err
         return 0;
 }
 
-static int check_root(App *app, const DeployKey *key) {
+/* Taking the permission back must succeed even while the application needs it. The gate then refuses the key's deploys. */
+static int check_root(App *app, const DeployKey *key, bool takes_back) {
         Error why = ERROR_NONE;
 
         if (key->is_read_only || key->amounts_to_root)
@@ -153,6 +167,11 @@ static int check_root(App *app, const DeployKey *key) {
                 return CLI_FAILED;
         if (!*why.text)
                 return 0;
+        if (takes_back) {
+                ui_complain(app->ui, "warning: %s, so deploys with the key %s are refused until that changes", why.text,
+                            key->name);
+                return 0;
+        }
         return ui_fail(
                 app->ui,
                 "%s, so whoever deploys %s can become root on its machines, and reach all other applications. "
@@ -166,12 +185,15 @@ static int allow(App *app, const char *word, Wishes *wishes) {
         _cleanup_deploy_key_ DeployKey key = {0};
         _cleanup_(key_voters_deinit) KeyVoters voters = {0};
         Error error = {.text = "out of memory"};
+        bool takes_back;
 
-        if (app_name_check(app->name, &error) < 0 || deploy_keys_load(app->fleet, NULL, &keys, &error) < 0 ||
-            choose_key(&keys, app->name, word, &key, &error) < 0 || apply_wishes(wishes, word, &key, &error) < 0 ||
+        if (app_name_check(app->name, &error) < 0 || deploy_keys_load(app->fleet, NULL, &keys, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        takes_back = wishes->amounts_to_root == CHOICE_OFF && find_key(&keys, app->name, word);
+        if (choose_key(&keys, app->name, word, &key, &error) < 0 || apply_wishes(wishes, word, &key, &error) < 0 ||
             check_others(&keys, &key, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        if (app_read(app, false) != 0 || check_root(app, &key) != 0)
+        if (app_read(app, false) != 0 || check_root(app, &key, takes_back) != 0)
                 return CLI_FAILED;
         free(key.by);
         key.by = app_user(app);
@@ -196,8 +218,8 @@ int app_verb_allow(void *group, VerbCall *call) {
         const Option options[] = {
                 {"name", 0, OPTION_STRING, "NAME", NULL, "its name in versions and events (default: that of the file)",
                  &wishes.name, NULL},
-                {"read-only", 0, OPTION_SWITCH, NULL, NULL, "give it only the status and the logs",
-                 &wishes.is_read_only, NULL},
+                {"read-only", 0, OPTION_CALL, NULL, NULL, "give it only the status and the logs", &wishes.read_only,
+                 read_choice},
                 {"max-instances", 0, OPTION_U64, "N", NULL, "let it run so many instances, of all services together",
                  &wishes.bounds.instances, NULL},
                 {"max-memory", 0, OPTION_SIZE, "SIZE", NULL, "let it raise the memory of an instance to this",
@@ -206,8 +228,9 @@ int app_verb_allow(void *group, VerbCall *call) {
                  &wishes.bounds.millicpus, read_cpus},
                 {"image", 0, OPTION_LIST, "REPOSITORY", NULL, "let it use these images, although they are not public",
                  &wishes.images, NULL},
-                {"amounts-to-root", 0, OPTION_SWITCH, NULL, NULL,
-                 "accept that the application's privileges make the key's holder root", &wishes.amounts_to_root, NULL},
+                {"amounts-to-root", 0, OPTION_CALL, NULL, NULL,
+                 "accept that the application's privileges make the key's holder root; =false takes that back",
+                 &wishes.amounts_to_root, read_choice},
                 {0},
         };
         _cleanup_app_ App app = {0};

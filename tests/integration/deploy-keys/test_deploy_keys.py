@@ -207,6 +207,10 @@ def test_an_application_that_amounts_to_root(one):
         viewer.allow("tool", "--read-only")
         app.app("allow", "ci", "--amounts-to-root")
         key.ok("deploy tool", changed)
+        assert "deploys with the key ci are refused" in one.sh("m1", "faering app allow tool ci --amounts-to-root=false 2>&1")
+        assert "--amounts-to-root" in refusal(key, "deploy tool", project(app.services))
+        assert "docker.sock" in one.sh("m1", "! faering app allow tool viewer --read-only=false 2>&1")
+        assert "viewer may deploy" in app.app("allow", "viewer", "--read-only=false", "--amounts-to-root")
 
 
 @pytest.mark.parametrize("stage", ["build", "rollout"])
