@@ -1,9 +1,11 @@
 /* "faering app env": sets, lists and removes the variables that the cluster keeps for deploys. It never prints a value. */
+#include <ctype.h>
 #include <errno.h>
 #include <unistd.h>
 
 #include "app/deploy/project.h"
 #include "app/deploy/variables.h"
+#include "base/encode.h"
 #include "base/json.h"
 #include "base/text-file.h"
 #include "base/text.h"
@@ -12,12 +14,18 @@
 #include "cli/store/store.h"
 #include "os/user-file.h"
 
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
+/* Compose takes these names in a .env file. Those that ${NAME} cannot spell still reach a service by env_file. */
+static bool is_name(const char *name) {
+        for (const char *at = name; *at; at++)
+                if ((uint8_t)*at < 0x80 && !isalnum((uint8_t)*at) && !strchr("_.-[]", *at))
+                        return false;
+        return *name && utf8_is_valid(slice_from(name));
+}
 
 /* A word that is refused may be a value, so the message does not repeat it. */
 static int check_name(const Ui *ui, const char *name) {
-        if (!*name || !strchr(LETTERS, name[0]) || name[strspn(name, LETTERS "0123456789")])
-                return ui_fail(ui, "the name of a variable has letters, digits and underscores, and no digit first");
+        if (!is_name(name))
+                return ui_fail(ui, "a variable needs a name of only letters, digits and the signs \"_.-[]\"");
         if (str_starts_with(name, "COMPOSE_") || str_equals(name, "PWD") || str_equals(name, "HOME"))
                 return ui_fail(ui,
                                "%s says how the project is read, so the cluster cannot keep it. Set it in .env or in "

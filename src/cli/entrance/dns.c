@@ -32,6 +32,20 @@ static int read_variables(const Ui *ui, const char *path, json_t *variables, Err
         return 0;
 }
 
+/* A name such as spring.profile is meant for a service. No provider has one, and the entrance would refuse it. */
+static int take_stored(json_t *stored, json_t *variables) {
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (stored, name, value) {
+                if (name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")])
+                        continue;
+                if (json_object_set(variables, name, value) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 int entrance_dns_read(const Ui *ui, const EntranceDns *dns, json_t **ret, Error *error) {
         json_auto_t *setting = json_pack("{ss,ss*,s{}}", "provider", dns->provider, "image", dns->image, "variables");
         json_auto_t *resolvers = json_array();
@@ -45,7 +59,7 @@ int entrance_dns_read(const Ui *ui, const EntranceDns *dns, json_t **ret, Error 
                 return error_set(error, -EINVAL, "the arguments must be UTF-8");
         r = dns->env_file ? read_variables(ui, dns->env_file, json_object_get(setting, "variables"), error) : 0;
         if (r == -ENOENT && dns->stored)
-                r = json_object_update(json_object_get(setting, "variables"), dns->stored) < 0 ? -ENOMEM : 0;
+                r = take_stored(dns->stored, json_object_get(setting, "variables"));
         if (r < 0)
                 return r;
         if (dns->stored && json_object_update_existing(json_object_get(setting, "variables"), dns->stored) < 0)

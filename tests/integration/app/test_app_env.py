@@ -56,6 +56,17 @@ def test_variables_from_a_file_and_mistakes(one):
     assert "has no variable C" in refusal(one, "faering app env unset file A C") and names(one, "file") == ["A", "B"]
 
 
+def test_each_name_that_compose_takes_reaches_the_service(one):
+    lines = ["2FA=on", "größe=1", "log-level=info", "servers[0]=a", "spring.profile=x"]
+    one.write("m1", "/root/spring.env", "\r\n".join(lines))
+    one.sh("m1", "faering app env set spring --env-file /root/spring.env")
+    with Application(one, "spring", {"web": service(env_file=".env")}) as app:
+        app.deploy()
+        assert set(lines) <= set(one.sh("m1", "faering app exec spring web -- env").splitlines())
+        one.sh("m1", "faering app env unset spring spring.profile 'servers[0]' größe")
+        assert names(one, "spring") == ["2FA", "log-level"]
+
+
 def test_variables_of_a_later_format_are_refused_by_name(one):
     one.sh("m1", """cd /root; echo '{"format": 2}' >variables.json; faering files add _variables.later variables.json""")
     with Application(one, "later", {"web": service()}) as app:

@@ -248,8 +248,9 @@ def test_a_large_folder_keeps_what_git_ignores(one):
 def test_stored_variables_reach_the_provider_of_dns(one):
     dns = {"domain": "stored.test", "provider": "exec", "image": "bb", "env_file": ".env"}
     with Application(one, "dns", {"web": service()}, **{"x-faering": {"dns": dns}}) as app:
-        one.sh("m1", "faering app env set dns TOKEN=new")
+        one.sh("m1", "faering app env set dns TOKEN=new spring.profile=x")
         assert "are from the cluster: TOKEN" in app.deploy("--dry-run")
+        one.sh("m1", "faering app env unset dns spring.profile")
         app.write(".env", "TOKEN='in quotes, which the entrance refuses'\n")
         one.sh("m1", "faering app env set dns OTHER=1")
         assert "uses these stored variables: OTHER." in app.deploy("--dry-run")
