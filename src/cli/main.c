@@ -187,6 +187,14 @@ static int complain_unknown(const char *name) {
         return CLI_USAGE;
 }
 
+/* A script or a sourced file with CRLF leaves a CR that nobody sees. The argument is not shown, since it may be a secret. */
+static void warn_of_carriage_returns(int argc, char **argv) {
+        for (int i = 1; i < argc && !str_equals(argv[i], "--"); i++)
+                if (str_ends_with(argv[i], "\r"))
+                        cli_complain(PROGRAM, "warning: argument %d ends with a carriage return (CR), which counts as a part of it. "
+                                              "If it comes from a script or a file, save that with LF line ends", i);
+}
+
 static int run(int argc, char **argv) {
         const char *name = argc > 0 ? basename(argv[0]) : PROGRAM;
         Error error = ERROR_NONE;
@@ -195,6 +203,7 @@ static int run(int argc, char **argv) {
         for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
                 if (commands[i].personality && str_equals(name, commands[i].personality))
                         return commands[i].main(commands[i].personality, argc, argv);
+        warn_of_carriage_returns(argc, argv);
         verb_set_finder(find_elsewhere);
         if (context_take_option(&argc, argv, &error) < 0)
                 return cli_refuse(PROGRAM, "%s", error.text);

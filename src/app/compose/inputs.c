@@ -25,6 +25,16 @@ static ComposeOrigin find_origin(Loader *l, Slice name, const json_t *value) {
         return model_place(l, value)->file ? COMPOSE_FROM_FILE : COMPOSE_FROM_CALLER;
 }
 
+/* The reader of files drops the CR of a line end, so one that it leaves was written as "\r". A shell keeps it. */
+static void check_line_end(Loader *l, const json_t *node, VariableUse use) {
+        if (!str_ends_with(json_as_text(use.value), "\r") || find_origin(l, use.name, use.value) == COMPOSE_FROM_FILE)
+                return;
+        loader_warn(l, node,
+                    "the value of %.*s ends with a carriage return (CR): unless that is meant, set it again from a "
+                    "file with LF line ends",
+                    (int)use.name.length, use.name.data);
+}
+
 void inputs_note(Loader *l, const json_t *node, VariableUse use) {
         const Place source = *model_place(l, use.value);
         Place *place = model_place(l, node);
@@ -42,6 +52,7 @@ void inputs_note(Loader *l, const json_t *node, VariableUse use) {
         if (json_object_setn_new_nocheck(all, use.name.data, use.name.length, note) < 0 ||
             (source.variables && json_object_update_missing(all, source.variables) < 0))
                 loader_check(l, -ENOMEM);
+        check_line_end(l, node, use);
 }
 
 void inputs_note_inherited(Loader *l, const json_t *node, const char *name) {

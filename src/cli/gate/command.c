@@ -92,7 +92,11 @@ static int split(const char *text, StringList *words, Error *error) {
                 char quote = '\0';
 
                 for (; *text && (quote || !strchr(" \t", *text)); text++) {
-                        if (!quote && strchr(";&|<>`\r\n", *text))
+                        if (!quote && *text == '\r')
+                                return error_set(error, -EINVAL,
+                                                 "the command has a carriage return (CR). If it comes from a script or "
+                                                 "a file, save that with LF line ends");
+                        if (!quote && strchr(";&|<>`\n", *text))
                                 return error_set(error, -EINVAL,
                                                  "there is no shell here. Give one command, and put signs such as ; | "
                                                  "and > in quotes if they belong to a value");

@@ -1,5 +1,6 @@
 """`faering app env`, and the commands for deploy keys where no sshd is needed."""
 import json
+import re
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -65,6 +66,16 @@ def test_each_name_that_compose_takes_reaches_the_service(one):
         assert set(lines) <= set(one.sh("m1", "faering app exec spring web -- env").splitlines())
         one.sh("m1", "faering app env unset spring spring.profile 'servers[0]' größe")
         assert names(one, "spring") == ["2FA", "log-level"]
+
+
+def test_a_carriage_return_at_the_end_of_a_value_is_reported(one):
+    said = one.sh("m1", "faering app env set crlf STORED=hunter\r 2>&1")
+    assert "argument 5 ends with a carriage return" in said
+    app = Application(one, "crlf", {"web": service(environment=["A=${STORED}${SOURCED}${FILE}${MEANT}", "PASSED"])})
+    app.write(".env", 'FILE=x\r\nMEANT="x\\r"\r\n')
+    app.command()
+    said += one.sh("m1", f"cd {app.folder}; SOURCED=hunter\r PASSED=hunter\r UNUSED=x\r faering deploy --dry-run 2>&1")
+    assert sorted(re.findall(r"the value of (\w+) ends with a carriage return", said)) == ["PASSED", "SOURCED", "STORED"] and "hunter" not in said
 
 
 def test_variables_of_a_later_format_are_refused_by_name(one):
