@@ -504,6 +504,42 @@ static int add_secret(Drafting *service, const char *kind, const json_t *use, js
         return json_array_append_new(mounts, mount) < 0 ? -ENOMEM : 0;
 }
 
+/* 1: this entry of "shared" covers one of the service's named volumes or absolute paths. */
+static int covers_a_mount(const Drafting *service, const char *entry) {
+        const json_t *mount;
+        size_t i;
+
+        json_array_foreach (json_object_get(service->model, "volumes"), i, mount) {
+                _cleanup_free_ char *source = strdup(json_text(mount, "source"));
+
+                if (!source)
+                        return -ENOMEM;
+                volume_name_normalize(source);
+                if (!is_relative_bind(service->project, mount) && volume_contains(entry, source))
+                        return 1;
+        }
+        return 0;
+}
+
+/* With a misspelt entry, the service stays pinned to a machine although its owner expects it to fail over. */
+static int check_shared(Drafting *service) {
+        const json_t *shared = json_object_get(service->unit, "shared");
+
+        for (size_t i = 0; i < json_array_size(shared); i++) {
+                int r = covers_a_mount(service, json_item(shared, i));
+
+                if (r == 0)
+                        r = compose_warn(
+                                service->project, json_object_get(service->model, "x-faering"), "shared",
+                                "\"%s\" under shared has no effect, because %s has no such mount. Give a volume's name "
+                                "as the service has it, or an absolute path of the machine without a slash at the end",
+                                json_item(shared, i), service->name);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, Error *error) {
         static const char *const kinds[] = {"configs", "secrets"};
         json_t *mount;
@@ -527,5 +563,5 @@ int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, E
                         if (r < 0)
                                 return r;
                 }
-        return 0;
+        return check_shared(service);
 }

@@ -608,6 +608,21 @@ static void test_a_diff_names_files_and_shows_no_content(void **state) {
         assert_string_equal(buffer_string(&text), "file /etc/a/b, file /gone (removed)");
 }
 
+static void test_an_entry_of_shared_that_covers_nothing_is_reported(void **state) {
+        static const char *const idle[] = {"typo",    "/mnt/nf", "/mnt/nfs/",  "/mnt/nfs/a/b",
+                                           "/inside", "./here",  "project_vol"};
+        static const char mounts[] = "volumes: ['vol:/v', '/mnt//nfs/a/:/inside', './here:/h']";
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(idle); i++) {
+                _cleanup_free_ char *keys = str_printf("%s, x-faering: {shared: [vol, %s]}", mounts, idle[i]);
+                _cleanup_free_ char *warning = str_printf("\"%s\" under shared has no effect", idle[i]);
+
+                expect(keys, "volumes: {vol: }", warning, "\"vol\" under");
+        }
+        expect("volumes: ['/mnt//nfs/a/:/a'], x-faering: {shared: [/mnt, /mnt/nfs/a]}", "", "[X-Fleet]", "no effect");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_database_port_for_the_whole_network_is_reported),
@@ -632,6 +647,7 @@ int main(void) {
                 cmocka_unit_test(test_a_slip_in_our_extension_is_reported),
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),
+                cmocka_unit_test(test_an_entry_of_shared_that_covers_nothing_is_reported),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
