@@ -64,7 +64,8 @@ void project_deinit(Project *project) {
 }
 
 AppInput project_input(Project *project) {
-        return (AppInput){.project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME")};
+        return (AppInput){
+                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .now = clock_wall()};
 }
 
 static int draft(Project *project, const AppKnown *known, Error *error) {

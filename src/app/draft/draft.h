@@ -46,6 +46,7 @@ typedef struct AppInput {
         const ComposeDisk *disk;
         int (*look)(void *userdata, const char *path, AppSource *ret, Error *error); /* with disk->userdata */
         const char *home; /* the user's home directory; may be NULL */
+        WallUsec now;     /* only for warnings; may be 0 */
         AppKnown known;
         StringList *tied; /* only within app_draft(): the services that ask to be global, and cannot */
 } AppInput;

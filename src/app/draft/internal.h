@@ -104,6 +104,9 @@ int app_find_misplaced(ComposeProject *project);
 /* schedule.c: appends the values of OnCalendar= for a calendar expression of systemd, or for a line of cron. */
 int app_schedule_read(const char *text, json_t *calendars, Error *error);
 
+/* schedule.c: whether one of those calendars has an event after `now`, in any time zone. */
+bool app_schedule_comes(const json_t *calendars, WallUsec now);
+
 /* unit-settings.c: read x-faering at the top and in a service, and the other keys that become settings of the unit. */
 int app_check_top_keys(const ComposeProject *project, Error *error);
 int app_draft_own_keys(Drafting *service, Error *error);

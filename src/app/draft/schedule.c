@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/draft/internal.h"
+#include "base/json.h"
 #include "units/file/calendar.h"
 
 enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS };
@@ -122,4 +123,20 @@ int app_schedule_read(const char *text, json_t *calendars, Error *error) {
                         return error_set(error, -EINVAL, "it has a character that no schedule has");
         r = calendar_parse(slice_from(text), &spec, error);
         return r < 0 ? r : app_list_add(calendars, text);
+}
+
+bool app_schedule_comes(const json_t *calendars, WallUsec now) {
+        const WallUsec behind = (WallUsec)(12 * 3600 * USEC_PER_SEC); /* no zone is further behind UTC */
+        const WallUsec earliest = now > behind ? now - behind : 0;
+
+        for (size_t i = 0; i < json_array_size(calendars); i++) {
+                CalendarSpec spec;
+                WallUsec next;
+
+                if (calendar_parse(slice_from(json_item(calendars, i)), &spec, NULL) < 0)
+                        return true; /* a line of cron can give a longer text than that reader takes */
+                if (calendar_next(&spec, NULL, spec.utc ? now : earliest, &next) == 0)
+                        return true;
+        }
+        return false;
 }

@@ -623,6 +623,27 @@ static void test_an_entry_of_shared_that_covers_nothing_is_reported(void **state
         expect("volumes: ['/mnt//nfs/a/:/a'], x-faering: {shared: [/mnt, /mnt/nfs/a]}", "", "[X-Fleet]", "no effect");
 }
 
+static void test_a_schedule_that_never_comes_is_reported(void **state) {
+        static const struct {
+                const char *schedule;
+                bool comes;
+        } cases[] = {
+                {"0 0 30 2 *", false},       {"0 0 31 4,jun *", false}, {"*-02-30", false},
+                {"2020-01-01 03:00", false}, {"Mon 2030-01-01", false}, {"2029-02-29", false},
+                {"0 0 29 2 *", true},        {"0 0 30 2 mon", true},    {"0 0 31 4,5 *", true},
+                {"Tue 2030-01-01", true},    {"Mon *-02-29", true},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *keys = str_printf("x-faering: {schedule: '%s'}", cases[i].schedule);
+
+                expect(keys, "", "OnCalendar=", cases[i].comes ? "never starts" : NULL);
+                if (!cases[i].comes)
+                        expect(keys, "", "never starts web", NULL);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_database_port_for_the_whole_network_is_reported),
@@ -648,6 +669,7 @@ int main(void) {
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),
                 cmocka_unit_test(test_an_entry_of_shared_that_covers_nothing_is_reported),
+                cmocka_unit_test(test_a_schedule_that_never_comes_is_reported),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,6 +27,7 @@ static inline int draft_knowing(Slice text, AppKnown known, ComposeProject *proj
                                              .disk = &disk,
                                              .look = look_by_name,
                                              .home = "/home/user",
+                                             .now = (WallUsec)(1800000000 * USEC_PER_SEC), /* in 2027 */
                                              .known = known},
                                  draft, error);
         version_foreach (draft->version, service)

@@ -128,6 +128,11 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
                         service->project, own, "schedule", error,
                         "the schedule cannot be read: %s. Write it as \"daily\", \"Mon 03:00\" or \"0 3 * * 1\"",
                         why.text);
+        if (r == 0 && !app_schedule_comes(json_object_get(service->unit, "calendars"), service->input->now))
+                r = compose_warn(service->project, own, "schedule",
+                                 "this schedule never starts %s, because its date does not exist or has passed. Check "
+                                 "the day, the month and the year",
+                                 service->name);
         service->record->kind = SERVICE_SCHEDULED;
         return r < 0 ? r : keep_text(&service->record->room, json_text(own, "schedule"), &service->record->schedule);
 }

@@ -4,6 +4,7 @@
 
 #include "base/suggest.h"
 #include "fleet/unit/lint-internal.h"
+#include "units/file/calendar.h"
 #include "units/file/exec-line.h"
 #include "units/file/known-options.h"
 #include "units/file/known-values.h"
@@ -93,6 +94,13 @@ static bool is_command(const char *name) {
         return str_starts_with(name, "Exec") && !str_equals(name, "ExecPaths") && !str_equals(name, "ExecSearchPath");
 }
 
+static bool never_comes(const char *calendar) {
+        CalendarSpec spec;
+        WallUsec next;
+
+        return calendar_parse(slice_from(calendar), &spec, NULL) >= 0 && calendar_next(&spec, NULL, 0, &next) == -ENOENT;
+}
+
 static int check_value(const char *section, const UnitOption *option, LintReport *report) {
         const char *const *words = known_value_words(section, option->name);
         const char *expected;
@@ -101,6 +109,9 @@ static int check_value(const char *section, const UnitOption *option, LintReport
                 return check_word(option, words, report);
         if (is_command(option->name))
                 return check_exec(option, report);
+        if (str_equals(option->name, "OnCalendar") && never_comes(option->value))
+                return lint_report_add(report, LINT_WARNING, option->value_at, strlen(option->value),
+                                       "OnCalendar= never starts the unit: there is no such date");
         expected = known_value_fault(option->name, slice_from(option->value));
         return expected ? lint_report_add(report, LINT_WARNING, option->value_at, strcspn(option->value, "\n"),
                                           "%s= is ignored by systemd: expected %s", option->name, expected)
