@@ -50,7 +50,7 @@ static int choose_fields(FleetGroup *group, const Column *known, const ListOptio
         while (slice_split(&rest, ',', &name) && count < FIELDS_MAX) {
                 const Column *field = known;
 
-                while (field->heading && !is_field(field, name))
+                while (field->heading && !is_field(field, group->old ? name : slice_trim(name)))
                         field++;
                 if (!field->heading) {
                         _cleanup_buffer_ Buffer all = BUFFER_INIT;

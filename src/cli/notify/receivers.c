@@ -140,6 +140,8 @@ static int check_input(Adding *adding, const char *argument, Error *error) {
         form = adding->form ?: adding->guessed_form;
         if (notify_form_check_url(form, adding->url, error) < 0 || check_times(adding, form, error) < 0)
                 return -EINVAL;
+        if (adding->to)
+                notify_mail_tidy_addresses(adding->to);
         return check_mail_options(adding, argument, error);
 }
 

@@ -105,7 +105,7 @@ static char *format_urls(const StoreGroup *group, const char *text) {
         json_begin_object(&json);
         json_field_array(&json, "peerURLs");
         while (slice_split(&rest, ',', &url)) {
-                _cleanup_free_ char *one = slice_dup(url), *old = NULL, *ours = NULL;
+                _cleanup_free_ char *one = slice_dup(group->old ? url : slice_trim(url)), *old = NULL, *ours = NULL;
                 const char *scheme = one ? strstr(one, "://") : NULL;
                 Error error = ERROR_NONE;
                 Url parsed;

@@ -29,6 +29,22 @@ bool notify_mail_addresses_are_valid(const char *text, size_t most) {
         return true;
 }
 
+void notify_mail_tidy_addresses(char *text) {
+        static const char separators[] = ",; \t";
+        const char *from = text + strspn(text, separators);
+
+        while (*from) {
+                const size_t length = strcspn(from, separators);
+
+                memmove(text, from, length);
+                text += length;
+                from += length + strspn(from + length, separators);
+                if (*from)
+                        *text++ = ',';
+        }
+        *text = '\0';
+}
+
 /* A title that looks encoded must be encoded, too. Each encoded word has whole characters (RFC 2047, section 5). */
 static void write_subject(const char *title, Buffer *to) {
         bool is_plain = strlen("Subject: ") + strlen(title) <= LINE_COLUMNS && !strstr(title, "=?");

@@ -13,3 +13,6 @@ bool notify_mail_addresses_are_valid(const char *text, size_t most);
 
 /* Returns headers and body, in lines of ASCII that end with CRLF. The target's addresses must be valid. NULL without memory. */
 char *notify_mail_make(const json_t *message, const NotifyTarget *target, const char *title, const char *text);
+
+/* Rewrites a list such as "a@x, b@x; c@x" in place, so that only one comma stands between two addresses. */
+void notify_mail_tidy_addresses(char *text);

@@ -25,7 +25,7 @@ from stores import BUILD
 pytestmark = [needs_hosts, pytest.mark.in_order]
 
 USER, PASSWORD = "cluster@example.org", f"{SECRET} ä:/@%41"
-ADDRESSES = ["--from", USER, "--to", "ann@example.org,bob@example.org"]
+ADDRESSES = ["--from", USER, "--to", "ann@example.org, bob@example.org"]
 HOSTILE = "<!channel> @everyone ``` </pre> ü 🚣\r\nBcc: eve@example.org\r\n.\r\n"
 
 
