@@ -126,9 +126,11 @@ static int check_input(Adding *adding, const char *argument, Error *error) {
         if (adding->form && notify_form_format(adding->form) == 0)
                 return error_set(error, -EINVAL, "--format: expected " NOTIFY_FORM_NAMES);
         if (!service_read_span(adding->after_text, 1, SPAN_MAX_SEC, &adding->after))
-                return error_set(error, -EINVAL, "--after: expected a time from 1s to 1d, such as 5min");
+                return error_set(error, -EINVAL, "--after: %sexpected a time from 1s to 1d, such as 5min",
+                                 service_span_fault(adding->after_text));
         if (!service_read_span(adding->every_text, 1, SPAN_MAX_SEC, &adding->every))
-                return error_set(error, -EINVAL, "--every: expected a time from 1s to 1d, such as 5min");
+                return error_set(error, -EINVAL, "--every: %sexpected a time from 1s to 1d, such as 5min",
+                                 service_span_fault(adding->every_text));
         if (adding->every && option_default(&adding->form, "heartbeat") < 0)
                 return -ENOMEM;
         r = str_equals(argument, "-") ? read_url(&adding->url, error) : option_default(&adding->url, argument);

@@ -66,6 +66,6 @@ int offsite_verb_prune(void *group, VerbCall *call) {
         if (!reading.env_file || !span)
                 return fleet_refuse(group, "it needs --env-file FILE and --keep TIME, such as --keep 30d");
         if (!service_read_span(span, OFFSITE_KEEP_MIN, OFFSITE_KEEP_MAX, &keep))
-                return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, span);
+                return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, span, service_span_fault(span));
         return ui_check(fleet_ui(group), prune(&reading, keep, yes, &error), &error);
 }

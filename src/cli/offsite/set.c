@@ -226,13 +226,13 @@ int offsite_verb_set(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every))
-                return fleet_refuse(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h",
-                                    setting.every);
+                return fleet_refuse(group, "--every \"%s\": %sexpected a time from 1min to 31d, such as 6h",
+                                    setting.every, service_span_fault(setting.every));
         if (!service_read_span(setting.keep, OFFSITE_KEEP_MIN, OFFSITE_KEEP_MAX, &keep))
-                return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, setting.keep);
+                return fleet_refuse(group, OFFSITE_KEEP_REFUSAL, setting.keep, service_span_fault(setting.keep));
         if (!service_read_span(setting.check_every, MINUTE, EVERY_MAX, &setting.check_seconds))
-                return fleet_refuse(group, "--check-every \"%s\": expected a time from 1min to 31d, such as 7d",
-                                    setting.check_every);
+                return fleet_refuse(group, "--check-every \"%s\": %sexpected a time from 1min to 31d, such as 7d",
+                                    setting.check_every, service_span_fault(setting.check_every));
         if (setting.check_parts &&
             (str_parse_u64(slice_from(setting.check_parts), OFFSITE_PARTS_MAX, &setting.parts) < 0 ||
              setting.parts == 0))

@@ -16,7 +16,7 @@ static inline Offsite offsite_of_group(FleetGroup *group) {
          "IMAGE",  NULL, "run restic in this image if it is not installed (default: " OFFSITE_IMAGE_DEFAULT ")",       \
          &(image), NULL}
 
-#define OFFSITE_KEEP_REFUSAL "--keep \"%s\": expected a time from 1d to 50y, such as 90d"
+#define OFFSITE_KEEP_REFUSAL "--keep \"%s\": %sexpected a time from 1d to 50y, such as 90d"
 
 enum { OFFSITE_KEEP_MIN = 24 * 3600, OFFSITE_KEEP_MAX = 50 * 366 * OFFSITE_KEEP_MIN };
 

@@ -188,7 +188,8 @@ int volume_verb_drill(void *userdata, VerbCall *call) {
         if (every && str_equals(every, "never"))
                 request.every = 0;
         else if (!service_read_span(every, EVERY_MIN_SEC, EVERY_MAX_SEC, &request.every))
-                return fleet_refuse(group, "--every takes a time from 10min to 1y, such as 1d, or never");
+                return fleet_refuse(group, "%s--every takes a time from 10min to 1y, such as 1d, or never",
+                                    service_span_fault(every));
         volume_name_normalize(call->arguments.items[0]);
         return drill(group, call->arguments.items[0], request);
 }

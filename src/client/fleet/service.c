@@ -8,12 +8,20 @@
 #include "client/context/context.h"
 #include "client/fleet/units.h"
 
+static bool lacks_unit(const char *text) {
+        return *text && !text[strspn(text, "0123456789.")];
+}
+
+const char *service_span_fault(const char *text) {
+        return lacks_unit(text) ? "the number has no unit; " : "";
+}
+
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
         Usec span;
 
         if (!text)
                 return true;
-        if (!text[strspn(text, "0123456789.")] || duration_parse(slice_from(text), &span) < 0)
+        if (lacks_unit(text) || duration_parse(slice_from(text), &span) < 0)
                 return false;
         *seconds = (json_int_t)(span / USEC_PER_SEC);
         return *seconds >= least && *seconds <= most;

@@ -10,6 +10,9 @@
 /* Reads an option such as "6h". Leaves *seconds alone without a text. */
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds);
 
+/* What to put before "expected a time…" if that has refused the text: that its unit is missing, or else "". */
+const char *service_span_fault(const char *text);
+
 /* What becomes of the text of a unit that exists already. */
 typedef enum ServiceText {
         SERVICE_TEXT_KEEP,

@@ -103,18 +103,20 @@ void offsite_notes_add_unit(json_t *notes, FleetClient *fleet) {
 
 /* ---- the schedule ---- */
 
+enum { YEAR_SEC = (365 * 24 + 6) * 3600 }; /* as duration_parse() reads it */
+
 CopiesText offsite_interval(int64_t seconds) {
         static const struct {
                 int64_t seconds;
                 const char *name;
-        } units[] = {{24 * 3600, "d"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+        } units[] = {{YEAR_SEC, "y"}, {YEAR_SEC / 12, " month"}, {24 * 3600, "d"}, {3600, "h"}, {60, "min"}, {1, "s"}};
         CopiesText result;
         size_t i = 0;
 
-        while (seconds % units[i].seconds != 0)
+        while (units[i].seconds > 1 && (seconds < units[i].seconds || seconds % units[i].seconds != 0))
                 i++;
-        (void)snprintf(result.text, sizeof(result.text), "%lld%s", (long long)(seconds / units[i].seconds),
-                       units[i].name);
+        (void)snprintf(result.text, sizeof(result.text), "%lld%s%s", (long long)(seconds / units[i].seconds),
+                       units[i].name, units[i].name[0] == ' ' && seconds > units[i].seconds ? "s" : "");
         return result;
 }
 

@@ -93,3 +93,11 @@ def test_times_are_stored_as_the_last_release_stores_them(one: Machines) -> None
         assert "unchanged" in app.deploy() and app.starts() == starts
         app.deploy("--copy-every", "30min")
         assert "unchanged" in one.sh("m1", old)
+
+
+@needs_root
+def test_a_missing_unit_is_named(one: Machines) -> None:
+    for line in ("notify add --after 5", "notify add --every 5", "offsite set x --keep 30", "offsite set x --every 6", "offsite set x --check-every 7",
+                 "offsite prune --env-file x --keep 30", "volume drill x --every 1"):
+        done = one.run("m1", "faering", *line.split())
+        assert done.returncode == 2 and "the number has no unit" in done.stderr, line
