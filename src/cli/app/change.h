@@ -41,7 +41,7 @@ typedef struct AppChange {
          OPTION_CALL,                                                                                                  \
          "TIME",                                                                                                       \
          NULL,                                                                                                         \
-         "how long a service may run before it works (default with data: 3m)",                                         \
+         "how long to wait for a service to become healthy (default with data: 3min)",                                 \
          &(change).request.wait,                                                                                       \
          app_read_wait}
 #define APP_NO_ROLLBACK_OPTION(change)                                                                                 \
@@ -50,7 +50,7 @@ typedef struct AppChange {
          OPTION_SWITCH,                                                                                                \
          NULL,                                                                                                         \
          NULL,                                                                                                         \
-         "if a service fails, leave everything as it is",                                                              \
+         "do not roll back if a service fails",                                                                        \
          &(change).request.no_rollback,                                                                                \
          NULL}
 

@@ -32,7 +32,7 @@ const Verb app_verbs[] = {
         {"allow", "APP KEY", "let an ssh key deploy this application, and nothing else", app_verb_allow,
          "allow shop ci.pub", 0},
         {"keys", "[APP]", "list the ssh keys that are allowed", app_verb_keys, "keys", 0},
-        {"disallow", "APP KEY", "remove such a key", app_verb_disallow, "disallow shop ci", 0},
+        {"disallow", "APP KEY", "remove an ssh key from this application", app_verb_disallow, "disallow shop ci", 0},
         {0},
 };
 

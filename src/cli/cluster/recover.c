@@ -7,8 +7,9 @@ int cluster_verb_recover(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         bool others_are_lost = false;
         const Option options[] = {
-                {"others-are-lost", 0, OPTION_SWITCH, NULL, NULL, "do it; without this the risk is only explained",
-                 &others_are_lost, NULL},
+                {"others-are-lost", 0, OPTION_SWITCH, NULL, NULL,
+                 "confirm that the other voters are lost; without this, the risk is only explained", &others_are_lost,
+                 NULL},
                 {"yes", 0, OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &group->yes, NULL},
                 {0},
         };

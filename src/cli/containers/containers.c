@@ -181,7 +181,7 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
                 {"host", 'H', OPTION_STRING, "URL", "DOCKER_HOST",
                  "address of the engine (default: " DOCKER_ENDPOINT_DEFAULT ")", &group->docker->endpoint_text, NULL},
                 {"tls", 0, OPTION_SWITCH, NULL, NULL, "use TLS for a tcp:// address; always used for port 2376", &group->docker->uses_tls, NULL},
-                {"tlsverify", 0, OPTION_SWITCH, NULL, "DOCKER_TLS_VERIFY", "the same", &group->docker->uses_tls, NULL},
+                {"tlsverify", 0, OPTION_SWITCH, NULL, "DOCKER_TLS_VERIFY", "the same as --tls", &group->docker->uses_tls, NULL},
                 {"tlscacert", 0, OPTION_STRING, "FILE", NULL, "CA certificates for the engine (default: ca.pem in $DOCKER_CERT_PATH or ~/.docker)",
                  &group->docker->tls.ca_file, NULL},
                 {"tlscert", 0, OPTION_STRING, "FILE", NULL, "your certificate (default: cert.pem there, or this machine's in a cluster)",

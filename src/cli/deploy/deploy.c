@@ -543,21 +543,21 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  NULL},
                 {"only", 0, OPTION_LIST, "SERVICE", NULL, "deploy this service, and leave the others as they are",
                  &deploy.only.named, NULL},
-                {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
+                {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run N instances; the cluster remembers this",
                  &deploy.scale, NULL},
 
                 OPTIONS_HEADING("Options for images"),
-                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now",
-                 &deploy.images.pull, NULL},
+                {"pull", 0, OPTION_SWITCH, NULL, NULL, "pull the newest image of each tag", &deploy.images.pull, NULL},
                 {"no-cache", 0, OPTION_SWITCH, NULL, NULL, "build the images without the cache",
                  &deploy.images.no_cache, NULL},
 
                 OPTIONS_HEADING("Options for publishing"),
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
-                 "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Further words: https, "
+                 "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Options may follow "
+                 "after a blank: https, "
                  "h2c, strip-prefix, hsts, proxy-protocol",
                  &deploy.wishes[WISH_PUBLISH], NULL},
-                {"redirect", 0, OPTION_LIST, "HOST=TARGET", NULL, "send the visitors of a name to a published one",
+                {"redirect", 0, OPTION_LIST, "HOST=TARGET", NULL, "redirect a host name to a published one",
                  &deploy.wishes[WISH_REDIRECT], NULL},
                 {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name, TCP port or redirect",
                  &deploy.wishes[WISH_UNPUBLISH], NULL},
@@ -581,13 +581,13 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,
                  NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
-                 "where to copy the data of docker compose from: a machine, docker, or none", &deploy.takeover.from,
-                 NULL},
+                 "where the project's data from docker compose is: a machine's name, docker, or none",
+                 &deploy.takeover.from, NULL},
 
                 OPTIONS_HEADING("Options for the rollout"),
                 APP_WAIT_OPTION(deploy.change),
                 APP_NO_ROLLBACK_OPTION(deploy.change),
-                {"recreate", 0, OPTION_SWITCH, NULL, NULL, "make new containers, although nothing has changed",
+                {"recreate", 0, OPTION_SWITCH, NULL, NULL, "make new containers even if nothing has changed",
                  &deploy.recreate, NULL},
                 {"force-recreate", 0, OPTION_SWITCH, NULL, NULL, NULL, &deploy.recreate, NULL},
 

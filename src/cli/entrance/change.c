@@ -57,7 +57,7 @@ int entrance_verb_set(void *group, VerbCall *call) {
         const Option options[] = {{"machines", 0, OPTION_STRING, "KEY=VALUE|all", NULL,
                                    "run it only on machines with this metadata", &machines, NULL},
                                   {"proxies", 0, OPTION_LIST, "RANGES|none", NULL,
-                                   "believe what these say about a visitor's address", &proxies, NULL},
+                                   "trust these load balancers to report a visitor's address", &proxies, NULL},
                                   {"proxy-protocol", 0, OPTION_STRING, "on|off", NULL,
                                    "the proxies send the PROXY protocol", &protocol, NULL},
                                   {"access-log", 0, OPTION_STRING, "on|off", NULL,

@@ -101,7 +101,7 @@ int entrance_verb_dns(void *group, VerbCall *call) {
                                   {"image", 0, OPTION_STRING, "IMAGE", NULL,
                                    "an image of lego 4 (default: " ENTRANCE_LEGO_IMAGE ")", &image, NULL},
                                   {"resolvers", 0, OPTION_STRING, "ADDRESS,…", NULL,
-                                   "lego asks these instead of the voter's own", &resolvers, NULL},
+                                   "DNS servers for lego to ask (default: those of the machine)", &resolvers, NULL},
                                   {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
                                   {0}};
         Error error = ERROR_NONE;

@@ -26,8 +26,8 @@ enum {
 static VerbRun run;
 
 static const Verb verbs[] = {
-        {"events", "[NAME]", "show what has happened, or only to one unit, application, machine or volume", run,
-         "events --since 2h m2", 0},
+        {"events", "[NAME]", "show what has happened in the cluster, or to one unit, application, machine or volume",
+         run, "events --since 2h m2", 0},
         {0},
 };
 

@@ -33,8 +33,8 @@ typedef struct GateVerb {
 } GateVerb;
 
 #define DRY_RUN {"dry-run", 0, NULL, "only show what would happen"}
-#define WAIT {"wait", 0, "TIME", "how long a service may run before it works"}
-#define NO_ROLLBACK {"no-rollback", 0, NULL, "if a service fails, leave everything as it is"}
+#define WAIT {"wait", 0, "TIME", "how long to wait for a service to become healthy"}
+#define NO_ROLLBACK {"no-rollback", 0, NULL, "do not roll back if a service fails"}
 #define YES {"yes", 'y', NULL, NULL}
 
 static const GateOption of_deploy[] = {
@@ -43,9 +43,9 @@ static const GateOption of_deploy[] = {
         {"env-file", 0, "FILE", "read variables from this file of the archive instead of .env"},
         {"profile", 0, "NAME", "also deploy the services of this profile"},
         {"only", 0, "SERVICE", "deploy this service, and leave the others as they are"},
-        {"pull", 0, NULL, "upgrade the images to what their tags mean now"},
+        {"pull", 0, NULL, "pull the newest image of each tag"},
         {"no-cache", 0, NULL, "build the images without the cache"},
-        {"recreate", 0, NULL, "make new containers, although nothing has changed"},
+        {"recreate", 0, NULL, "make new containers even if nothing has changed"},
         {"delete-files", 0, NULL, "remove from writable folders the files that the archive has lost"},
         WAIT,
         NO_ROLLBACK,

@@ -50,8 +50,9 @@ int offsite_verb_prune(void *group, VerbCall *call) {
         const Option options[] = {
                 {"env-file", 0, OPTION_STRING, "FILE", NULL, "the repository's variables, with the right to delete",
                  &reading.env_file, NULL},
-                {"cluster", 0, OPTION_STRING, "NAME", NULL, "whose snapshots, if several clusters share the repository",
-                 &reading.cluster, NULL},
+                {"cluster", 0, OPTION_STRING, "NAME", NULL,
+                 "the cluster whose snapshots to use, if several clusters share the repository", &reading.cluster,
+                 NULL},
                 {"keep", 0, OPTION_STRING, "TIME", NULL, "keep all snapshots for this long", &span, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
                 OFFSITE_IMAGE_OPTION(reading.image),

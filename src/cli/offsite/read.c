@@ -27,7 +27,7 @@
                  OPTION_STRING,                                                                                        \
                  "NAME",                                                                                               \
                  NULL,                                                                                                 \
-                 "whose snapshots, if several clusters share the repository",                                          \
+                 "the cluster whose snapshots to use, if several clusters share the repository",                       \
                  &(reading).cluster,                                                                                   \
                  NULL},                                                                                                \
                 {"at",                                                                                                 \

@@ -15,7 +15,7 @@ const Verb offsite_verbs[] = {
          offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env", 0},
         {"restore", "[VOLUME…]", "bring copies and images back from the repository to this machine",
          offsite_verb_restore, "restore", 0},
-        {"prune", "", "remove old snapshots where the cluster may not; needs no cluster", offsite_verb_prune,
+        {"prune", "", "remove old snapshots from an append-only repository; needs no cluster", offsite_verb_prune,
          "prune --env-file admin.env --keep 90d", 0},
         {"off", "", "stop saving, and forget the settings; the repository stays", offsite_verb_off, "off", 0},
         {0},

@@ -111,7 +111,7 @@ int volume_verb_copy(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *machine = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
-                                   "the machine that is to hold it (default: as for scheduled copies)", &machine, NULL},
+                                   "the machine that gets the copy (default: as for scheduled copies)", &machine, NULL},
                                   {0}};
         json_auto_t *order = NULL;
         int code;

@@ -173,7 +173,7 @@ int volume_verb_drill(void *userdata, VerbCall *call) {
         Request request = {.every = -1};
         const Option options[] = {
                 {"every", 0, OPTION_STRING, "TIME", NULL,
-                 "repeat it this often, such as 1d; never ends that, and forgets the last result", &every, NULL},
+                 "repeat it this often, such as 1d; \"never\" ends that, and forgets the last result", &every, NULL},
                 {"serve", 0, OPTION_SWITCH, NULL, NULL, NULL, &serves, NULL}, /* these two are for the unit */
                 {"clear", 0, OPTION_SWITCH, NULL, NULL, NULL, &clears, NULL},
                 {0},

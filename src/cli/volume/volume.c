@@ -9,7 +9,7 @@ const Verb volume_verbs[] = {
          "move records m2", 0},
         {"recover", "VOLUME", "start from the copy when a volume's machine is lost", volume_verb_recover,
          "recover records", 0},
-        {"drill", "NAME", "show that the copy of a volume or an application starts", volume_verb_drill,
+        {"drill", "NAME", "test that a volume's units or an application start from the copy", volume_verb_drill,
          "drill shop --every 1d", 0},
         {"rewind", "VOLUME --to TIME", "go back to an earlier copy", volume_verb_rewind, "rewind records --to 14:00",
          0},
@@ -33,6 +33,6 @@ const Verb volume_verbs[] = {
 };
 
 int volume_group_main(const char *program, int argc, char **argv) {
-        return fleet_group_main_of(volume_verbs, "Manages the data that units are tied to by Volume=.", program, argc,
-                                   argv);
+        return fleet_group_main_of(volume_verbs, "Manages the data of applications and units, and its copies.", program,
+                                   argc, argv);
 }
