@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "data/offsite/notes.h"
@@ -327,6 +328,19 @@ static void test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed
         }
 }
 
+static void test_an_interval_is_shown_as_it_is_typed(void **state) {
+        static const char *const texts[] = {"0s",   "90s",     "90min",     "36h", "30d",
+                                            "365d", "1 month", "18 months", "1y",  "50y"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                Usec length;
+
+                assert_int_equal(duration_parse(slice_from(texts[i]), &length), 0);
+                assert_string_equal(offsite_interval((int64_t)(length / USEC_PER_SEC)).text, texts[i]);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
@@ -344,6 +358,7 @@ int main(void) {
                 cmocka_unit_test(test_only_a_forbidden_removal_means_append_only),
                 cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
                 cmocka_unit_test(test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed),
+                cmocka_unit_test(test_an_interval_is_shown_as_it_is_typed),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -85,6 +85,9 @@ static void test_findings_stand_at_their_place(void **state) {
                  "a.timer:2:1: warning: unknown key OnCalender= in [Timer], ignored; did you mean "
                  "OnCalendar=?\n"
                  "        OnCalender=daily\n        ^~~~~~~~~~\n"},
+                {"a.timer", "[Timer]\nOnCalendar=*-02-29\nOnCalendar=*-02-30\n",
+                 "a.timer:3:12: warning: OnCalendar= never starts the unit: there is no such date\n"
+                 "        OnCalendar=*-02-30\n                   ^~~~~~~\n"},
                 {"a.service", EXEC "ExecStop=/bin/rm /a 2>&1\n",
                  "a.service:3:10: warning: ExecStop= is not run by a shell: \"2>&1\" is passed to the program as an "
                  "argument; use /bin/sh -c '…'\n"

@@ -176,6 +176,16 @@ static void test_form_is_guessed_from_the_url(void **state) {
         assert_string_equal(notify_form_guess("smtp://ntfy.example.org", "ntfy.example.org"), "email");
 }
 
+static void test_recipients_may_be_typed_with_blanks(void **state) {
+        char lists[][24] = {"a@x,b@x", "a@x, b@x", " a@x ; b@x, ", "a@x b@x"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+                notify_mail_tidy_addresses(lists[i]);
+                assert_string_equal(lists[i], "a@x,b@x");
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_discord_has_its_limit_also_for_the_form_of_slack),
@@ -189,6 +199,7 @@ int main(void) {
                 cmocka_unit_test(test_mail_has_short_lines_and_only_our_headers),
                 cmocka_unit_test(test_only_plain_addresses_are_valid),
                 cmocka_unit_test(test_form_is_guessed_from_the_url),
+                cmocka_unit_test(test_recipients_may_be_typed_with_blanks),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
