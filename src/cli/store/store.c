@@ -150,6 +150,16 @@ static int choose_output(StoreGroup *group) {
         return cli_refuse(group->program, "--output must be simple, extended or json, not \"%s\"", group->output_name);
 }
 
+/* As in etcd, an expiry after the year 2262 wraps around, and the key may be deleted at once. */
+static void limit_ttl(const StoreGroup *group, StoreArguments *arguments) {
+        const int64_t most = INT64_C(200) * (365 * 24 + 6) * 3600;
+
+        if ((int64_t)arguments->ttl <= most)
+                return;
+        cli_complain(group->program, "warning: --ttl is cut to its limit of 200 years; without --ttl, a key never expires");
+        arguments->ttl = (uint64_t)most;
+}
+
 /* The verb's own flags and, behind the verb too, the global ones. */
 static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char **argv) {
         _cleanup_(store_arguments_deinit) StoreArguments arguments = STORE_ARGUMENTS_INIT;
@@ -167,6 +177,7 @@ static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char 
         if (group->help)
                 return print_verb_help(group, verb, options);
         arguments.verb = verb;
+        limit_ttl(group, &arguments);
         return choose_output(group) != 0 ? CLI_USAGE : verb->run(group, &arguments);
 }
 

@@ -101,3 +101,9 @@ def test_a_missing_unit_is_named(one: Machines) -> None:
                  "offsite prune --env-file x --keep 30", "volume drill x --every 1"):
         done = one.run("m1", "faering", *line.split())
         assert done.returncode == 2 and "the number has no unit" in done.stderr, line
+
+
+@needs_root
+def test_a_key_for_a_thousand_years_does_not_expire_at_once(one: Machines) -> None:
+    assert "limit of 200 years" in one.sh("m1", "faering store set --ttl 1000y /long x 2>&1")
+    assert round(json.loads(one.sh("m1", "etcdctl -o json get /long"))["node"]["ttl"] / (365.25 * 86400)) == 200
