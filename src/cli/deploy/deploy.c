@@ -645,13 +645,24 @@ const Verb deploy_verbs[] = {
         {0},
 };
 
+static bool only_prints(int argc, char **argv) {
+        bool prints = false;
+
+        for (int i = 1; i < argc; i++) {
+                if (str_equals(argv[i], "--print"))
+                        prints = true;
+                else if (prints && str_starts_with(argv[i], "--print="))
+                        (void)str_parse_bool(slice_from(argv[i] + strlen("--print=")), &prints);
+        }
+        return prints;
+}
+
 /* "deploy" is a verb of its own group. --print needs no cluster, so it must not follow a context, either. */
 int deploy_main(const char *program, int argc, char **argv) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
 
-        for (int i = 1; i < argc; i++)
-                if (str_equals(argv[i], "--print"))
-                        return fleet_group_init(&group, program)
-                                       ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
+        if (only_prints(argc, argv))
+                return fleet_group_init(&group, program)
+                               ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
         return fleet_command_main(deploy_verbs, program, argc, argv);
 }

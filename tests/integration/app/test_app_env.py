@@ -78,6 +78,10 @@ def test_a_carriage_return_at_the_end_of_a_value_is_reported(one):
     assert sorted(re.findall(r"the value of (\w+) ends with a carriage return", said)) == ["PASSED", "SOURCED", "STORED"] and "hunter" not in said
 
 
+def test_a_later_false_takes_print_back(one):
+    assert "This was a dry run" in Application(one, "printed", {"web": service()}).deploy("--print", "--print=false", "--dry-run")
+
+
 def test_variables_of_a_later_format_are_refused_by_name(one):
     one.sh("m1", """cd /root; echo '{"format": 2}' >variables.json; faering files add _variables.later variables.json""")
     with Application(one, "later", {"web": service()}) as app:
