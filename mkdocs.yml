@@ -31,8 +31,10 @@ nav:
           - coming-from.md
       - Data:
           - data.md
+          - backups.md
           - recovery.md
           - postgres.md
+          - xfs.md
       - Problems:
           - monitoring.md
           - troubleshooting.md

@@ -1,5 +1,5 @@
 #pragma once
-/* The verbs of "faering offsite" (docs/data.md). They get a FleetGroup. */
+/* The verbs of "faering offsite" (docs/backups.md). They get a FleetGroup. */
 #include "cli/fleet-group.h"
 #include "data/offsite/offsite.h"
 

@@ -288,7 +288,7 @@ static int fail_for_bound(const Sender *sender, uint64_t entries, uint64_t bytes
         const bool clones_all = has_snapshot(sender) && snapshot->missed_bytes == 0;
         const char *advice = clones_all ? ""
                                         : ", or put the volumes on a file system that can clone files, such as XFS or "
-                                          "Btrfs (docs/data.md shows how)";
+                                          "Btrfs (docs/xfs.md shows how)";
         _cleanup_buffer_ Buffer work = BUFFER_INIT;
 
         if (*snapshot->obstacle.text)

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Off-site saving: finished copies, images and the cluster's backup in a restic repository (docs/data.md).
+ * Off-site saving: finished copies, images and the cluster's backup in a restic repository (docs/backups.md).
  * Functions return a negative errno with `error`.
  */
 #include "app/model/names.h"

@@ -135,7 +135,7 @@ static void judge_trial(Judging *judging, const json_t *note) {
                 add_problem_of(judging, "verify",
                                json_sprintf("A trial restore from the off-site repository has failed: %s.",
                                             json_text(verify, "damage")),
-                               "docs/data.md says how to repair it. \"faering offsite verify\" then tries again.");
+                               "docs/backups.md says how to repair it. \"faering offsite verify\" then tries again.");
 }
 
 /* Damage counts also if the settings have changed since it was found. */
@@ -149,7 +149,7 @@ static void judge_damage(Judging *judging) {
         if (*json_text(check, "damage"))
                 add_problem_of(judging, "check",
                                json_sprintf("The off-site repository is damaged: %s.", json_text(check, "damage")),
-                               "docs/data.md says how to repair it. \"faering offsite check\" then checks again.");
+                               "docs/backups.md says how to repair it. \"faering offsite check\" then checks again.");
 }
 
 /* A note without "check" is of a release that made none. */

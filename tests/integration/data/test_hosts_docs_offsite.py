@@ -102,7 +102,7 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
     before = home.sh(LOOK)
     first.ok("faering", "volume", "copy", "shop_rows")
 
-    reader.follow("data", "Off-site backups", "Restore everything")
+    reader.follow("backups", "Off-site backups", "Restore everything")
     assert new.sh(LOOK) == before
     assert problems(new) == []
     wait_until("both new machines have the built image",

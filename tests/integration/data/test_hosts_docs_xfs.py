@@ -1,4 +1,4 @@
-"""Types the chapter "Volumes on XFS" of docs/data.md on a host that has data, and boots it with and without the new file system."""
+"""Types docs/xfs.md on a host that has data, and boots it with and without the new file system."""
 from pathlib import Path
 
 import pytest
@@ -61,7 +61,7 @@ def test_xfs(tmp_path: Path, request: pytest.FixtureRequest, skipped: str) -> No
         import_image(host)
         host.sh("faering fleet start /root/counter.service")
         wait_for_start(1)
-        reader.follow("data", "Volumes on XFS")
+        reader.follow("xfs")
         wait_for_start(2)
         assert host.sh(f"stat -f -c %T {NAMED_VOLUMES}") == "xfs\n"
         host.sh("faering volume copy records")

@@ -130,7 +130,7 @@ def restored(reader: HostsReader) -> Host:
     one.write("/root/hello.service", "[Service]\nExecStart=/bin/sh -c 'echo hello; exec sleep 1000'\n")
     one.ok("fleetctl", "start", "/root/hello.service")
     one.sh("cd /srv; touch faering-early-20200101T000000Z.backup other.backup; faering cluster client-cert person")
-    reader.follow("data", "Back up the cluster")
+    reader.follow("backups", "Back up the cluster")
     return reader.hosts[3]
 
 
