@@ -41,6 +41,8 @@ nav:
   - Reference:
       - commands/README.md
       - compose.md
+      - data-reference.md
+      - entrance-reference.md
       - status.md
       - units.md
       - containers.md

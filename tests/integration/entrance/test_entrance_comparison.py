@@ -91,5 +91,5 @@ def test_applications_meet_what_they_would_behind_caddy(haproxy: str, tmp_path: 
 
 
 def test_each_difference_has_a_row_in_the_manual() -> None:
-    manual = (ROOT / "docs/entrance.md").read_text(encoding="utf-8")
+    manual = (ROOT / "docs/entrance-reference.md").read_text(encoding="utf-8")
     assert [row for row, *_ in DIFFERENCES.values() if f"\n| {row} |" not in manual] == []
