@@ -5,12 +5,13 @@ m1 and m2 are the cluster that is lost. m2 and m3 lack restic, as the host image
 import json
 import re
 import shutil
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
-from pages import Command, HostsReader
+from pages import Command, HostsReader, Reader
 from stores import ROOT
 
 pytestmark = [needs_hosts, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
@@ -75,6 +76,22 @@ class Survivor(HostsReader):
         super().type(command)
 
 
+class ReaderOfThePast(Reader):
+    """Types on one host, with another time for the page's "yesterday", and keeps the last output."""
+
+    def __init__(self, host: Host, time: str):
+        super().__init__()
+        self.host, self.time, self.printed = host, time, ""
+
+    def run(self, machine: str, script: str) -> subprocess.CompletedProcess:
+        done = self.host.run("bash", "-c", script.replace("yesterday 14:00", self.time))
+        self.printed = done.stdout
+        return done
+
+    def write(self, machine: str, name: str, text: str) -> None:
+        self.host.write(name, text)
+
+
 @pytest.fixture(scope="module", name="hosts")
 def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
     folder = tmp_path_factory.mktemp("offsite")
@@ -102,7 +119,9 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
     before = home.sh(LOOK)
     first.ok("faering", "volume", "copy", "shop_rows")
 
-    reader.follow("backups", "Off-site backups", "Restore everything")
+    reader.follow("backups", "Off-site backups")
+    new.write("/root/offsite.env", first.read("/root/offsite.env"))
+    reader.follow("backups", "Restore everything")
     assert new.sh(LOOK) == before
     assert problems(new) == []
     wait_until("both new machines have the built image",
@@ -191,7 +210,9 @@ def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
     host.sh(f"{RESTIC} check --read-data")
 
     at = host.sh(f"date -d @{old['at']} '+%F %T'").strip()
-    (rewind,) = re.findall(r"faering volume rewind .*", host.ok("faering", "offsite", "restore", "shop_rows", "--at", at))
+    reader = ReaderOfThePast(host, at)
+    reader.follow("backups", "Restore one volume")
+    (rewind,) = re.findall(r"faering volume rewind .*", reader.printed)
     host.sh(f"{rewind} --yes")
     assert home.read(f"{ROWS}/table") == "row\n"
 

@@ -1,4 +1,4 @@
-"""The pages about volumes and copies do what they say; pages.py tells how they are read."""
+"""The chapters about the volumes and copies of units do what they say; pages.py tells how they are read."""
 import re
 from pathlib import Path
 
@@ -20,7 +20,7 @@ def test_volumes(tmp_path: Path) -> None:
             host.ok("docker", "tag", "bb", "busybox")
             wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
         wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", hosts[0].run("faering", "cluster", "status").stdout)) == 3)
-        reader.follow("data", "Copies")
+        reader.follow("data-reference")
         hosts[0].ok("faering", "fleet", "destroy", "diary.service")
         hosts[0].ok("faering", "volume", "remove", "/srv/diary", "--yes")
         reader.follow("units", "Volumes")
