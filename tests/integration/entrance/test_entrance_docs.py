@@ -1,9 +1,10 @@
-"""The entrance under systemd: its page in the manual, a worker, a restart of fleet, and a restore."""
+"""The entrance under systemd: its pages in the manual, a worker, a restart of fleet, and a restore."""
 import json
 import time
 from collections.abc import Iterator
 
 import pytest
+from applications import BUSYBOX
 from entrances import UNIT
 from host_clusters import PASSPHRASE, ask_voter, join
 from hosts import NET, Host, Hosts, needs_hosts, wait_until
@@ -31,7 +32,10 @@ def answers(visitor: Host, address: str, root: str = "/root/local-ca.crt") -> bo
 def test_the_page(reader: HostsReader) -> None:
     voter = reader.hosts[0]
     voter.sh("faering machine cordon m2")
+    voter.sh(f"{BUSYBOX}; docker tag bb busybox")
     reader.follow("entrance")
+    voter.sh("faering app remove shop --yes; faering entrance set --proxies none; faering entrance dns home.test none")
+    reader.follow("entrance-reference")
     voter.sh("faering machine uncordon m2")
     wait_until("the address answers", lambda: answers(voter, f"{NET}.150"))
 
