@@ -7,7 +7,7 @@ from pathlib import Path
 from debian_hosts import APT_SECONDS, DebianHost, DebianHosts
 from debs import NAMES
 from hosts import wait_until
-from pages import all_blocks
+from pages import blocks
 
 DAEMONS = ["faering-store", "faering-containers", "faering-fleet"]
 UNITS = {
@@ -60,7 +60,7 @@ def install(host: DebianHost, repository: str) -> None:
 
 def upgrade(host: DebianHost) -> None:
     """With the manual's command, word for word. The reader answers apt's question."""
-    command = next(all_blocks("maintain")).commands()[0].text
+    command = next(blocks("maintain", "Upgrade by hand")).commands()[0].text
     done = host.run("sh", "-c", f"cd /new; {command}", input="y\n", timeout=APT_SECONDS)
     assert done.returncode == 0, done.stdout + done.stderr
 

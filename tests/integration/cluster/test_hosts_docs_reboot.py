@@ -1,9 +1,10 @@
-"""The manual's reboot, typed on each kind of machine that the tutorial's application has."""
+"""The manual's reboot, typed on each kind of machine that the tutorial's application has. Its repairs of a cluster follow."""
 import dataclasses
 from collections.abc import Iterator
 
 import pytest
-from hosts import Hosts
+from host_clusters import change_address, is_healthy, roles
+from hosts import NET, Hosts, wait_until
 from pages import blocks
 from reboots import ReaderWithImages, Visitor, instances, wait_until_well
 from setups import Firmware, needs_ssh
@@ -64,3 +65,16 @@ def test_setup_goes_on_only_when_the_database_is_healthy(reader: ReaderWithImage
         reader.hosts[2].ok(*mark)
         assert terminal.finish().returncode == 0 and firmware.boots == reader.hosts.hosts[:2]
     assert {row["state"] for row in instances(reader.hosts[2])} == {"running"}
+
+
+def test_new_certificates_a_new_address_and_a_lost_majority(reader: ReaderWithImages) -> None:
+    one, two, three = reader.hosts
+    reader.follow("maintain", "Renew the certificates")
+    three.power_off()
+    change_address(three, f"{NET}.19")
+    reader.follow("maintain", "Change addresses")
+    wait_until("all three work", lambda: is_healthy(one))
+    two.pull_plug()
+    three.pull_plug()
+    reader.follow("maintain", "Recover from a lost majority")
+    assert roles(one) == ["leader"]

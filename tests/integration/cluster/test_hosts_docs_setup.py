@@ -24,7 +24,7 @@ def reader_fixture(tmp_path: Path) -> Iterator[ReaderWithImages]:
 def test_setup(reader: ReaderWithImages) -> None:
     with Firmware(reader.hosts) as firmware:
         reader.follow("install", "Run setup")
-        reader.follow("maintain", "Reboot all machines")
+        reader.follow("maintain", "Upgrade", "Reboot all machines")
     assert firmware.boots == reader.hosts.hosts[:3]
 
 

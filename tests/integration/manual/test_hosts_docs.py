@@ -97,7 +97,7 @@ def test_short_pages(reader: HostsReader) -> None:
 
 def test_dashboard_uses_metrics_that_exist(reader: HostsReader) -> None:
     """They are reached as the page on monitoring says, while a container runs."""
-    reader.follow("monitoring", "Prometheus and Grafana")
+    reader.follow("monitoring", "Prometheus and Grafana", "Details")
     one = reader.hosts[0]
     one.ok("docker", "run", "-d", "--name", "measured", "busybox", "sleep", "1000")
     config = one.read("/etc/prometheus/prometheus.yml")
@@ -151,7 +151,7 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReade
     # certificates of people still count
     assert "blue" in four.sh(f"""cd /srv/person; curl -sf --cacert ca.pem --cert cert.pem --key key.pem https://{four.address}:2379/v2/keys/app/config""")
 
-    reader.follow("maintain", "Upgrade", "Reboot a machine", "Remove a machine")
+    reader.follow("maintain", "Upgrade by hand", "Reboot a machine", "Remove a machine")
     worker = re.search(r"FJ1-\S+", four.ok("faering", "cluster", "token", "--worker")).group()
     three.ok("faering", "cluster", "join", four.address, worker)
     assert three.ok("etcdctl", "get", "/app/config") == "blue\n"
