@@ -37,6 +37,7 @@ subdir('client/docker')
 
 subdir('app/compose')
 subdir('app/model')
+subdir('app/report')
 subdir('app/rollout')
 subdir('app/draft')
 subdir('app/deploy-key')
