@@ -66,8 +66,10 @@ typedef struct ComposeProject {
         bool is_named;           /* by an option, a variable or the file, and not after its folder */
         json_t *model;           /* services of inactive profiles are left out */
         json_t *variables;       /* name → value: the shell's and those of .env */
+        bool overrules_file;     /* a stored variable has another value in .env */
         StringList disabled;     /* names of the services of inactive profiles */
         StringList warnings;     /* each "FILE:LINE:COLUMN: text" */
+        StringList exposures;    /* those of them that are about a port which is open to all */
         json_t *container_names; /* container_name → service */
         json_t *link_aliases;    /* service → an object whose keys are the names that `links` give it */
         json_t *covered; /* service → name → what env_file gives without the stored variables, or null, where that differs */

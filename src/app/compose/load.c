@@ -150,6 +150,16 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
 
 /* ---- include ---- */
 
+static bool has_other_value(const json_t *variables, json_t *stored) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (stored, name, value)
+                if (json_object_get(variables, name) && !json_equal(json_object_get(variables, name), value))
+                        return true;
+        return false;
+}
+
 /* Adds the variables of these files to l->variables, where those that are set already stay. */
 static void add_variables(Loader *l, const json_t *paths, const json_t *from) {
         json_t *found = model_new(l, from, json_object()), *path;
@@ -159,6 +169,7 @@ static void add_variables(Loader *l, const json_t *paths, const json_t *from) {
                 variables_read(l, path, false, false, l->variables, NULL, found);
         if (json_array_size(paths) == 0)
                 variables_read(l, path_in(l, from, l->directory, ".env"), true, false, l->variables, NULL, found);
+        l->project->overrules_file |= has_other_value(found, l->request->stored);
         if (l->r == 0 && json_object_update_missing(l->variables, found) < 0)
                 loader_check(l, -ENOMEM);
 }

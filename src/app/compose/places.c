@@ -30,6 +30,7 @@ void compose_project_deinit(ComposeProject *project) {
         free(project->directory);
         string_list_deinit(&project->disabled);
         string_list_deinit(&project->warnings);
+        string_list_deinit(&project->exposures);
         *project = (ComposeProject){0};
 }
 

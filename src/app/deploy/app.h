@@ -6,6 +6,7 @@
 #include "app/draft/draft.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
+#include "app/report/notes.h"
 #include "client/docker/client.h"
 #include "client/fleet/units.h"
 
@@ -38,6 +39,7 @@ typedef struct App {
         AppLock lock, writers_lock;
 
         /* For the plan: */
+        Notes *notes; /* NULL: no person reads it, so nothing is held back */
         AppPaths paths;
         Pairs homes;                    /* new volume → the ID of the machine that has its data */
         Pairs planned;                  /* unit → the ID of the machine that the plan has named */
@@ -53,6 +55,16 @@ typedef struct App {
 
 void app_deinit(App *app);
 #define _cleanup_app_ _cleanup_(app_deinit)
+
+/* These add a note to the plan. The last two are for one that is new. */
+#define app_note(app, note, ...) notes_add((app)->notes, (app)->ui, note, __VA_ARGS__)
+#define app_advise(app, ...) app_note(app, NOTE(.kind = NOTE_ADVICE), __VA_ARGS__)
+#define app_warn(app, ...) app_note(app, NOTE(.kind = NOTE_WARNING), __VA_ARGS__)
+
+/* Shows the notes that were held back. The question, if there is one, must follow directly. */
+static inline void app_end_plan(const App *app) {
+        notes_show_all(app->notes, app->ui);
+}
 
 /* Says that, and returns UI_FAILED. */
 int app_out_of_memory(const App *app);

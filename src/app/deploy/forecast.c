@@ -276,8 +276,8 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
                                        "%s would stop on %s: %s. Nothing was changed: choose other ports for %s", unit,
                                        json_text(row, "from"), json_text(row, "why"), app->name);
                 if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
-                        ui_complain(app->ui, "warning: %s would move to %s", unit,
-                                    fleet_machine_label(json_text(row, "to")).text);
+                        app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .script = SCRIPT_WARNING), "%s would move to %s",
+                                 unit, fleet_machine_label(json_text(row, "to")).text);
         }
         return 0;
 }

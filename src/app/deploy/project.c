@@ -209,24 +209,56 @@ bool project_is_empty(const Ui *ui, const Project *project) {
         return true;
 }
 
-void project_print_warnings(const Ui *ui, Project *project) {
-        while (project->printed < project->compose.warnings.length)
-                ui_complain(ui, "warning: %s", project->compose.warnings.items[project->printed++]);
+static bool opens_port(const Version *from, const Version *to) {
+        version_foreach (to, service) {
+                const Service *old = version_service(from, service->name);
+
+                for (size_t i = 0; i < service->ports.length; i++)
+                        if (!old || !string_list_contains(&old->ports, service->ports.items[i]))
+                                return true;
+        }
+        return false;
 }
 
-int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, const Version *current,
-                          AppOptions *options) {
+/* The length of the warning's "FILE:LINE:COLUMN". One about an option has none. */
+static size_t measure_place(const char *warning) {
+        const char *end = strstr(warning, ": "), *column = end;
+
+        if (!end)
+                return 0;
+        while (column > warning && strchr("0123456789", column[-1]))
+                column--;
+        return column > warning && column[-1] == ':' ? (size_t)(end - warning) : 0;
+}
+
+void project_print_warnings(const App *app, Project *project) {
+        while (project->printed < project->compose.warnings.length) {
+                const char *warning = project->compose.warnings.items[project->printed++];
+                Note note = {.kind = NOTE_WARNING, .script = SCRIPT_WARNING, .place = measure_place(warning)};
+
+                if (string_list_contains(&project->compose.exposures, warning)) {
+                        note.kind = NOTE_RISK;
+                        note.is_known = app->state.current && !opens_port(app->state.current, project->draft.version);
+                }
+                app_note(app, note, "%s", warning);
+        }
+        notes_show_minor(app->notes, app->ui);
+}
+
+int project_settle_copies(App *app, Project *project, const CopySettings *given) {
+        const Ui *ui = app->ui;
+        AppOptions *options = &app->state.head.options;
         const GuardCheck guarded = {options, project->draft.version, project->draft.work, &project->compose};
         Error error = ERROR_NONE;
         int r = app_copying_settle(&project->compose, &project->draft, &error);
 
         if (r >= 0)
-                r = app_copying_keep_spellings(options, current, project->draft.version);
+                r = app_copying_keep_spellings(options, app->state.current, project->draft.version);
         if (r >= 0)
                 r = app_copying_remember(options, project->draft.version, given);
         if (r < 0)
                 return ui_check(ui, r, &error);
-        project_print_warnings(ui, project);
+        project_print_warnings(app, project);
         if (memcmp(given, &(CopySettings){0}, sizeof(*given)) != 0 && !version_is_tied(project->draft.version))
                 ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
         return ui_check(ui, app_check_guarded(&guarded, &error), &error);
@@ -277,7 +309,7 @@ int project_print(const Ui *ui, Project *project, const StringList *scale, const
         code = project_redraft(ui, project, &(AppKnown){.publish = &options->publish});
         if (code != 0)
                 return code;
-        project_print_warnings(ui, project);
+        project_print_warnings(&app, project);
         version = project->draft.version;
         for (size_t i = 0; i < scale->length; i++) {
                 code = app_set_scale(&app, version, scale->items[i]);
@@ -290,7 +322,7 @@ int project_print(const Ui *ui, Project *project, const StringList *scale, const
                 if (r < 0)
                         return ui_check(ui, r, &error);
         }
-        code = project_settle_copies(ui, project, copies, NULL, options);
+        code = project_settle_copies(&app, project, copies);
         for (size_t i = 0; code == 0 && i < version->n_services; i++)
                 code = print_service(&app, project, version->services[i]);
         return code;

@@ -1,5 +1,6 @@
 #pragma once
 /* A Compose project on this computer: reading it, and the files that travel with it. Functions return 0 or UI_FAILED. */
+#include "app/deploy/app.h"
 #include "app/draft/copying.h"
 #include "base/ui.h"
 
@@ -46,15 +47,14 @@ int project_remember_published(const Ui *ui, Project *project, const json_t *giv
 /* Says so if the project has no service to deploy. */
 bool project_is_empty(const Ui *ui, const Project *project);
 
-/* Prints each only once. */
-void project_print_warnings(const Ui *ui, Project *project);
+/* Prints each only once. On a terminal, an exposure waits for the end of the plan. */
+void project_print_warnings(const App *app, Project *project);
 
 /*
  * Once all services have their images: app_copying_settle(), notes the options in the head, and app_check_guarded().
- * Times keep the spellings of `current`, which may be NULL.
+ * Times keep the spellings of the current version.
  */
-int project_settle_copies(const Ui *ui, Project *project, const CopySettings *given, const Version *current,
-                          AppOptions *options);
+int project_settle_copies(App *app, Project *project, const CopySettings *given);
 
 /* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N; `copies` and `publish` are checked options. */
 int project_print(const Ui *ui, Project *project, const StringList *scale, const CopySettings *copies,

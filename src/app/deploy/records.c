@@ -9,6 +9,8 @@
 #include "base/text.h"
 
 void app_deinit(App *app) {
+        notes_show_warnings(app->notes, app->ui);
+        app->notes = notes_free(app->notes);
         app_unlock(app);
         application_deinit(&app->state);
         json_decref(app->foreign);

@@ -222,8 +222,8 @@ static int add_mounted(const Takeover *takeover, const json_t *site, const json_
                 return app_out_of_memory(takeover->app);
         if (number <= app_replicas(takeover->app, version_service(takeover->project->draft.version, service)))
                 return add_copy(takeover, buffer_string(&name), what, mount_volume(site, volume), copies);
-        ui_complain(takeover->app->ui, "warning: %s on %s is not taken over, since there is no such instance now", what,
-                    place_of(site));
+        app_note(takeover->app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                 "%s on %s is not taken over, since there is no such instance now", what, place_of(site));
         return 0;
 }
 
@@ -258,9 +258,9 @@ static void leave_removed(const Takeover *takeover, const json_t *site, json_t *
         json_object_foreach_safe(copies, next, name, copy) {
                 if (!json_has_text(json_object_get(takeover->volumes, "removed"), name))
                         continue;
-                ui_say(takeover->app->ui,
-                       "Volume %s was removed, so it starts empty. With --takeover %s, it is a copy of %s.\n", name,
-                       json_text(site, "name"), json_text(copy, "what"));
+                app_note(takeover->app, NOTE(.kind = NOTE_LOSS),
+                         "Volume %s was removed, so it starts empty. With --takeover %s, it is a copy of %s.", name,
+                         json_text(site, "name"), json_text(copy, "what"));
                 (void)json_object_del(copies, name);
         }
 }
@@ -364,10 +364,10 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
                                json_flag(site, "isGone") ? "Start Docker, stop " : "Stop ",
                                shell_word(json_text(site, "project")).text);
         if (has_others)
-                ui_complain(takeover->app->ui,
-                            "warning: the Compose project %s still runs on %s. What it writes does not reach the "
-                            "application",
-                            json_text(site, "project"), place_of(site));
+                app_note(takeover->app, NOTE(.kind = NOTE_RISK, .script = SCRIPT_WARNING),
+                         "the Compose project %s still runs on %s. What it writes does not reach the "
+                         "application",
+                         json_text(site, "project"), place_of(site));
         return 0;
 }
 
@@ -388,8 +388,8 @@ static int find_homes(Takeover *takeover, const json_t *names) {
                 if (*machine && pairs_set(&takeover->app->homes, name, machine) < 0)
                         return app_out_of_memory(takeover->app);
                 if (!*machine && volume_is_path(name) && is_lacking(takeover, name))
-                        ui_complain(takeover->app->ui,
-                                    "warning: %s is an absolute path, so its files are not copied from Docker", name);
+                        app_note(takeover->app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                                 "%s is an absolute path, so its files are not copied from Docker", name);
         }
         return 0;
 }
@@ -534,9 +534,10 @@ int takeover_confirm(Takeover *takeover, bool changes, bool yes) {
         if (takeover->site && takeover->app->planned.keys.length == 0)
                 return ui_fail(takeover->app->ui, "no machine is chosen for the data of docker compose, since no "
                                                   "service would run. Nothing was changed");
+        if (takeover->site && takeover_print_offer(takeover) != 0)
+                return UI_FAILED;
+        app_end_plan(takeover->app);
         if (takeover->site) {
-                if (takeover_print_offer(takeover) != 0)
-                        return UI_FAILED;
                 if (takeover->app->ui->ask("Copy the data and deploy?", yes, &error) == 0)
                         return 0;
                 takeover->site = NULL;

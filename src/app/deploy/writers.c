@@ -274,7 +274,7 @@ static int note_writer(json_t *names, const Writer *writer, const char *app) {
         return json_object_set(names, buffer_string(&name), json_true()) < 0 ? -ENOMEM : 0;
 }
 
-static int write_remarks(const App *app, const Sharings *sharings, Buffer *to) {
+static int write_remarks(const App *app, const Sharings *sharings, StringList *to) {
         json_auto_t *by_data = json_object();
         const char *data, *name;
         json_t *names, *value;
@@ -295,9 +295,11 @@ static int write_remarks(const App *app, const Sharings *sharings, Buffer *to) {
 
                 json_object_foreach (names, name, value)
                         text_list(&list, name);
-                (void)buffer_printf(to, "Several containers can write to %s: %s.\n", data, text_of(&list));
+                if (string_list_take(to, str_printf("Several containers can write to %s: %s.", data, text_of(&list))) <
+                    0)
+                        return -ENOMEM;
         }
-        return buffer_failed(to);
+        return 0;
 }
 
 static int refuse(const App *app, const Sharing *sharing) {
@@ -317,7 +319,8 @@ static void warn_of_first_harm(const App *app, const Sharings *sharings) {
                         continue;
                 sharing_describe(sharing, "already write", &what);
                 sharing_advise(sharing, &advice);
-                ui_complain(app->ui, "warning: %s. %s", text_of(&what), text_of(&advice));
+                app_note(app, NOTE(.kind = NOTE_RISK, .script = SCRIPT_WARNING), "%s. %s", text_of(&what),
+                         text_of(&advice));
                 return;
         }
 }
@@ -342,8 +345,7 @@ static bool writes_anything(const Version *version) {
         return false;
 }
 
-int app_check_writers(App *app, const Version *version, char **ret_remarks) {
-        _cleanup_buffer_ Buffer remarks = BUFFER_INIT;
+int app_check_writers(App *app, const Version *version, WriterRemarks *remarks) {
         _cleanup_(survey_deinit) Survey survey = {.fleet = app->fleet};
         _cleanup_version_ Version *copy = version_new(version->name);
         const Deployment own = {copy, &app->state.head.options};
@@ -377,12 +379,11 @@ int app_check_writers(App *app, const Version *version, char **ret_remarks) {
         sharings_foreach (&after, sharing)
                 if (sharing_is_harmful(sharing) && sharing_is_new(sharing, &before))
                         return refuse(app, sharing);
-        if (!ret_remarks)
+        if (!remarks)
                 return 0;
         warn_of_first_harm(app, &after);
-        if (write_remarks(app, &after, &remarks) < 0)
+        if (write_remarks(app, &before, &remarks->before) < 0 || write_remarks(app, &after, &remarks->after) < 0)
                 return app_out_of_memory(app);
-        *ret_remarks = buffer_steal_string(&remarks, NULL);
         return 0;
 }
 

@@ -2,11 +2,16 @@
 /* Holds an application against all of the cluster for second writers. app/model/sharing.h has the rules. */
 #include "app/deploy/app.h"
 
+/* A sentence for each piece of data with several writers, as it is now and after the change. */
+typedef struct WriterRemarks {
+        StringList before, after;
+} WriterRemarks;
+
 /*
- * Fails if the version, with the options that the head has now, would add a harmful writer. With `ret_remarks`, it also warns
- * of one that exists, and may set the plan's lines on sharing, which the caller frees.
+ * Fails if the version, with the options that the head has now, would add a harmful writer. With `remarks`, it also warns
+ * of one that exists, and adds the plan's lines on sharing.
  */
-int app_check_writers(App *app, const Version *version, char **ret_remarks);
+int app_check_writers(App *app, const Version *version, WriterRemarks *remarks);
 
 /* The same just before a switch. No other application passes this check until app_unlock_writers(). */
 int app_claim_writers(App *app, const Version *version);

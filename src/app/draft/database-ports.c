@@ -45,6 +45,8 @@ int app_warn_of_database_ports(Drafting *service) {
                 const long long target = json_int(entry, "target");
                 const char *database = find_database(service->model, target);
                 const bool is_tcp = !*protocol || str_equals(protocol, "tcp");
+                const StringList *warnings = &service->project->warnings;
+                const size_t before = warnings->length;
                 int r;
 
                 if (!database || !is_any_address(json_text(entry, "host_ip")) ||
@@ -56,6 +58,11 @@ int app_warn_of_database_ports(Drafting *service) {
                                  "write \"127.0.0.1:%s:%lld%s%s\"",
                                  service->name, target, database, service->name, published, target, is_tcp ? "" : "/",
                                  is_tcp ? "" : protocol);
+                if (r < 0)
+                        return r;
+                if (warnings->length == before)
+                        continue;
+                r = string_list_add(&service->project->exposures, warnings->items[before]);
                 if (r < 0)
                         return r;
         }

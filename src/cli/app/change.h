@@ -5,6 +5,7 @@
  */
 #include "app/deploy/app.h"
 #include "app/deploy/checkout.h"
+#include "app/deploy/writers.h"
 #include "app/rollout/rollout.h"
 #include "cli/fleet-group.h"
 
@@ -80,7 +81,7 @@ int app_check_published(App *app, const Version *version);
 
 /* Print the plan's lines about the version's names, and the options that would replace labels for Traefik. */
 void app_describe_published(const App *app, const Version *version);
-void app_suggest_published(const AppDraft *draft);
+void app_suggest_published(const App *app, const AppDraft *draft);
 
 /* Lets the entrance ask about its CA, if the version has a new name. */
 int app_ask_terms(App *app, const Version *version, bool yes);
@@ -101,19 +102,23 @@ typedef struct AppPlan {
         bool has_changes;         /* there is anything to confirm */
         StringList left_out;      /* the services that do not change, and cannot start while a machine is away */
         StringList changed;       /* the services that are new, or differ */
+        StringList moving;        /* those with an instance that gets another machine */
         StringList searching;     /* those that go to whichever machine has their data */
         StringList staying;       /* the files that were deleted at the source */
         json_t *volumes;          /* fleet's; NULL: they do not matter */
-        char *sharing;            /* the lines about data with several writers; may be NULL */
+        WriterRemarks sharing;
 } AppPlan;
 
 void app_plan_deinit(AppPlan *plan);
 #define _cleanup_app_plan_ _cleanup_(app_plan_deinit)
 
+/* On a terminal, notes wait from now on until app_end_plan(). */
+void app_begin_plan(App *app);
+
 /* Fails if the cluster cannot run the version. */
 int app_check_plan(App *app, AppPlan *plan);
 
-/* The same, and prints what a switch to the version would do. */
+/* The same, and prints what a switch to the version would do. It begins the plan, and the caller ends it. */
 int app_show_plan(App *app, AppPlan *plan);
 
 /* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
@@ -126,11 +131,15 @@ int app_print_remarks(App *app, const AppPlan *plan);
 /* One of them: which new instances begin with empty data. */
 void app_describe_new_instances(const App *app, const AppPlan *plan);
 
+/* ---- losses.c ---- */
+
+void app_describe_losses(const App *app, const AppPlan *plan);
+
 /* ---- placement.c ---- */
 
 /* These also hold for a plan that changes nothing. */
 void app_describe_globals(const App *app, const AppPlan *plan);
-void app_describe_waiting_keys(const AppDraft *draft);
+void app_describe_waiting_keys(const App *app, const AppDraft *draft);
 
 /* ---- copies.c ---- */
 

@@ -188,13 +188,20 @@ int app_verb_scale(void *group, VerbCall *call) {
                 return fleet_fail(group, "%s has not been deployed with success yet. Use \"faering deploy --scale\"",
                                   app->name);
         plan.version = control.change.request.version;
+        app_begin_plan(app);
         if ((control.dry ? app_check_plan(app, &plan) : app_show_plan(app, &plan)) != 0 ||
             app_add_dependencies(app, plan.version, &control.services) != 0)
                 return CLI_FAILED;
-        if (!control.dry)
+        if (!control.dry) {
+                app_end_plan(app);
                 return app_switch(app, &control.change);
+        }
         app_describe_new_instances(app, &plan);
-        return app_preview(app, &control.change.request);
+        app_describe_losses(app, &plan);
+        if (app_preview(app, &control.change.request) != 0)
+                return CLI_FAILED;
+        app_end_plan(app);
+        return CLI_OK;
 }
 
 int app_verb_stop(void *group, VerbCall *call) {

@@ -4,6 +4,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
@@ -57,17 +58,27 @@ static void warn_of_unknown_holders(const App *app, const char *to) {
                         exists = machine_names_admit(&name, known->items[i]) &&
                                  (!members || json_find(members, "id", fleet_names()->ids.items[i]));
                 if (!exists)
-                        ui_complain(app->ui, "warning: the copies are to go to %s, but no machine has that name",
-                                    name.items[0]);
+                        app_warn(app, "the copies are to go to %s, but no machine has that name", name.items[0]);
         }
+}
+
+static Note rate_uncopied(const App *app, const char *service) {
+        const Service *old = version_service(app->state.current, service);
+
+        if (!old || old->volumes.length == 0)
+                return NOTE(.kind = NOTE_RISK);
+        if (*copies_of_group(&app->state.head.before, app->state.current, service, COPY_KEY_EVERY))
+                return NOTE(.kind = NOTE_LOSS);
+        return NOTE(.kind = NOTE_RISK, .is_known = *earlier(app, COPY_KEY_EVERY));
 }
 
 static void name_uncopied(const App *app, const Version *version) {
         version_foreach (version, service)
                 if (service->volumes.length > 0 && !group_has(app, version, service->name, COPY_KEY_EVERY))
-                        printf("The data of %s has no copy. A copy_every at the top of the file holds for all "
-                               "services.\n",
-                               service->name);
+                        app_note(app, rate_uncopied(app, service->name),
+                                 "The data of %s has no copy. A copy_every at the top of the file holds for all "
+                                 "services.",
+                                 service->name);
 }
 
 Usec app_copy_time(const char *value) {
@@ -84,10 +95,8 @@ typedef struct CopyTerms {
 } CopyTerms;
 
 /* A service without data has no terms. */
-static CopyTerms terms_of(const App *app, const Version *version, const Service *service) {
-        const AppOptions *options = &app->state.head.options;
-
-        if (service->volumes.length == 0)
+static CopyTerms terms_of(const AppOptions *options, const Version *version, const Service *service) {
+        if (!service || service->volumes.length == 0)
                 return (CopyTerms){.to = ""};
         return (CopyTerms){
                 .every = app_copy_time(copies_of_group(options, version, service->name, COPY_KEY_EVERY)),
@@ -102,58 +111,81 @@ static bool terms_differ(const CopyTerms *a, const CopyTerms *b) {
 }
 
 /* Times are spelt out, because 5M is five months and 3m three minutes. `service` NULL: the terms hold for all. */
-static void print_terms(const CopyTerms *terms, const char *service) {
+static void print_terms(const App *app, Note note, const CopyTerms *terms, const char *service) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
         if (terms->every == 0)
                 return;
-        printf("The data%s%s is copied every %s", service ? " of " : "", service ?: "",
-               duration_spell(terms->every).text);
+        (void)buffer_printf(&text, "The data%s%s is copied every %s", service ? " of " : "", service ?: "",
+                            duration_spell(terms->every).text);
         if (*terms->to)
-                printf(" to %s%s", strchr(terms->to, ' ') ? "one of " : "", terms->to);
-        printf(", and copies are kept for %s.", duration_spell(terms->keep ?: UNIT_COPY_KEEP_DEFAULT).text);
+                (void)buffer_printf(&text, " to %s%s", strchr(terms->to, ' ') ? "one of " : "", terms->to);
+        (void)buffer_printf(&text, ", and copies are kept for %s.",
+                            duration_spell(terms->keep ?: UNIT_COPY_KEEP_DEFAULT).text);
         if (terms->pause > 0)
-                printf(" A copy pauses its services for at most %s.", duration_spell(terms->pause).text);
-        printf("\n");
+                (void)buffer_printf(&text, " A copy pauses its services for at most %s.",
+                                    duration_spell(terms->pause).text);
+        app_note(app, note, "%s", text_of(&text));
+}
+
+static void warn_of_expiry(const App *app, const CopyTerms *from, const CopyTerms *to, const char *service) {
+        const Usec keep = to->keep ?: UNIT_COPY_KEEP_DEFAULT;
+
+        if (from->every > 0 && keep < (from->keep ?: UNIT_COPY_KEEP_DEFAULT))
+                app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_NOTHING),
+                         "Daily copies of the data of %s now expire after only %s.", service,
+                         duration_spell(keep).text);
 }
 
 /* One line for all would hide a slip in the keys of a single service. */
 static void describe_terms(const App *app, const Version *version) {
         CopyTerms common = {.to = ""};
+        Note note = {.kind = NOTE_ADVICE, .is_known = true};
         bool differ = false;
 
         version_foreach (version, service) {
-                const CopyTerms terms = terms_of(app, version, service);
+                const CopyTerms terms = terms_of(&app->state.head.options, version, service);
+                const CopyTerms old = terms_of(&app->state.head.before, app->state.current,
+                                               version_service(app->state.current, service->name));
 
                 if (terms.every == 0)
                         continue;
+                warn_of_expiry(app, &old, &terms, service->name);
+                note.is_known &= !terms_differ(&old, &terms);
                 differ |= common.every > 0 && terms_differ(&common, &terms);
                 common = terms;
         }
         if (!differ) {
-                print_terms(&common, NULL);
+                print_terms(app, note, &common, NULL);
                 return;
         }
         version_foreach (version, service) {
-                const CopyTerms terms = terms_of(app, version, service);
+                const CopyTerms terms = terms_of(&app->state.head.options, version, service);
 
-                print_terms(&terms, service->name);
+                print_terms(app, note, &terms, service->name);
         }
 }
 
 void app_describe_copies(const App *app, const Version *version) {
         const char *every = wanted(app, version, COPY_KEY_EVERY), *to = wanted(app, version, COPY_KEY_TO);
+        const Note uncopied = {.kind = NOTE_RISK,
+                               .is_known = app->state.current && version_is_tied(app->state.current)};
 
         if (!version_is_tied(version))
                 return;
         if (*every)
                 describe_terms(app, version);
         else if (*earlier(app, COPY_KEY_EVERY))
-                printf("The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.\n",
-                       shell_word(earlier(app, COPY_KEY_EVERY)).text);
+                app_note(app, NOTE(.kind = NOTE_LOSS),
+                         "The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.",
+                         shell_word(earlier(app, COPY_KEY_EVERY)).text);
         else if (fleet_has_one_machine())
-                printf("The data has no copy, and is lost with its machine. --copy-every 1h makes copies, and "
-                       "\"faering offsite set\" saves them elsewhere.\n");
+                app_note(app, uncopied,
+                         "The data has no copy, and is lost with its machine. --copy-every 1h makes copies, and "
+                         "\"faering offsite set\" saves them elsewhere.");
         else
-                printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
+                app_note(app, uncopied,
+                         "The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.");
         if (*every)
                 name_uncopied(app, version);
         warn_of_unknown_holders(app, to);
@@ -261,7 +293,7 @@ int app_preview_copy(App *app, const Version *version, AppCopyScope scope) {
                 if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; i < json_array_size(names); i++)
-                printf("The change begins with a copy of the volume %s.\n", json_item(names, i));
+                app_advise(app, "The change begins with a copy of the volume %s.", json_item(names, i));
         return code;
 }
 

@@ -9,6 +9,7 @@ cli_sources += files(
   'keys.c',
   'list.c',
   'logs.c',
+  'losses.c',
   'naming.c',
   'outdated.c',
   'own-volumes.c',

@@ -34,6 +34,7 @@ void own_volumes_deinit(OwnVolumes *own) {
         string_list_deinit(&own->names);
         string_list_deinit(&own->mounts);
         buffer_deinit(&own->facts);
+        string_list_deinit(&own->staying);
 }
 
 /* Only its bundle says whether a volume is external. The first service that has the volume decides. */
@@ -140,20 +141,24 @@ static const char *find_other_user(const Survey *survey, const json_t *volume) {
         return NULL;
 }
 
-static int judge(Survey *survey, json_t *volume, Buffer *staying) {
+/* Takes the sentence. */
+static int let_stay(Survey *survey, char *sentence) {
+        return string_list_take(&survey->own->staying, sentence) < 0 ? app_out_of_memory(survey->app) : 0;
+}
+
+static int judge(Survey *survey, json_t *volume) {
         const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         const char *user = find_other_user(survey, volume);
 
         if (!is_own(survey, name)) {
                 if (string_list_contains(&survey->used, name))
-                        (void)buffer_printf(staying, "%s stays, since it is %s.\n", name,
-                                            volume_is_path(name) ? "a path of its machine" : "external");
+                        return let_stay(survey,
+                                        str_printf("%s stays, since it is %s.", name,
+                                                   volume_is_path(name) ? "a path of its machine" : "external"));
                 return 0;
         }
-        if (user) {
-                (void)buffer_printf(staying, "%s stays, since %s uses it.\n", name, user);
-                return 0;
-        }
+        if (user)
+                return let_stay(survey, str_printf("%s stays, since %s uses it.", name, user));
         if (*machine && !json_flag(volume, "present"))
                 return ui_fail(survey->app->ui,
                                "volume %s is on %s, which is away. Nothing was changed: bring that machine back, or "
@@ -164,7 +169,6 @@ static int judge(Survey *survey, json_t *volume, Buffer *staying) {
 
 int own_volumes_find(App *app, OwnVolumes *own) {
         _cleanup_(survey_deinit) Survey survey = {.app = app, .own = own, .chosen = json_object()};
-        _cleanup_buffer_ Buffer staying = BUFFER_INIT;
         const char *name;
         json_t *volume;
         size_t i;
@@ -172,7 +176,7 @@ int own_volumes_find(App *app, OwnVolumes *own) {
         if (look_around(&survey) != 0)
                 return CLI_FAILED;
         json_array_foreach (json_object_get(survey.all, "volumes"), i, volume)
-                if (judge(&survey, volume, &staying) != 0)
+                if (judge(&survey, volume) != 0)
                         return CLI_FAILED;
         json_object_foreach (survey.chosen, name, volume)
                 if (string_list_add(&own->names, name) < 0)
@@ -184,9 +188,9 @@ int own_volumes_find(App *app, OwnVolumes *own) {
                         app->name);
         else
                 volume_describe_removal(app_group(app), survey.all, survey.chosen, &own->facts);
-        (void)buffer_printf(&own->facts, "%s\n%s", own->names.length > 0 ? "" : "It has no volume to delete.",
-                            text_of(&staying));
-        return buffer_failed(&own->facts) || buffer_failed(&staying) ? app_out_of_memory(app) : 0;
+        if (own->names.length == 0)
+                (void)buffer_append_string(&own->facts, "It has no volume to delete.");
+        return buffer_failed(&own->facts) ? app_out_of_memory(app) : 0;
 }
 
 int own_volumes_remove(App *app, const OwnVolumes *own) {

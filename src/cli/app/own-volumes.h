@@ -8,8 +8,9 @@ typedef enum OwnFate { OWN_DELETED, OWN_SET_ASIDE } OwnFate;
 typedef struct OwnVolumes {
         OwnFate fate;
         StringList names;
-        StringList mounts; /* these have driver options, so their files lie elsewhere and outlast a removal */
-        Buffer facts;      /* a line for each of them, and for each that the application uses and that stays */
+        StringList mounts;  /* these have driver options, so their files lie elsewhere and outlast a removal */
+        Buffer facts;       /* what becomes of them, without a last line end */
+        StringList staying; /* a sentence for each that the application uses, and that stays */
 } OwnVolumes;
 
 void own_volumes_deinit(OwnVolumes *own);

@@ -15,8 +15,9 @@ static void describe_untrusted(const App *app, const Service *service) {
                         (void)string_list_add(&ids, json_text(row, "machine"));
         app_name_machines(&ids, &names);
         if (ids.length > 0)
-                printf("%s leaves out %s: a service runs on a worker only after \"faering machine allow-secrets\".\n",
-                       service->name, text_of(&names));
+                app_advise(app,
+                           "%s leaves out %s: a service runs on a worker only after \"faering machine allow-secrets\".",
+                           service->name, text_of(&names));
 }
 
 void app_describe_globals(const App *app, const AppPlan *plan) {
@@ -25,24 +26,28 @@ void app_describe_globals(const App *app, const AppPlan *plan) {
                         continue;
                 describe_untrusted(app, service);
                 if (service->data.keys.length > 0 && string_list_contains(&plan->changed, service->name))
-                        printf("Each machine has its own data for %s, which is neither copied nor moved.\n",
-                               service->name);
+                        app_note(app, NOTE(.kind = NOTE_RISK),
+                                 "Each machine has its own data for %s, which is neither copied nor moved.",
+                                 service->name);
         }
 }
 
-void app_describe_waiting_keys(const AppDraft *draft) {
+void app_describe_waiting_keys(const App *app, const AppDraft *draft) {
         version_foreach (draft->version, service) {
                 const json_t *model = json_object_get(json_object_get(draft->work, service->name), "model");
                 const char *key = app_placement_key(model);
 
                 if (key && service->has_old_placement)
-                        printf("%s runs as an earlier release has placed it. Its \"%s\" counts from its next change, "
-                               "such as --recreate.\n",
-                               service->name, key);
+                        app_advise(
+                                app,
+                                "%s runs as an earlier release has placed it. Its \"%s\" counts from its next change, "
+                                "such as --recreate.",
+                                service->name, key);
                 if (service->has_old_unit && service->n_cluster > 0 && app_wants_own_addresses(model))
-                        printf("%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
-                               "counts "
-                               "from its next change, or after \"faering deploy --recreate --only %s\".\n",
-                               service->name, service->name);
+                        app_advise(app,
+                                   "%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
+                                   "counts "
+                                   "from its next change, or after \"faering deploy --recreate --only %s\".",
+                                   service->name, service->name);
         }
 }

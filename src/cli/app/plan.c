@@ -1,4 +1,6 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
+#include <unistd.h>
+
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/writers.h"
@@ -13,7 +15,9 @@
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
 void app_plan_deinit(AppPlan *plan) {
-        free(plan->sharing);
+        string_list_deinit(&plan->sharing.before);
+        string_list_deinit(&plan->sharing.after);
+        string_list_deinit(&plan->moving);
         string_list_deinit(&plan->left_out);
         string_list_deinit(&plan->changed);
         string_list_deinit(&plan->searching);
@@ -108,8 +112,9 @@ static void warn_of_other_data(const App *app, const Service *from, const Servic
                 const char *new = pairs_get(&to->data, target);
 
                 if (!str_equals(old, new))
-                        ui_complain(app->ui, "warning: %s no longer gets the data of %s at %s%s%s. That data is kept",
-                                    to->name, old, target, *new ? ", but " : "", new);
+                        app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                                 "%s no longer gets the data of %s at %s%s%s. That data is kept", to->name, old, target,
+                                 *new ? ", but " : "", new);
         }
 }
 
@@ -233,6 +238,8 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
         if (moves) {
                 begin_note(&notes);
                 (void)buffer_append_string(&notes, "moves");
+                if (string_list_add(&plan->moving, service->name) < 0)
+                        return app_out_of_memory(app);
         }
         if (buffer_length(&notes) == 0)
                 (void)buffer_append_string(&notes, "unchanged");
@@ -442,18 +449,43 @@ static int print_remarks(App *app, const AppPlan *plan) {
         const Version *version = plan->version;
 
         if (changes_kind(app->state.current, version, true))
-                printf("The services stop, and start again in the cluster network. Jobs count as changed.\n");
+                app_note(app, NOTE(.kind = NOTE_INTERRUPTION),
+                         "The services stop, and start again in the cluster network. Jobs count as changed.");
         if (changes_kind(app->state.current, version, false))
-                printf("The services stop, and start again on one machine.\n");
+                app_note(app, NOTE(.kind = NOTE_INTERRUPTION), "The services stop, and start again on one machine.");
         neighbours_describe(app, version);
         if (plan->searching.length > 0)
-                printf("If a machine has this data already, its services go there. So the plan names no machine for "
-                       "them.\n");
+                app_advise(
+                        app,
+                        "If a machine has this data already, its services go there. So the plan names no machine for "
+                        "them.");
         app_describe_published(app, version);
         app_describe_copies(app, version);
         app_describe_recovery(app, plan);
-        printf("%s", plan->sharing ?: "");
+        for (size_t i = 0; i < plan->sharing.after.length; i++) {
+                const char *remark = plan->sharing.after.items[i];
+                const bool is_known = string_list_contains(&plan->sharing.before, remark);
+
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = is_known), "%s", remark);
+        }
+        app_describe_losses(app, plan);
         return app_print_remarks(app, plan);
+}
+
+/* The first change of an application with data explains it, and so does each rollback. A draft has no number yet. */
+static bool knows_the_way_back(const App *app, const AppPlan *plan) {
+        const Version *current = app->state.current;
+
+        if (plan->version->number > 0)
+                return plan->version->number == current->number;
+        return app->state.head.versions.length > 1 && has_data(current);
+}
+
+void app_begin_plan(App *app) {
+        const bool is_plain = *(getenv("NO_COLOR") ?: "") || str_equals(getenv("TERM") ?: "dumb", "dumb");
+
+        if (!app->notes && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
+                app->notes = notes_new(is_plain ? NOTES_PLAIN : NOTES_COLOURED);
 }
 
 int app_show_plan(App *app, AppPlan *plan) {
@@ -462,6 +494,7 @@ int app_show_plan(App *app, AppPlan *plan) {
         Rows rows = {0};
         int code;
 
+        app_begin_plan(app);
         if (app_check_plan(app, plan) != 0)
                 return CLI_FAILED;
         table_init(&rows.table, COLUMNS);
@@ -481,11 +514,12 @@ int app_show_plan(App *app, AppPlan *plan) {
                 return CLI_FAILED;
         app_describe_globals(app, plan);
         if (current && app->state.pending)
-                printf("This continues a change that was interrupted%s.\n",
-                       app->lock.holder ? "" : ", or waits for it if it is still under way");
+                app_advise(app, "This continues a change that was interrupted%s.",
+                           app->lock.holder ? "" : ", or waits for it if it is still under way");
         if (current && rows.changed > 0 && has_data(plan->version))
-                printf("If a service fails, version %u comes back. Going back undoes no migration: data stays as it "
-                       "is.\n",
-                       current->number);
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = knows_the_way_back(app, plan)),
+                         "If a service fails, version %u comes back. Going back undoes no migration: data stays as it "
+                         "is.",
+                         current->number);
         return 0;
 }

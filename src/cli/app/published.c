@@ -2,6 +2,7 @@
 #include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/app/tcp-ports.h"
 #include "cli/entrance/entrance.h"
@@ -64,15 +65,25 @@ static void remark_on_name(const App *app, const Service *service, const char *n
             str_equals(pairs_get(&old->publish_options, name), options))
                 return;
         if (name[0] == '*')
-                printf("A wildcard gets a trusted certificate only by DNS: see \"faering entrance dns\".\n");
+                app_advise(app, "A wildcard gets a trusted certificate only by DNS: see \"faering entrance dns\".");
         if (app_publish_is_tcp(name) && !*options)
-                ui_complain(app->ui,
-                            "warning: on the TCP port %s, %s sees the entrance's address and not the visitor's. If it "
-                            "can read the PROXY protocol, add the word proxy-protocol",
-                            name + 1, service->name);
+                app_warn(app,
+                         "on the TCP port %s, %s sees the entrance's address and not the visitor's. If it "
+                         "can read the PROXY protocol, add the word proxy-protocol",
+                         name + 1, service->name);
         if (str_equals(name, ":22"))
-                ui_complain(app->ui, "warning: the port 22 usually belongs to the machines' sshd, and the entrance "
-                                     "cannot open it there. Publish another, such as :2222, or move sshd first");
+                app_warn(app, "the port 22 usually belongs to the machines' sshd, and the entrance "
+                              "cannot open it there. Publish another, such as :2222, or move sshd first");
+}
+
+static Note rate_name(const App *app, const Service *service, const char *name) {
+        const Service *old = version_service(app->state.current, service->name);
+        const bool is_same =
+                old && str_equals(pairs_get(&old->publish, name), pairs_get(&service->publish, name)) &&
+                str_equals(pairs_get(&old->redirects, name), pairs_get(&service->redirects, name)) &&
+                str_equals(pairs_get(&old->publish_options, name), pairs_get(&service->publish_options, name));
+
+        return NOTE(.kind = NOTE_ADVICE, .is_known = is_same);
 }
 
 static void describe_names(const App *app, const Service *service) {
@@ -80,13 +91,15 @@ static void describe_names(const App *app, const Service *service) {
                 const char *name = service->publish.keys.items[i],
                            *options = pairs_get(&service->publish_options, name);
 
-                printf("%s%s leads to the port %s of %s%s%s.\n", app_publish_prefix(name), app_publish_shown(name),
-                       service->publish.values.items[i], service->name, *options ? ", with " : "", options);
+                app_note(app, rate_name(app, service, name), "%s%s leads to the port %s of %s%s%s.",
+                         app_publish_prefix(name), app_publish_shown(name), service->publish.values.items[i],
+                         service->name, *options ? ", with " : "", options);
                 remark_on_name(app, service, name);
         }
         for (size_t i = 0; i < service->redirects.keys.length; i++) {
-                printf("https://%s redirects to https://%s.\n", service->redirects.keys.items[i],
-                       service->redirects.values.items[i]);
+                app_note(app, rate_name(app, service, service->redirects.keys.items[i]),
+                         "https://%s redirects to https://%s.", service->redirects.keys.items[i],
+                         service->redirects.values.items[i]);
                 remark_on_name(app, service, service->redirects.keys.items[i]);
         }
 }
@@ -101,19 +114,25 @@ static bool has_host_name(const Service *service) {
 /* Only a service in the host's network is published without the cluster network. */
 static void describe_proxies(const App *app, const Service *service) {
         if (has_host_name(service) && !has_host_name(version_service(app->state.current, service->name)))
-                printf("If %s has a setting for trusted proxies, give it %s.\n", service->name,
-                       service->n_cluster > 0 ? "${FAERING_PROXIES} in the file" : "the machines' addresses");
+                app_advise(app, "If %s has a setting for trusted proxies, give it %s.", service->name,
+                           service->n_cluster > 0 ? "${FAERING_PROXIES} in the file" : "the machines' addresses");
 }
 
-static void describe_replaced(const Service *service) {
+static void describe_replaced(const App *app, const Service *service) {
+        const Service *old = version_service(app->state.current, service->name);
         const StringList *ports = &service->replaced;
+        Note note = {.kind = NOTE_ADVICE, .is_known = true};
+        _cleanup_buffer_ Buffer list = BUFFER_INIT;
 
-        if (ports->length == 0)
-                return;
-        printf("The entrance replaces the port%s %s", ports->length > 1 ? "s" : "", ports->items[0]);
-        for (size_t i = 1; i < ports->length; i++)
-                printf("%s%s", i + 1 < ports->length ? ", " : " and ", ports->items[i]);
-        printf(" of %s.\n", service->name);
+        for (size_t i = 0; i < ports->length; i++) {
+                if (i > 0)
+                        (void)buffer_append_string(&list, i + 1 < ports->length ? ", " : " and ");
+                (void)buffer_append_string(&list, ports->items[i]);
+                note.is_known &= old && string_list_contains(&old->replaced, ports->items[i]);
+        }
+        if (ports->length > 0)
+                app_note(app, note, "The entrance replaces the port%s %s of %s.", ports->length > 1 ? "s" : "",
+                         text_of(&list), service->name);
 }
 
 void app_describe_published(const App *app, const Version *version) {
@@ -132,37 +151,46 @@ void app_describe_published(const App *app, const Version *version) {
 
                 describe_names(app, service);
                 describe_proxies(app, service);
-                describe_replaced(service);
+                describe_replaced(app, service);
                 if (port && app_replicas(app, service) > 0)
-                        ui_complain(app->ui,
-                                    "warning: %s wants the port %s, so it cannot share a machine with the entrance. "
-                                    "Publish it, too, or give it another port",
-                                    service->name, port);
+                        app_warn(app,
+                                 "%s wants the port %s, so it cannot share a machine with the entrance. "
+                                 "Publish it, too, or give it another port",
+                                 service->name, port);
         }
         for (size_t i = 0; i < before.keys.length; i++)
                 if (!pairs_has(&names, before.keys.items[i]))
-                        printf("%s%s is no longer published.\n", app_publish_prefix(before.keys.items[i]),
-                               app_publish_shown(before.keys.items[i]));
+                        app_note(app, NOTE(.kind = NOTE_INTERRUPTION), "%s%s is no longer published.",
+                                 app_publish_prefix(before.keys.items[i]), app_publish_shown(before.keys.items[i]));
 }
 
 /* Labels may also name middlewares, such as a log-in, so nothing is published unasked. */
-void app_suggest_published(const AppDraft *draft) {
+void app_suggest_published(const App *app, const AppDraft *draft) {
+        Note note = {.kind = NOTE_ADVICE, .is_known = true};
+        _cleanup_buffer_ Buffer lines = BUFFER_INIT;
         json_auto_t *arguments = json_array();
         const json_t *work;
         const char *service;
 
-        json_object_foreach (draft->work, service, work)
+        json_object_foreach (draft->work, service, work) {
+                const size_t before = json_array_size(arguments);
+
                 if (version_service(draft->version, service)->publish.keys.length == 0)
                         (void)app_publish_suggest(service, json_object_get(work, "model"), arguments);
-        if (json_array_size(arguments) > 0)
-                printf("The file has labels for Traefik. The entrance can serve these names instead, but applies no "
-                       "middleware, such "
-                       "as a log-in:\n");
+                if (json_array_size(arguments) > before && !version_service(app->state.current, service))
+                        note.is_known = false;
+        }
         for (size_t i = 0; i < json_array_size(arguments); i++) {
                 const char *argument = json_item(arguments, i); /* its other characters mean nothing to a shell */
 
-                printf("  --publish %s\n", strpbrk(argument, " *") ? shell_word(argument).text : argument);
+                (void)buffer_printf(&lines, "\n  --publish %s",
+                                    strpbrk(argument, " *") ? shell_word(argument).text : argument);
         }
+        if (json_array_size(arguments) > 0)
+                app_note(app, note,
+                         "The file has labels for Traefik. The entrance can serve these names instead, but applies no "
+                         "middleware, such as a log-in:%s",
+                         text_of(&lines));
 }
 
 int app_ask_terms(App *app, const Version *version, bool yes) {

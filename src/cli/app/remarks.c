@@ -69,8 +69,33 @@ static bool has_gap(const App *app, const Version *version, const Service *servi
                service->ports.length > 0;
 }
 
+/* Whether the kept versions show that the service was replaced in that order before. That plan has advised on its gap. */
+static bool has_had_gap(const App *app, const char *service, Order order) {
+        const Head *head = &app->state.head;
+        const Service *current = version_service(app->state.current, service);
+
+        if (!app->notes || !current || string_list_contains(&app->crowded, service) ||
+            application_order(&app->state, app->state.current, current) != order)
+                return false;
+        for (size_t i = head->versions.length; i-- > 0;) {
+                _cleanup_version_ Version *version = NULL;
+                Error ignored = ERROR_NONE; /* the advice is then given once more */
+                const Service *other;
+
+                if (head->versions.items[i] == head->current)
+                        continue;
+                if (app_load_version(app->fleet, app->name, head->versions.items[i], &version, &ignored) < 0)
+                        return false;
+                other = version_service(version, service);
+                if (other && !str_equals(other->unit, current->unit))
+                        return true;
+        }
+        return false;
+}
+
 static void describe_gaps(const App *app, const Version *version) {
         Buffer names[ARRAY_SIZE(gap_reasons)] = {0};
+        bool is_new[ARRAY_SIZE(gap_reasons)] = {0};
 
         version_foreach (version, service) {
                 const Order order = application_order(&app->state, version, service);
@@ -79,16 +104,22 @@ static void describe_gaps(const App *app, const Version *version) {
 
                 if (!has_gap(app, version, service, order))
                         continue;
-                if (is_only_port)
-                        printf("%s starts first, but its port %s will have a gap, since that belongs to one machine. "
-                               "--publish instead of the port would end that.\n",
-                               service->name, service->ports.items[0]);
-                else
-                        text_list(&names[order], service->name);
+                if (is_only_port) {
+                        app_note(app,
+                                 NOTE(.kind = NOTE_INTERRUPTION, .is_known = has_had_gap(app, service->name, order)),
+                                 "%s starts first, but its port %s will have a gap, since that belongs to one machine. "
+                                 "--publish instead of the port would end that.",
+                                 service->name, service->ports.items[0]);
+                        continue;
+                }
+                text_list(&names[order], service->name);
+                if (!has_had_gap(app, service->name, order))
+                        is_new[order] = true;
         }
         for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
                 if (buffer_length(&names[i]) > 0)
-                        printf("%s will have a gap: %s.\n", text_of(&names[i]), gap_reasons[i]);
+                        app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .is_known = !is_new[i]),
+                                 "%s will have a gap: %s.", text_of(&names[i]), gap_reasons[i]);
                 buffer_deinit(&names[i]);
         }
 }
@@ -121,10 +152,17 @@ static void warn_of_new_folders(const App *app, const AppPlan *plan, const char 
                 }
         list_some(&folders, &names);
         if (folders.length > 0)
-                ui_complain(app->ui,
-                            "warning: the volume %s has data of an earlier deploy, but none for %s. If a relative path "
-                            "has changed, its service does not get the old data. That data is kept",
-                            volume.text, text_of(&names));
+                app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                         "the volume %s has data of an earlier deploy, but none for %s. If a relative path "
+                         "has changed, its service does not get the old data. That data is kept",
+                         volume.text, text_of(&names));
+}
+
+static bool has_source(const Version *version, const char *source) {
+        version_foreach (version, service)
+                if (service->writes_data && string_list_contains(&service->data.values, source))
+                        return true;
+        return false;
 }
 
 static void describe_folder(const App *app, const AppPlan *plan) {
@@ -132,40 +170,44 @@ static void describe_folder(const App *app, const AppPlan *plan) {
         _cleanup_string_list_ StringList folders = {0};
         _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_json_answer_ JsonAnswer info = {0};
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        _cleanup_buffer_ Buffer names = BUFFER_INIT, where = BUFFER_INIT;
+        Note note = {.kind = NOTE_ADVICE, .is_known = true};
         const char *machine;
 
         version_foreach (plan->version, service)
                 for (size_t i = 0; service->writes_data && i < service->data.values.length; i++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                        if (string_list_contains(&plan->changed, service->name) &&
-                            app_describe_place(app->name, service->data.values.items[i], &name))
-                                (void)list_add_once(&folders, text_of(&name));
+                        if (!string_list_contains(&plan->changed, service->name) ||
+                            !app_describe_place(app->name, service->data.values.items[i], &name))
+                                continue;
+                        (void)list_add_once(&folders, text_of(&name));
+                        note.is_known &= has_source(app->state.current, service->data.values.items[i]);
                 }
         if (folders.length == 0)
                 return;
         machine = app_planned_home(app, plan->version, volume.text);
         engine = machine ? app_engine_try(app, machine) : NULL;
         list_some(&folders, &names);
-        printf("The services use a copy of %s, and what they write does not appear here. It lies in the volume %s",
-               text_of(&names), volume.text);
         if (engine && docker_request(engine, "GET", "/info", NULL, &info) == 0)
-                printf(" on %s, below %s/volumes/%s/_data", fleet_machine_label(machine).text,
-                       json_text(info.json, "DockerRootDir"), volume.text);
-        printf(".\n");
+                (void)buffer_printf(&where, " on %s, below %s/volumes/%s/_data", fleet_machine_label(machine).text,
+                                    json_text(info.json, "DockerRootDir"), volume.text);
+        app_note(app, note,
+                 "The services use a copy of %s, and what they write does not appear here. It lies in the volume %s%s.",
+                 text_of(&names), volume.text, text_of(&where));
         warn_of_new_folders(app, plan, json_text(info.json, "DockerRootDir"));
 }
 
-static void describe_deleted(const AppPlan *plan) {
+static void describe_deleted(const App *app, const AppPlan *plan) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
         list_some(&plan->staying, &names);
         if (plan->staying.length > 0)
-                printf("What was deleted here stays in the services' copy: %s. \"faering deploy --delete-files\" "
-                       "removes "
-                       "such files, unless a service has changed them.\n",
-                       text_of(&names));
+                app_advise(app,
+                           "What was deleted here stays in the services' copy: %s. \"faering deploy --delete-files\" "
+                           "removes "
+                           "such files, unless a service has changed them.",
+                           text_of(&names));
 }
 
 /* An instance that a smaller scale has taken away has left its volumes, and gets them again. */
@@ -189,8 +231,9 @@ static void describe_empty(const App *app, const Service *service, json_t *volum
         list_some(&numbers, &who);
         list_some(&paths, &where);
         if (numbers.length > 0)
-                printf("%s will begin with empty data in %s: each instance has its own, and nothing is copied.\n",
-                       text_of(&who), text_of(&where));
+                app_note(app, NOTE(.kind = NOTE_RISK),
+                         "%s will begin with empty data in %s: each instance has its own, and nothing is copied.",
+                         text_of(&who), text_of(&where));
 }
 
 void app_describe_new_instances(const App *app, const AppPlan *plan) {
@@ -270,17 +313,16 @@ static int warn_of_undoing(App *app, const AppPlan *plan) {
                                     current->commit);
         human_duration((Usec)max_of(clock_wall() - current->time * (WallUsec)USEC_PER_SEC, (WallUsec)0), &age);
         if (buffer_length(&what) > 0)
-                ui_complain(app->ui,
-                            "warning: this undoes the newer version %u, which %s has deployed%s%s (age: %s): %s",
-                            current->number, current->by, *current->folder ? " from " : "", current->folder,
-                            text_of(&age), text_of(&what));
+                app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                         "this undoes the newer version %u, which %s has deployed%s%s (age: %s): %s", current->number,
+                         current->by, *current->folder ? " from " : "", current->folder, text_of(&age), text_of(&what));
         return 0;
 }
 
 int app_print_remarks(App *app, const AppPlan *plan) {
         describe_gaps(app, plan->version);
         describe_folder(app, plan);
-        describe_deleted(plan);
+        describe_deleted(app, plan);
         app_describe_new_instances(app, plan);
         return warn_of_undoing(app, plan);
 }

@@ -73,20 +73,25 @@ static bool has_data_on_each_machine(const Service *service) {
         return service->is_global && service->data.keys.length > 0;
 }
 
-/* `facts` are whole lines on its volumes. */
-static int ask_and_remove(App *app, const char *facts, bool yes) {
+static void begin_plan(App *app, const char *more, bool yes) {
+        app_begin_plan(app);
+        if (!yes)
+                app_note(app, NOTE(.kind = NOTE_LOSS),
+                         "This stops all services of %s, and forgets its versions, images and secrets.%s", app->name,
+                         more);
+}
+
+static int ask_and_remove(App *app, const char *question, bool yes) {
         AppChange change = {.request = {.verb = CHANGE_REMOVE, .version = application_latest(&app->state)}, .yes = yes};
         Error error = ERROR_NONE;
 
-        if (!yes)
-                printf("This stops all services of %s, and forgets its versions, images and secrets.%s\n", app->name,
-                       *facts ? "" : " Its volumes stay.");
-        printf("%s", facts);
         version_foreach (change.request.version, service)
                 if (has_data_on_each_machine(service))
-                        printf("The data of %s stays on each machine, where \"docker volume rm\" deletes a volume.\n",
-                               service->name);
-        if (cli_ask(*facts ? "Remove it with that data?" : "Remove it?", yes, &error) < 0)
+                        app_advise(app,
+                                   "The data of %s stays on each machine, where \"docker volume rm\" deletes a volume.",
+                                   service->name);
+        app_end_plan(app);
+        if (cli_ask(question, yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         app_warn_if_away(app);
         if (app_disallow_all(app) != 0 || (change.request.version && app_drive(app, &change) != 0) ||
@@ -112,7 +117,10 @@ int app_remove(App *app, bool yes) {
         version_foreach (application_latest(&app->state), service)
                 if (has_data_on_each_machine(service))
                         none = "It had no other volumes.";
-        if (describe_volumes(app, &volumes) != 0 || find_keys(app, &has_keys) != 0 || ask_and_remove(app, "", yes) != 0)
+        if (describe_volumes(app, &volumes) != 0 || find_keys(app, &has_keys) != 0)
+                return CLI_FAILED;
+        begin_plan(app, " Its volumes stay.", yes);
+        if (ask_and_remove(app, "Remove it?", yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed. %s\n%s", app->name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:" : none,
@@ -127,11 +135,15 @@ static int remove_with_volumes(App *app, OwnFate fate, bool yes) {
 
         if (own_volumes_find(app, &own) != 0 || find_keys(app, &has_keys) != 0)
                 return CLI_FAILED;
+        begin_plan(app, "", yes);
+        app_note(app, NOTE(.kind = own.names.length > 0 && fate == OWN_DELETED ? NOTE_LOSS : NOTE_ADVICE), "%s",
+                 text_of(&own.facts));
+        for (size_t i = 0; i < own.staying.length; i++)
+                app_advise(app, "%s", own.staying.items[i]);
         if (has_keys && fate == OWN_DELETED)
-                (void)buffer_printf(&own.facts,
-                                    "Its keys in the store, below " APP_KEYS_DIRECTORY "/%s, are deleted.\n",
-                                    app->name);
-        if (ask_and_remove(app, text_of(&own.facts), yes) != 0)
+                app_note(app, NOTE(.kind = NOTE_LOSS),
+                         "Its keys in the store, below " APP_KEYS_DIRECTORY "/%s, are deleted.", app->name);
+        if (ask_and_remove(app, "Remove it with that data?", yes) != 0)
                 return CLI_FAILED;
         printf("%s is removed.\n", app->name);
         if (own_volumes_remove(app, &own) != 0)

@@ -227,10 +227,10 @@ static int show_plan(Update *update) {
                 return CLI_FAILED;
         version_foreach (update->version, service)
                 if (json_object_get(update->images, service->image.use))
-                        ui_complain(app->ui,
-                                    "warning: %s has shared its image with a service that is updated, and keeps "
-                                    "the old one",
-                                    service->name);
+                        app_warn(app,
+                                 "%s has shared its image with a service that is updated, and keeps "
+                                 "the old one",
+                                 service->name);
         return update->no_copy ? 0 : app_preview_copy(app, update->version, APP_COPY_ALL);
 }
 
@@ -239,6 +239,7 @@ static int carry_out(Update *update) {
         Error error = ERROR_NONE;
         App *app = &update->app;
 
+        app_end_plan(app);
         if (cli_ask("Update?", update->change.yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if ((!update->no_copy && app_copy_before(app, update->version, APP_COPY_ALL, &update->copies) != 0) ||

@@ -163,7 +163,10 @@ static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
         if (plan->has_changes || plan->version->number != app->state.head.current || app->state.pending)
                 dry_run_say(&run, "%s would run version %u", app->name, plan->version->number);
         dry_run_end(&run);
-        return no_copy ? 0 : app_preview_copy(app, plan->version, APP_COPY_SCHEDULED);
+        if (!no_copy && app_preview_copy(app, plan->version, APP_COPY_SCHEDULED) != 0)
+                return CLI_FAILED;
+        app_end_plan(app);
+        return CLI_OK;
 }
 
 int app_verb_rollback(void *group, VerbCall *call) {
@@ -200,6 +203,7 @@ int app_verb_rollback(void *group, VerbCall *call) {
                 return CLI_FAILED;
         if (dry)
                 return preview_rollback(&app, &plan, no_copy);
+        app_end_plan(&app);
         question = str_printf("Go back to version %u?", version->number);
         if (!question || (plan.has_changes && cli_ask(question, change.yes, &error) < 0))
                 return fleet_fail(group, "%s", error.text);

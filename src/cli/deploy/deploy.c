@@ -319,15 +319,14 @@ static int draft_version(Deploy *deploy) {
         if (code == 0 && !app->key) /* no data of Compose is a key's own */
                 code = takeover_rename(&deploy->takeover);
         code = code ?: app_settle_claims(app, &deploy->project);
-        project_print_warnings(app->ui, &deploy->project);
+        project_print_warnings(app, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
         if (code != 0)
                 return code;
         if (app_check_published(app, deploy->project.draft.version) != 0 || resolve_images(deploy) != 0)
                 return CLI_FAILED;
-        code = project_settle_copies(app->ui, &deploy->project, &deploy->copies, app->state.current,
-                                     &app->state.head.options);
+        code = project_settle_copies(app, &deploy->project, &deploy->copies);
         if (code != 0)
                 return code;
         code = app->key ? 0 : takeover_plan(&deploy->takeover);
@@ -437,8 +436,16 @@ static int end_dry_run(Deploy *deploy) {
                 return CLI_FAILED;
         if (!deploy->no_copy && app_preview_copy(app, deploy->plan.version, APP_COPY_SCHEDULED) != 0)
                 return CLI_FAILED;
+        app_end_plan(app);
         printf("This was a dry run, and nothing was changed.\n");
         return CLI_OK;
+}
+
+static bool uses_registry(const Version *version) {
+        version_foreach (version, service)
+                if (service_image_is_pinned(&service->image))
+                        return true;
+        return false;
 }
 
 static int run(Deploy *deploy) {
@@ -457,15 +464,17 @@ static int run(Deploy *deploy) {
             push_warn_of_refusals(push_of(deploy), &deploy->checkout, deploy->variables.stored.values) != 0)
                 return CLI_FAILED;
         deploy_only_describe(&deploy->only);
-        app_describe_waiting_keys(&deploy->project.draft);
+        app_describe_waiting_keys(app, &deploy->project.draft);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (deploy->plan.has_changes)
-                app_suggest_published(&deploy->project.draft);
+                app_suggest_published(app, &deploy->project.draft);
         else if (!deploy->images.pull)
-                printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = !uses_registry(deploy->plan.version)),
+                         "Each tag keeps the image that it had; --pull looks for newer ones.");
         if (deploy_dns_plan(app_group(app), deploy->domains, &deploy->plan.has_changes) != 0)
                 return CLI_FAILED;
+        notes_show_minor(app->notes, app->ui);
         return deploy->dry ? end_dry_run(deploy) : carry_out(deploy);
 }
 
@@ -637,6 +646,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
         deploy.app = app_of_group(group, deploy.project.compose.name);
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;
+        app_begin_plan(&deploy.app);
         return run(&deploy);
 }
 

@@ -26,6 +26,8 @@ static Usage find_usage(const DeployVariables *variables, const ComposeProject *
 }
 
 static void describe_usage(const DeployVariables *variables, const App *app, const ComposeProject *project) {
+        /* Somebody who has edited .env must learn why that has no effect. */
+        const Note origin = {.kind = NOTE_ADVICE, .is_known = app->state.current && !project->overrules_file};
         _cleanup_buffer_ Buffer applied = BUFFER_INIT, unused = BUFFER_INIT;
         const json_t *value;
         const char *name;
@@ -36,20 +38,21 @@ static void describe_usage(const DeployVariables *variables, const App *app, con
                 if (usage == USAGE_NONE)
                         text_list(&unused, name);
                 else if (!json_equal(value, json_object_get(project->variables, name)))
-                        ui_complain(app->ui, "warning: %s of the shell or of --env counts, and not the cluster's%s",
-                                    name, usage == USAGE_APPLIES ? ", except in env_file" : "");
+                        app_warn(app, "%s of the shell or of --env counts, and not the cluster's%s", name,
+                                 usage == USAGE_APPLIES ? ", except in env_file" : "");
                 else if (usage == USAGE_APPLIES)
                         text_list(&applied, name);
         }
         if (buffer_length(&applied) > 0)
-                ui_say(app->ui, "These variables are from the cluster%s: %s\n",
-                       string_list_contains(&project->files, ".env") ? ", whatever .env says" : "", text_of(&applied));
+                app_note(app, origin, "These variables are from the cluster%s: %s",
+                         string_list_contains(&project->files, ".env") ? ", whatever .env says" : "",
+                         text_of(&applied));
         if (buffer_length(&unused) > 0)
-                ui_complain(app->ui,
-                            "warning: nothing in this deploy uses these stored variables: %s. A service gets one with "
-                            "${NAME} or "
-                            "\"env_file: .env\", and \"faering app env unset %s NAME\" removes it",
-                            text_of(&unused), app->name);
+                app_warn(app,
+                         "nothing in this deploy uses these stored variables: %s. A service gets one with "
+                         "${NAME} or "
+                         "\"env_file: .env\", and \"faering app env unset %s NAME\" removes it",
+                         text_of(&unused), app->name);
 }
 
 static void warn_of_waiting(const App *app, const ComposeProject *project, const char *service) {
@@ -59,11 +62,11 @@ static void warn_of_waiting(const App *app, const ComposeProject *project, const
 
         json_object_foreach (json_object_get(project->covered, service), name, value)
                 text_list(&names, name);
-        ui_complain(app->ui,
-                    "warning: %s still runs as an earlier release has deployed it, without these stored variables in "
-                    "its env_file: %s. "
-                    "It gains them with its next change, after the next \"faering app env set\", or with --recreate",
-                    service, text_of(&names));
+        app_warn(app,
+                 "%s still runs as an earlier release has deployed it, without these stored variables in "
+                 "its env_file: %s. "
+                 "It gains them with its next change, after the next \"faering app env set\", or with --recreate",
+                 service, text_of(&names));
 }
 
 static void warn_of_other_files(const DeployVariables *variables, const App *app, const ComposeProject *project) {
@@ -75,11 +78,11 @@ static void warn_of_other_files(const DeployVariables *variables, const App *app
 
                         if (stored && !json_equal(stored, json_object_get(json_object_get(service, "environment"),
                                                                           input->variable)))
-                                ui_complain(app->ui,
-                                            "warning: %s gets %s from %s, and not from the cluster. To change that, "
-                                            "name it without a "
-                                            "value under \"environment\"",
-                                            input->service, input->variable, input->file);
+                                app_warn(app,
+                                         "%s gets %s from %s, and not from the cluster. To change that, "
+                                         "name it without a "
+                                         "value under \"environment\"",
+                                         input->service, input->variable, input->file);
                 }
 }
 
@@ -94,10 +97,10 @@ static void warn_of_mounted_file(const App *app, const Project *project, const c
                     str_equals(input->service, service))
                         return;
         if (json_find(files, "source", text_of(&path)))
-                ui_complain(app->ui,
-                            "warning: %s mounts .env as it is here, without the stored variables. \"env_file: .env\" "
-                            "gives them to it",
-                            service);
+                app_warn(app,
+                         "%s mounts .env as it is here, without the stored variables. \"env_file: .env\" "
+                         "gives them to it",
+                         service);
 }
 
 /* NAME=VALUE in a container.json, or "". */
@@ -131,8 +134,8 @@ static int describe_gains(App *app, const Project *project, const Service *servi
         for (size_t i = 0; i < gained.length; i++)
                 text_list(&names, gained.items[i]);
         if (gained.length > 0)
-                ui_say(app->ui, "%s gets new values from the cluster in these variables: %s\n", service->name,
-                       text_of(&names));
+                app_advise(app, "%s gets new values from the cluster in these variables: %s", service->name,
+                           text_of(&names));
         return 0;
 }
 
