@@ -41,8 +41,8 @@ static void check_memory(App *app, const char *service, json_t *machines) {
                 if (json_is_false(json_object_get(machine, "memoryLimits")) && is_planned_on(app, service, id))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)
-                ui_complain(app->ui, "warning: the memory limit of %s is not enforced on %s: " MEMORY_LIMITS_REASON,
-                            service, buffer_string(&names) ?: "");
+                app_warn(app, "the memory limit of %s is not enforced on %s: " MEMORY_LIMITS_REASON, service,
+                         buffer_string(&names) ?: "");
 }
 
 /* Leaves `ret` without an architecture if no machine has the image. */
@@ -74,10 +74,10 @@ static void check_architecture(App *app, const char *service, const json_t *work
                     (is_free || is_planned_on(app, service, id)))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)
-                ui_complain(app->ui,
-                            "warning: the image of %s is for %s, and cannot run on %s without an emulator. Name "
-                            "machines that fit under \"x-faering: machines:\"",
-                            service, architecture, buffer_string(&names) ?: "");
+                app_warn(app,
+                         "the image of %s is for %s, and cannot run on %s without an emulator. Name "
+                         "machines that fit under \"x-faering: machines:\"",
+                         service, architecture, buffer_string(&names) ?: "");
 }
 
 void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {

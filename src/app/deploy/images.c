@@ -536,12 +536,12 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
             (connect_first(resolver) != 0 || fix_present(resolver, wanted, false, ret) != 0))
                 return UI_FAILED;
         if (*ret && (is_built || upgrades))
-                ui_say(resolver->app->ui, "The image of %s would be %s. If it differs, the service is replaced.\n",
-                       service, work);
+                app_advise(resolver->app, "The image of %s would be %s. If it differs, the service is replaced.",
+                           service, work);
         if (*ret)
                 return 0;
-        ui_say(resolver->app->ui, "The image of %s would be %s. The plan lacks its own volumes and health check.\n",
-               service, work);
+        app_advise(resolver->app, "The image of %s would be %s. The plan lacks its own volumes and health check.",
+                   service, work);
         *ret = json_pack("{s:s, s:s, s:b}", "name", is_built ? "built here" : name, "platform",
                          json_text(wanted, "platform"), "built", is_built);
         return *ret ? 0 : app_out_of_memory(resolver->app);

@@ -152,28 +152,32 @@ void neighbours_warn_of_new(const App *app, const ComposeProject *project, const
 static void describe_network(const App *app, const Service *service, const char *network, json_t *told) {
         const bool has_bridge = string_list_contains(&service->bridges, network);
         const bool has_cluster = service_membership(service, network);
+        const Service *old = version_service(app->state.current, service->name);
         const char *on = json_text(app->on_bridge, network), *off = json_text(app->off_bridge, network);
 
         if (json_has_text(told, network) || app_list_add(told, network) < 0)
                 return;
         if ((!has_bridge && *on) || (!has_cluster && *off))
-                ui_complain(app->ui,
-                            "warning: this version does not reach %s in the network %s. Deploy either of them again",
-                            has_bridge ? off : on, network);
+                app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .script = SCRIPT_WARNING),
+                         "this version does not reach %s in the network %s. Deploy either of them again",
+                         has_bridge ? off : on, network);
         else if (service->is_spread && *on)
-                ui_say(app->ui, "The services in the network %s run on one machine, and share a bridge with %s.\n",
-                       network, on);
+                app_note(app,
+                         NOTE(.kind = NOTE_ADVICE, .is_known = old && string_list_contains(&old->bridges, network)),
+                         "The services in the network %s run on one machine, and share a bridge with %s.", network, on);
         else if (*off)
-                ui_say(app->ui,
-                       "In the network %s, %s is reached by its names. It joins the bridge at its next deploy.\n",
-                       network, off);
+                app_advise(app,
+                           "In the network %s, %s is reached by its names. It joins the bridge at its next deploy.",
+                           network, off);
 }
 
 void neighbours_describe(const App *app, const Version *version) {
+        const bool was_bound = app->state.current && str_equals(app->state.current->bound, version->bound);
         json_auto_t *told = json_array();
 
         if (*version->bound)
-                ui_say(app->ui, "All services run on one machine, in bridge networks, because %s.\n", version->bound);
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = was_bound),
+                         "All services run on one machine, in bridge networks, because %s.", version->bound);
         version_foreach (version, service) {
                 for (size_t i = 0; i < service->bridges.length; i++)
                         describe_network(app, service, service->bridges.items[i], told);

@@ -165,40 +165,43 @@ static void describe_path(const App *app, const Service *service, const char *pa
         _cleanup_buffer_ Buffer having = BUFFER_INIT, silent = BUFFER_INIT;
         const bool is_needed = service_unit_has(service, "NeedsPath", path);
         const bool is_empty = string_list_contains(&app->paths.empty, path);
+        const Service *old = version_service(app->state.current, service->name);
+        const bool was_needed = old && service_unit_has(old, "NeedsPath", path);
+        const Note need = {.kind = NOTE_ADVICE, .is_known = was_needed};
 
         name_machines(app, path, is_empty ? PATH_EMPTY : PATH_PRESENT, &having);
         name_machines(app, path, PATH_SILENT, &silent);
         if (is_needed && *share)
-                ui_say(app->ui,
-                       "%s is a network share (%s). %s runs only where that is mounted (now on %s), and it is not "
-                       "copied.%s\n",
-                       path, share, service->name, text_of(&having),
-                       service->writes_data
-                               ? " A machine that is cut off keeps using it while the service starts elsewhere."
-                               : "");
+                app_note(app, service->writes_data ? NOTE(.kind = NOTE_RISK) : need,
+                         "%s is a network share (%s). %s runs only where that is mounted (now on %s), and it is not "
+                         "copied.%s",
+                         path, share, service->name, text_of(&having),
+                         service->writes_data
+                                 ? " A machine that is cut off keeps using it while the service starts elsewhere."
+                                 : "");
         else if (is_needed)
-                ui_say(app->ui,
-                       "%s only reads %s, and runs only where that exists (now on %s). It is not copied, unless "
-                       "\"x-faering: data:\" names it.\n",
-                       service->name, path, text_of(&having));
+                app_note(app, need,
+                         "%s only reads %s, and runs only where that exists (now on %s). It is not copied, unless "
+                         "\"x-faering: data:\" names it.",
+                         service->name, path, text_of(&having));
         else if (*share && string_list_contains(&service->volumes, path))
-                ui_say(app->ui,
-                       "%s is a network share (%s), and counts as data: %s stays on one machine, and copies read it "
-                       "over the network. \"x-faering: shared:\" would end both.\n",
-                       path, share, service->name);
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = old && string_list_contains(&old->volumes, path)),
+                         "%s is a network share (%s), and counts as data: %s stays on one machine, and copies read it "
+                         "over the network. \"x-faering: shared:\" would end both.",
+                         path, share, service->name);
         if (!is_needed && string_list_contains(&service->made_paths, path))
-                ui_complain(app->ui,
-                            "warning: no machine that is on has files at %s, so %s gets an empty directory wherever it "
-                            "runs. Once "
-                            "the files are there, \"faering deploy --recreate --only %s\" keeps it with them",
-                            path, service->name, service->name);
+                app_warn(app,
+                         "no machine that is on has files at %s, so %s gets an empty directory wherever it "
+                         "runs. Once "
+                         "the files are there, \"faering deploy --recreate --only %s\" keeps it with them",
+                         path, service->name, service->name);
         if (is_needed && is_empty)
-                ui_complain(app->ui,
-                            "warning: %s is empty on all machines that are on. If a disk or share belongs there, mount "
-                            "it first",
-                            path);
+                app_warn(app,
+                         "%s is empty on all machines that are on. If a disk or share belongs there, mount "
+                         "it first",
+                         path);
         if (buffer_length(&silent) > 0)
-                ui_complain(app->ui, "warning: there is no answer about %s from %s", path, text_of(&silent));
+                app_warn(app, "there is no answer about %s from %s", path, text_of(&silent));
 }
 
 static void describe_share_volumes(const App *app, const ComposeProject *project, const Service *service) {
@@ -209,10 +212,10 @@ static void describe_share_volumes(const App *app, const ComposeProject *project
                 const char *type = json_text(json_object_get(declared, "driver_opts"), "type");
 
                 if (path_type_is_share(type) && string_list_contains(&service->volumes, json_text(declared, "name")))
-                        ui_say(app->ui,
-                               "The volume %s is a network share (%s). It is not copied, and it keeps %s on one "
-                               "machine, unless \"x-faering: shared:\" names it.\n",
-                               key, type, service->name);
+                        app_note(app, NOTE(.kind = NOTE_RISK),
+                                 "The volume %s is a network share (%s). It is not copied, and it keeps %s on one "
+                                 "machine, unless \"x-faering: shared:\" names it.",
+                                 key, type, service->name);
         }
 }
 

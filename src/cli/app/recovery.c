@@ -3,6 +3,7 @@
 #include "app/draft/guard.h"
 #include "base/duration.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/volume/volume.h"
 #include "fleet/unit/volume-name.h"
@@ -109,7 +110,22 @@ static uint64_t measure(const App *app, const AppPlan *plan) {
         return bytes;
 }
 
+static bool was_guarded(const App *app, const Service *service) {
+        return *copies_value(&app->state.head.before, app->state.current,
+                             version_service(app->state.current, service->name), COPY_KEY_RECOVER);
+}
+
+/* The whole price is an alarm when recovery begins for a service. Later, only the loss of writes is. */
+static Note rate_price(const App *app, const Version *version) {
+        version_foreach (version, service)
+                if (*time_of(app, version, service) && !was_guarded(app, service))
+                        return NOTE(.kind = NOTE_RISK);
+        return NOTE(.kind = NOTE_ADVICE, .is_known = true);
+}
+
 void app_describe_recovery(const App *app, const AppPlan *plan) {
+        const Note price = rate_price(app, plan->version);
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
         _cleanup_string_list_ StringList told = {0};
         uint64_t bytes;
 
@@ -119,26 +135,28 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
                         copies_of_group(&app->state.head.options, plan->version, service->name, COPY_KEY_EVERY);
                 _cleanup_string_list_ StringList group = {0};
 
-                if (!*time && service->volumes.length > 0 &&
-                    *copies_value(&app->state.head.before, app->state.current,
-                                  version_service(app->state.current, service->name), COPY_KEY_RECOVER))
-                        printf("The data of %s no longer recovers by itself.\n", service->name);
+                if (!*time && service->volumes.length > 0 && was_guarded(app, service))
+                        app_note(app, NOTE(.kind = NOTE_LOSS), "The data of %s no longer recovers by itself.",
+                                 service->name);
                 if (!*time || string_list_contains(&told, service->name))
                         continue;
                 if (told.length == 0)
-                        printf("The data recovers by itself. That is experimental, and has a price:\n");
+                        app_note(app, price, "The data recovers by itself. That is experimental, and has a price:");
                 (void)version_group_of(plan->version, service->name, &group);
                 (void)string_list_add_all(&told, &group);
-                printf("  If the machine of %s is away for %s, up to %s of confirmed writes are discarded.\n",
-                       service->name, duration_spell(app_copy_time(time)).text,
-                       duration_spell(app_copy_time(every)).text);
+                app_note(app, NOTE(.kind = NOTE_RISK),
+                         "  If the machine of %s is away for %s, up to %s of confirmed writes are discarded.",
+                         service->name, duration_spell(app_copy_time(time)).text,
+                         duration_spell(app_copy_time(every)).text);
         }
         if (told.length == 0)
                 return;
-        printf("  These services go silent while their machine reaches no majority of the voters:");
         for (size_t i = 0; i < told.length; i++)
-                printf(" %s%s", told.items[i], i + 1 < told.length ? "," : ".\n");
+                text_list(&names, told.items[i]);
+        app_note(app, price, "  These services go silent while their machine reaches no majority of the voters: %s.",
+                 text_of(&names));
         bytes = measure(app, plan);
-        printf("  The machine with the copies keeps one ready, which takes the data's size once more%s%s.\n",
-               bytes > 0 ? ": now " : "", bytes > 0 ? copies_size(bytes).text : "");
+        app_note(app, price,
+                 "  The machine with the copies keeps one ready, which takes the data's size once more%s%s.",
+                 bytes > 0 ? ": now " : "", bytes > 0 ? copies_size(bytes).text : "");
 }

@@ -76,17 +76,17 @@ static void warn_of_lacks(const App *app, const Survey *survey, const char *keys
         _cleanup_buffer_ Buffer variables = BUFFER_INIT, files = BUFFER_INIT;
 
         if (survey->variables.length > 0)
-                ui_complain(app->ui,
-                            "warning: after this deploy, the pushes of %s are refused unless they bring these "
-                            "variables, which are not from the cluster: %s. Store each with \"faering app env set %s "
-                            "--if-missing NAME\", or deploy without them, as from a fresh clone. A stored one stands "
-                            "in for a line of env_file if .env is the last of those files",
-                            keys, join(&survey->variables, &variables), app->name);
+                app_warn(app,
+                         "after this deploy, the pushes of %s are refused unless they bring these "
+                         "variables, which are not from the cluster: %s. Store each with \"faering app env set %s "
+                         "--if-missing NAME\", or deploy without them, as from a fresh clone. A stored one stands "
+                         "in for a line of env_file if .env is the last of those files",
+                         keys, join(&survey->variables, &variables), app->name);
         if (survey->files.length > 0)
-                ui_complain(app->ui,
-                            "warning: after this deploy, the pushes of %s are refused unless they bring these files, "
-                            "which are not in git: %s",
-                            keys, join(&survey->files, &files));
+                app_warn(app,
+                         "after this deploy, the pushes of %s are refused unless they bring these files, "
+                         "which are not in git: %s",
+                         keys, join(&survey->files, &files));
 }
 
 int push_warn_of_refusals(Push push, const Checkout *checkout, const json_t *stored) {
