@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterator
 
 import pytest
-from applications import CHECK, IMAGE_SERVERS, Application, at_terminal, prepare, service
+from applications import CHECK, IMAGE_SERVERS, QUICK_CHECK, Application, at_terminal, prepare, service
 from fleets import wait_for
 from machines import Machines
 from sealed_files import ETCDCTL
@@ -62,6 +62,51 @@ def test_the_plan_names_each_gap(pair: Machines) -> None:
         gaps = dict(re.findall(r"^(.*) will have a gap: (.*)$", app.deploy("--dry-run"), re.M))
         assert sorted(gaps) == ["chosen", "db", "plain", "worker"]
         assert "same data" in gaps["db"] and "start-first" in gaps["worker"] and "no health check" in gaps["plain"] and "stop-first" in gaps["chosen"]
+
+
+def on_screen(app: Application, command: str, answer: str = "y", variables: str = "NO_COLOR=1") -> str:
+    app.command()
+    script = f"cd {app.folder}; echo {answer} | TERM=xterm {variables} script -qc 'faering {command}' /dev/null"
+    return app.machines.sh("m1", script)
+
+
+def alarms(screen: str) -> list[str]:
+    """The marked lines, which must stand right above the question."""
+    found = re.search(r"\n\n((?:!.*\n)+)\n.*\? \[y/N\]", screen)
+    assert found, screen
+    return [" ".join(line.split()) for line in found[1].splitlines()]
+
+
+def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
+    keys = {"healthcheck": QUICK_CHECK, "env_file": ".env", "logging": {"driver": "gelf"}, "volumes": ["./uploads:/uploads"]}
+    services = {"db": service(healthcheck=QUICK_CHECK, volumes=["rows:/rows"], ports=["5432:5432"]), "web": service(**keys), "mail": service(**keys)}
+    advice = ["--copy-every", "Remove the entry", "Several containers", "use a copy of", "are from the cluster", "can start first", "undoes no migration"]
+    with Application(pair, "calm", services, volumes={"rows": {}}) as app:
+        pair.sh("m1", "faering app env set calm KEY=stored")
+        screens = []
+        for edition, answer in enumerate("yyn"):
+            app.write(".env", f"EDITION={edition}\n")
+            screens.append(on_screen(app, "deploy", answer))
+        assert [[one for one in advice if one in screen] for screen in screens] == [advice[:5], advice[5:], []], screens
+        assert "web gets new values from the cluster in these variables: KEY. The same holds for mail." in screens[0]
+        assert all(screen.count("logging driver") == 1 and "\033" not in screen for screen in screens), screens
+        exposure, *others = alarms(screens[2])
+        assert re.fullmatch(r"! RISK compose.yaml:\d+:\d+: db opens port 5432 .* do not stop that.", exposure)
+        assert others == ["! RISK The data has no copy, and is lost with its machine.",
+                          "!! DOWNTIME web, mail will have a gap: two containers must not write to the same data."]
+        piped = app.deploy("--dry-run")
+        assert all(one in piped for one in advice) and piped.count("logging driver") == 2 and "!" not in piped, piped
+        assert alarms(on_screen(app, "app rollback calm", "n")) == others
+
+        del services["mail"]
+        services["db"]["volumes"] = ["rows:/other"]
+        app.write(".env", "KEY=edited\n")
+        screen = on_screen(app, "deploy", "n")
+        assert "!! DOWNTIME mail stops, and is removed." in alarms(screen) and "whatever .env says: KEY" in screen, screen
+        assert alarms(screen)[-1] == "!! LOSS db no longer gets the data of calm_rows at /rows. That data is kept."
+        assert "!! DOWNTIME  mail stops, since it gets no instance." in on_screen(app, "app scale calm mail=0 --dry-run")
+        assert alarms(on_screen(app, "app remove calm --volumes", "n"))[-1].startswith("!! LOSS This deletes volume calm_rows")
+        assert "\033[1;31m!! LOSS" in on_screen(app, "app remove calm", "n", "NO_COLOR=")
 
 
 def test_a_deleted_file_stays_until_the_option_removes_it(pair: Machines) -> None:
