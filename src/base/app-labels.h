@@ -44,3 +44,6 @@ enum { APPLICATION_IMAGE_NO_ROOM = 507 };
 
 /* How often an engine renews that key, and the one with its address. */
 enum { APPLICATION_ANNOUNCE_SEC = 20 };
+
+/* The highest number of an instance. The units of "faering app run" have higher ones. */
+enum { APPLICATION_REPLICAS_MAX = 1000 };

@@ -23,6 +23,7 @@ base_sources = files(
   'process-figures.c',
   'protobuf.c',
   'rate.c',
+  'service-names.c',
   'size.c',
   'str.c',
   'suggest.c',
@@ -48,7 +49,7 @@ base_dep = declare_dependency(link_with: libbase, include_directories: source_ro
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
   'array', 'buffer', 'crc32c', 'duration', 'encode', 'error', 'heap', 'help', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'own-units', 'pass-files', 'protobuf',
-  'random', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
+  'random', 'service-names', 'str', 'suggest', 'text-file', 'time-text', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
 fuzzers += [{'name': 'duration', 'dependencies': [base_dep]}]

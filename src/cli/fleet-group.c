@@ -5,6 +5,7 @@
 
 #include "base/help.h"
 #include "base/text.h"
+#include "base/service-names.h"
 #include "base/version.h"
 #include "cli/fleet-context.h"
 #include "cli/fleet-ssh.h"
@@ -59,7 +60,9 @@ static const char *spell_out(const FleetGroup *group, const char *name) {
 }
 
 static void write_with_names(const Ui *ui, UiKind kind, const char *text) {
-        _cleanup_free_ char *named = kind == UI_PROBLEM ? machine_names_apply(fleet_names(), text) : NULL;
+        const FleetGroup *group = container_of(ui, FleetGroup, ui);
+        _cleanup_free_ char *renamed = kind == UI_PROBLEM ? service_names_apply(&group->services, text) : NULL;
+        _cleanup_free_ char *named = renamed ? machine_names_apply(fleet_names(), renamed) : NULL;
 
         if (kind != UI_PROBLEM || !str_equals(ui->program, "fleetctl")) {
                 cli_ui_write(ui, kind, named ?: text);
@@ -296,6 +299,7 @@ int fleet_group_init(FleetGroup *group, const char *program) {
 }
 
 void fleet_group_deinit(FleetGroup *group) {
+        string_list_deinit(&group->services);
         fleet_client_deinit(&group->client);
         free(group->ssh.tunnel);
         free(group->ssh.user);

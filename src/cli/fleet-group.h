@@ -22,8 +22,9 @@ typedef struct FleetGroup {
         bool old;                    /* speaks as fleetctl */
         const struct DeployKey *key; /* whose command it runs; NULL: it has full access */
         FleetClient client;
-        Error error; /* of the client's last failure */
-        Ui ui;       /* puts the machines' names into its complaints */
+        Error error;         /* of the client's last failure */
+        Ui ui;               /* puts the machines' names into its complaints */
+        StringList services; /* and the names of these, in a command on an application */
         FleetSsh ssh;
         char *tunnel_folder; /* of an open tunnel, or NULL */
         pid_t tunnel_closer; /* the process that closes it if this one is killed; 0: none */

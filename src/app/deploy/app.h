@@ -94,6 +94,9 @@ int app_load_heads(FleetClient *fleet, Heads *heads, Error *error);
 /* A version of the application `name`, likewise. -ENOENT: the store lacks it. */
 int app_load_version(FleetClient *fleet, const char *name, unsigned number, Version **ret, Error *error);
 
+/* Adds the version's services to those that the client collects. app_load_version() does that, too. */
+void app_collect_services(FleetClient *fleet, const char *name, const Version *version);
+
 int app_read_heads(const App *app, Heads *heads);
 
 /* Reads the head, its two versions and the units. With `must_exist`, an unknown application is an error. */

@@ -38,6 +38,16 @@ static bool is_asked(const Forecast *forecast, const char *service) {
         return !forecast->only || string_list_contains(forecast->only, service);
 }
 
+/* The unit has the name of a service's instance, but must not be called so. */
+static int refuse_foreign(const App *app, const char *unit) {
+        if (app->fleet->services)
+                string_list_deinit(app->fleet->services);
+        return ui_fail(app->ui,
+                       "the cluster has a unit %s that does not belong to %s. Nothing was changed: "
+                       "destroy that unit, or choose another name with --name",
+                       unit, app->name);
+}
+
 static int add_units(Forecast *forecast, const Service *service, bool is_timer) {
         App *app = forecast->app;
         const bool leaves = application_is_in_the_way(&app->state, forecast->version, service->name);
@@ -60,10 +70,7 @@ static int add_units(Forecast *forecast, const Service *service, bool is_timer) 
                 const bool is_same = str_equals(instance->hash, hash);
 
                 if (json_object_get(app->foreign, unit.text))
-                        return ui_fail(app->ui,
-                                       "the cluster has a unit %s that does not belong to %s. Nothing was changed: "
-                                       "destroy that unit, or choose another name with --name",
-                                       unit.text, app->name);
+                        return refuse_foreign(app, unit.text);
                 if (((!is_same || instance->desired != desired) &&
                      json_object_set(forecast->changed, unit.text, json_true()) < 0) ||
                     (instance->exists && leaves && !is_same && !instance->is_done &&

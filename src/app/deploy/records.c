@@ -5,6 +5,7 @@
 #include "app/deploy/event.h"
 #include "base/json-write.h"
 #include "base/json.h"
+#include "base/service-names.h"
 #include "base/suggest.h"
 #include "base/text.h"
 
@@ -117,6 +118,14 @@ int app_read_heads(const App *app, Heads *heads) {
         return ui_check(app->ui, app_load_heads(app->fleet, heads, &error), &error);
 }
 
+/* Without memory, a message has the unit's name. */
+void app_collect_services(FleetClient *fleet, const char *name, const Version *version) {
+        if (!fleet->services)
+                return;
+        version_foreach (version, service)
+                (void)service_names_add(fleet->services, name, service->name);
+}
+
 int app_load_version(FleetClient *fleet, const char *name, unsigned number, Version **ret, Error *error) {
         _cleanup_free_ char *key = str_printf("%s@%u", name, number);
         json_auto_t *found = NULL;
@@ -128,7 +137,10 @@ int app_load_version(FleetClient *fleet, const char *name, unsigned number, Vers
                 return error_set(error, -ENOENT,
                                  "%s has no version %u; \"faering app versions %s\" lists those that are kept", name,
                                  number, name);
-        return version_read(json_object_get(found, key), ret) < 0 ? error_set(error, -ENOMEM, "out of memory") : 0;
+        if (version_read(json_object_get(found, key), ret) < 0)
+                return error_set(error, -ENOMEM, "out of memory");
+        app_collect_services(fleet, name, *ret);
+        return 0;
 }
 
 int app_find_version(App *app, unsigned number, Version **ret) {

@@ -9,7 +9,9 @@
 #include "app/rollout/rollout.h"
 #include "cli/fleet-group.h"
 
+/* From now on, the group's complaints call services by their names. */
 static inline App app_of_group(FleetGroup *group, const char *name) {
+        group->client.services = &group->services;
         return (App){.fleet = &group->client, .ui = &group->ui, .name = name, .key = group->key};
 }
 

@@ -13,6 +13,7 @@
 #include "app/deploy/upload.h"
 #include "base/duration.h"
 #include "base/json.h"
+#include "base/service-names.h"
 #include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/confirm.h"
@@ -127,8 +128,10 @@ static int roll_unit(App *app, const RolloutAction *action) {
 }
 
 static int print(const Driver *driver, const RolloutAction *action) {
-        _cleanup_free_ char *named = machine_names_apply(fleet_names(), action->text);
         App *app = driver->app;
+        _cleanup_free_ char *renamed =
+                isatty(STDOUT_FILENO) ? service_names_apply(&app_group(app)->services, action->text) : NULL;
+        _cleanup_free_ char *named = machine_names_apply(fleet_names(), renamed ?: action->text);
 
         if (action->kind == ROLLOUT_SAY) {
                 printf("%s\n", named ?: action->text);
@@ -182,7 +185,8 @@ static int carry_out(Driver *driver, const RolloutAction *action) {
                 return app_upload(app, action->machine, action->service,
                                   json_object_get(driver->change->work, action->service->name), driver->sent);
         case ROLLOUT_SETTLE_VOLUMES:
-                return fleet_wait_volumes(app_group(app), unit, &(FleetWaiting){.yes = driver->change->yes});
+                return fleet_wait_volumes(app_group(app), unit,
+                                          &(FleetWaiting){.yes = driver->change->yes, .application = app->name});
         case ROLLOUT_ASK:
                 rollout_answer(driver->rollout, cli_ask(action->text, false, NULL) == 0);
                 return 0;

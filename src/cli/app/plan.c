@@ -423,6 +423,7 @@ static int choose_pins(App *app, AppPlan *plan) {
 }
 
 int app_check_plan(App *app, AppPlan *plan) {
+        app_collect_services(app->fleet, app->name, plan->version);
         if (app_check_writers(app, plan->version, &plan->sharing) != 0)
                 return CLI_FAILED;
         if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||

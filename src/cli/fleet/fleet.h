@@ -61,6 +61,7 @@ typedef struct FleetWaiting {
         bool no_block;
         uint64_t attempts; /* of two seconds each; 0: no end */
         bool yes;          /* to a question about volumes */
+        const char *application; /* that the unit belongs to, or NULL */
 } FleetWaiting;
 
 #define FLEET_WAITING_OPTIONS(waiting)                                                                                        \

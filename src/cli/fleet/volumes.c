@@ -156,8 +156,12 @@ int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *
                 } else if (clock_monotonic() >= tell && !str_equals(told ?: "", json_text(wait, "why"))) {
                         free(told);
                         told = strdup(json_text(wait, "why"));
-                        fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows more", name,
-                                       json_text(wait, "why"), group->program, shell_word(name).text);
+                        if (waiting->application)
+                                fleet_complain(group, "%s is waiting: %s; \"faering app ps %s\" shows more", name,
+                                               json_text(wait, "why"), waiting->application);
+                        else
+                                fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows more", name,
+                                               json_text(wait, "why"), group->program, shell_word(name).text);
                 }
                 (void)usleep((told ? 10 : 1) * LOOK_MSEC * 1000);
         }

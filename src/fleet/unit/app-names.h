@@ -5,12 +5,13 @@
  */
 #include <stdbool.h>
 
+#include "base/app-labels.h"
 #include "base/error.h"
 
 enum {
         APP_NAME_MAX = 63,
         APP_SERVICE_MAX = 63,
-        APP_REPLICAS_MAX = 1000,
+        APP_REPLICAS_MAX = APPLICATION_REPLICAS_MAX,
 };
 
 typedef struct AppName {

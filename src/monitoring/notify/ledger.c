@@ -120,7 +120,8 @@ static void see_all(Step *step) {
                 if (!json_is_object(json_object_get(step->entries, key)))
                         step->lacks_memory |=
                                 json_object_set_new(step->entries, key,
-                                                    json_pack("{s:s}", "subject", json_text(entry, "subject"))) < 0;
+                                                    json_pack("{s:s, s:O*}", "subject", json_text(entry, "subject"),
+                                                              "service", json_object_get(entry, "service"))) < 0;
         json_object_foreach_safe(step->entries, next, key, entry) {
                 for (size_t i = 0; i < ARRAY_SIZE(times); i++)
                         limit(step, entry, times[i], 0);
@@ -154,9 +155,10 @@ static json_t *describe(const Step *step, const NotifyTopic *topic, const char *
         const json_t *problem = json_object_get(json_object_get(step->look->selection, "problems"), key);
         const bool is_active = notify_number(entry, "active");
         json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
+        json_auto_t *name = notify_clean_text(json_text(entry, *json_text(entry, "service") ? "service" : "subject"));
 
         return json_pack("{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
-                         json_sprintf("%s%s%s", topic->before, json_as_text(subject),
+                         json_sprintf("%s%s%s", topic->before, json_as_text(name),
                                       is_active || !topic->ended ? topic->lasts : topic->ended),
                          "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
                          notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",

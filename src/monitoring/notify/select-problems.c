@@ -5,6 +5,7 @@
 #include "monitoring/notify/select-problems.h"
 
 #include "base/json.h"
+#include "base/service-names.h"
 #include "monitoring/status/model/problem.h"
 
 const NotifyTopic notify_topics[] = {
@@ -52,6 +53,7 @@ typedef struct Looking {
         const json_t *facts, *report;
         const char *machine;
         json_t *problems, *unknown;
+        const StringList *services;
         bool lacks_memory;
 } Looking;
 
@@ -113,7 +115,7 @@ static void add_problem(Looking *looking, const json_t *problem) {
         const ProblemInfo *kind = problem_info_of(problem);
         const NotifyTopic *topic = topic_of_kind(kind);
         const char *subject = json_text(problem, "subject"), *id;
-        _cleanup_free_ char *key = NULL;
+        _cleanup_free_ char *key = NULL, *service = NULL;
 
         if (!topic)
                 return;
@@ -131,9 +133,11 @@ static void add_problem(Looking *looking, const json_t *problem) {
         key = str_printf("%s/%s", topic->name, id);
         if (json_object_get(looking->problems, key))
                 return;
+        service = service_names_apply(looking->services, subject);
         looking->lacks_memory |=
                 json_object_set_new(looking->problems, key,
-                                    json_pack("{s:s, s:s, s:s, s:b}", "subject", subject, "text",
+                                    json_pack("{s:s, s:s*, s:s, s:s, s:b}", "subject", subject, "service",
+                                              service && !str_equals(service, subject) ? service : NULL, "text",
                                               json_text(problem, "text"), "next", json_text(problem, "next"), "planned",
                                               is_planned(looking, kind->excuse, id))) < 0;
 }
@@ -213,10 +217,13 @@ static void find_unknown(Looking *looking) {
 
 json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report, const char *machine) {
         json_auto_t *problems = json_object(), *unknown = json_object();
-        Looking looking = {facts, report, machine, problems, unknown, false};
+        _cleanup_string_list_ StringList services = {0};
+        Looking looking = {facts, report, machine, problems, unknown, &services, false};
         const json_t *problem;
         size_t i;
 
+        if (facts_list_services(facts, &services) < 0)
+                return NULL;
         /* Old facts raise no alarm, but the reason why they are old does. */
         json_array_foreach (json_object_get(report, "problems"), i, problem)
                 if (json_flag(report, "unitsCurrent") || problem_is(problem, PROBLEM_DAEMON))

@@ -2,7 +2,8 @@
 /*
  * Selects the problems that receivers are told from one look at the cluster. A selection is an object with these members:
  *
- *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if it is likely to end by itself
+ *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if it is likely to end by itself.
+ *                A unit of an application also has "service", its name for people
  *     unknown    "TOPIC" or "TOPIC/ID" → true, where the look cannot tell whether there is a problem
  *
  * The functions are pure, and return NULL without memory.

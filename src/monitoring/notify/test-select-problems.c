@@ -58,6 +58,18 @@ static void test_each_part_of_offsite_is_a_problem_of_its_own(void **state) {
         assert_false(notify_selection_knows(selection, "offsite/check"));
 }
 
+static void test_a_service_keeps_its_subject_and_gets_its_name(void **state) {
+        json_auto_t *facts = parse("{'services':['shop/web']}");
+        json_auto_t *report =
+                parse("{'unitsCurrent':true,'problems':[{'kind':'failed','subject':'shop-web@1.service'}]}");
+        json_auto_t *selection = notify_select_cluster_problems(facts, report, "m1");
+        const json_t *problem = json_object_get(json_object_get(selection, "problems"), "unit/shop-web@1.service");
+
+        (void)state;
+        assert_string_equal(json_text(problem, "subject"), "shop-web@1.service");
+        assert_string_equal(json_text(problem, "service"), "web of shop");
+}
+
 static void test_hidden_facts_are_unknown(void **state) {
         json_auto_t *selection = look("{'volumes':{'volumes':[{'name':'away'},{'name':'here','present':true}]},"
                                       "'entrance':{'certificates':{'due':{'order':'due'},'good':{}}}}",
@@ -165,6 +177,7 @@ int main(void) {
                 cmocka_unit_test(test_a_writer_is_not_gone_because_its_machine_is_silent),
                 cmocka_unit_test(test_reboot_explains_only_its_own_problems),
                 cmocka_unit_test(test_each_part_of_offsite_is_a_problem_of_its_own),
+                cmocka_unit_test(test_a_service_keeps_its_subject_and_gets_its_name),
                 cmocka_unit_test(test_hidden_facts_are_unknown),
                 cmocka_unit_test(test_networks_are_told_by_the_name_of_their_machine),
                 cmocka_unit_test(test_old_facts_begin_and_end_nothing),

@@ -39,6 +39,7 @@ typedef struct Gathering {
         FleetClient fleet;
         json_t *facts;
         bool lacks_memory;
+        StringList *services;
 } Gathering;
 
 /*
@@ -445,6 +446,7 @@ static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
                 confirm_cut_off(fleet, facts);
                 confirm_missing_holders(fleet, facts);
         }
+        fleet->services = gathering->services; /* the search for second writers reads the versions that run */
         fleet->request_timeout = OVERVIEW_TIMEOUT;
         if (facts_are_expected(facts)) {
                 gather(gathering, FACT_ENTRANCE, read_entrance);
@@ -475,7 +477,8 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         json_auto_t *facts = json_pack("{s:I, s:O*}", "now", now, "host", host);
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
         _cleanup_(system_freep) System *system = NULL;
-        Gathering gathering = {.facts = facts};
+        _cleanup_string_list_ StringList services = {0};
+        Gathering gathering = {.facts = facts, .services = &services};
         Error trouble = {"out of memory"};
         int r = facts ? context_selected_system(&system, error) : -ENOMEM;
 
@@ -494,6 +497,8 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         }
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
                 add_records(&gathering);
+        if (services.length > 0)
+                gathering.lacks_memory |= json_object_set_new(facts, "services", json_from_list(&services)) < 0;
         fleet_client_deinit(&gathering.fleet);
         if (gathering.lacks_memory)
                 return -ENOMEM;

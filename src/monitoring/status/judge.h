@@ -10,11 +10,12 @@ typedef struct Judge {
         bool has_majority;
         size_t voters, answering;
         MachineNames names;
+        StringList services;
         json_t *problems, *notes, *images, *pinned_images, *recoveries;
         bool lacks_memory;
 } Judge;
 
-/* Takes `text` and `next`, and puts the machines' names into them. */
+/* Takes `text` and `next`, and puts the names of machines and services into them. */
 void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next);
 void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 

@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "base/release.h"
+#include "base/service-names.h"
 #include "base/text.h"
 #include "cluster/rules/gate-report.h"
 #include "data/offsite/notes.h"
@@ -13,9 +14,15 @@
 #include "monitoring/status/offsite.h"
 #include "monitoring/status/report.h"
 
+static json_t *name_services(const Judge *judge, const char *text) {
+        _cleanup_free_ char *named = text ? service_names_apply(&judge->services, text) : NULL;
+
+        return json_string(named);
+}
+
 void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;
-        json_t *problem = problem_make(kind, subject, json_string(named), json_string(next));
+        json_t *problem = problem_make(kind, subject, name_services(judge, named), name_services(judge, next));
 
         judge->lacks_memory |= json_array_append_new(judge->problems, problem) < 0;
         free(text);
@@ -23,11 +30,13 @@ void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char
 }
 
 void judge_add_note(Judge *judge, const char *format, ...) {
+        json_auto_t *note = NULL;
         va_list args;
 
         va_start(args, format);
-        judge->lacks_memory |= json_array_append_new(judge->notes, json_vsprintf(format, args)) < 0;
+        note = json_vsprintf(format, args);
         va_end(args);
+        judge->lacks_memory |= json_array_append_new(judge->notes, name_services(judge, json_string_value(note))) < 0;
 }
 
 /* ---- the cluster ---- */
@@ -301,6 +310,7 @@ static void judge_all(Judge *judge) {
                 judge->answering += json_flag(item, "votes") && json_flag(item, "answers");
         }
         judge->lacks_memory |= report_add_names(judge->facts, judge->machines, &judge->names) < 0;
+        judge->lacks_memory |= facts_list_services(judge->facts, &judge->services) < 0;
 
         judge_disks(judge, DISKS_WITHOUT_DAEMON);
         judge_majority(judge);
@@ -357,6 +367,7 @@ json_t *report_make(const json_t *facts) {
         pinned = judge.pinned_images;
         volumes = judge_list_volumes(&judge);
         machine_names_deinit(&judge.names);
+        string_list_deinit(&judge.services);
         if (judge.lacks_memory)
                 return NULL;
         return json_pack(

@@ -5,6 +5,7 @@
  *
  *     now         seconds since 1970
  *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, absence, answers and votes
+ *     services    those of all applications, as base/service-names.h lists them
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  */
 #include <jansson.h>

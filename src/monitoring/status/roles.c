@@ -1,4 +1,5 @@
 /* What the report says of roles: those that no instance holds, and machines whose containers do not reach the holder. */
+#include "app/model/names.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"
@@ -43,18 +44,33 @@ json_t *report_list_missing_a_holder(const json_t *facts) {
         return take_ptr(found);
 }
 
+static void advise_on_log(const Judge *judge, const char *unit, Buffer *to) {
+        for (size_t i = 0; i < judge->services.length; i++) {
+                const char *entry = judge->services.items[i], *slash = strchr(entry, '/');
+                _cleanup_free_ char *app = slash ? slice_dup((Slice){entry, (size_t)(slash - entry)}) : NULL;
+
+                if (!app || strncmp(unit, app_unit_pattern(app, slash + 1).text, strcspn(unit, "@") + 1) != 0)
+                        continue;
+                (void)buffer_printf(to, "\"faering app logs %s %s\" shows their logs.", shell_word(app).text,
+                                    shell_word(slash + 1).text);
+                return;
+        }
+        (void)buffer_printf(to, "\"faering fleet status %s\" shows the last log lines of one.", shell_word(unit).text);
+}
+
 static void report_vacancy(Judge *judge, const char *name, const json_t *role) {
         const bool is_held_elsewhere = json_array_size(json_object_get(role, "holders")) > 0;
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
 
-        judge_add_problem(judge, PROBLEM_ROLE, name,
-                          str_printf("No instance holds the role %s%s%s, so that name refuses connections: none passes "
-                                     "the check %s.",
-                                     name, is_held_elsewhere ? " in the network " : "",
-                                     is_held_elsewhere ? json_item(json_object_get(role, "vacantIn"), 0) : "",
-                                     json_text(role, "check")),
-                          str_printf("After a fault, that lasts until another instance has taken over. "
-                                     "\"faering fleet status %s\" shows the last log lines of one.",
-                                     shell_word(json_text(role, "unit")).text));
+        advise_on_log(judge, json_text(role, "unit"), &advice);
+        judge_add_problem(
+                judge, PROBLEM_ROLE, name,
+                str_printf("No instance holds the role %s%s%s, so that name refuses connections: none passes "
+                           "the check %s.",
+                           name, is_held_elsewhere ? " in the network " : "",
+                           is_held_elsewhere ? json_item(json_object_get(role, "vacantIn"), 0) : "",
+                           json_text(role, "check")),
+                str_printf("After a fault, that lasts until another instance has taken over. %s", text_of(&advice)));
 }
 
 /* The store has a holder for the role. If no machine reaches that one, it has just failed. */

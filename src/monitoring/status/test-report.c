@@ -296,16 +296,21 @@ static void test_advice_on_units_can_be_typed(void **state) {
                  "\"faering fleet status 'a\\x2db.service'\" says more."},
                 {"{\"unit\":\"shop.my-db@2.service\",\"application\":\"shop\",\"condition\":\"failed\",\"crashes\":7,"
                  "\"why\":\"it was killed for lack of memory\"}",
-                 "shop.my-db@2.service keeps crashing on m2, and was restarted 7 times. The last time, it was killed "
+                 "my-db 2 of shop keeps crashing on m2, and was restarted 7 times. The last time, it was killed "
                  "for "
                  "lack of memory.",
                  "\"faering app logs shop my-db\" shows its log. This problem ends when it has run steadily."},
+                {"{\"unit\":\"shop-web@1.service\",\"application\":\"shop\",\"condition\":\"held\","
+                 "\"why\":\"it needs shop-db@.service and shop-own@1.service\"}",
+                 "web of shop has not been started on m2: it needs db of shop and shop-own@1.service.",
+                 "\"faering app ps shop\" shows what it needs."},
         };
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 json_auto_t *facts = healthy(3), *report = NULL;
 
+                set(facts, "services", json_pack("[s]", "shop/db"));
                 add_trouble(facts, cases[i].trouble);
                 report = report_make(facts);
                 assert_string_equal(json_text(item(report, "problems", 0), "text"), cases[i].text);

@@ -59,7 +59,7 @@ static char *describe(const Judge *judge, const json_t *trouble, bool is_current
         return buffer_steal_string(&text, NULL);
 }
 
-/* Returns false if the application's own commands have nothing better than fleet's. */
+/* Returns false if the unit belongs to no application. */
 static bool advise_on_service(const json_t *trouble, Buffer *next) {
         const char *app = json_text(trouble, "application"), *condition = json_text(trouble, "condition");
         unsigned number = 0;
@@ -83,7 +83,14 @@ static bool advise_on_service(const json_t *trouble, Buffer *next) {
                                     text_of(&words));
         else if (str_equals(condition, "failed") || str_equals(condition, "unhealthy"))
                 (void)buffer_printf(next, "\"faering app logs %s\" shows its log.", text_of(&words));
-        return buffer_length(next) > 0;
+        else if (str_equals(condition, "unplaced"))
+                (void)buffer_printf(next,
+                                    "Give it a machine that fits, deploy it with other demands, or run fewer "
+                                    "instances. \"faering app ps %s\" shows where the others run.",
+                                    shell_word(app).text);
+        else
+                (void)buffer_printf(next, "\"faering app ps %s\" %s", shell_word(app).text, words_of(trouble)->purpose);
+        return true;
 }
 
 static char *advise(const json_t *trouble) {

@@ -125,7 +125,7 @@ def test_a_port_that_is_taken_on_one_machine_is_named(three):
     with Application(three, "web", {"one": service(ports=["9100:80"], **{"x-faering": {"machines": ["m2"]}})}) as web, \
             Application(three, "mon", {"agent": global_agent(1, ports=["9100:80"])}) as app:
         web.deploy()
-        assert "on machine m2, web-one@1.service has its port 9100" in refusal(app)
+        assert "on machine m2, one of web has its port 9100" in refusal(app)
         web.app("remove", "--yes")
         app.deploy()
         assert "port" in refusal(web)

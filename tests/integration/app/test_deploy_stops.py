@@ -57,7 +57,7 @@ def test_a_stopped_container_stays_stopped_until_it_is_started(one: Machines, re
         app.deploy()
         before = client(one, "shop.db.1")
         one.sh("m1", f"docker {verb} shop.db.1")
-        problem = await_problem(one, "shop-db@1.service has ended on m1: somebody has stopped its container.")
+        problem = await_problem(one, "db of shop has ended on m1: somebody has stopped its container.")
         assert app.states() == {"db.1": "stopped"}
         one.sh("m1", re.search('"(docker .*?)"', problem["next"]).group(1))
         await_green(one)

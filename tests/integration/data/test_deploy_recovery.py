@@ -58,7 +58,7 @@ def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: M
             assert other.try_deploy().returncode == 1
             assert "db no longer recovers by itself" in app.deploy("--recover-after", "never") and not guarded(app)
             other.deploy()
-            assert "other-reader@1.service" in app.try_deploy(*GUARDED).stderr and not guarded(app)
+            assert "reader of other" in app.try_deploy(*GUARDED).stderr and not guarded(app)
 
 
 def outlook(three: Machines, name: str) -> dict:
@@ -73,7 +73,7 @@ def test_the_status_names_a_one_off_that_keeps_a_group_guarded(three: Machines) 
         status = three.sh("m1", """cd /srv/left; mkfifo /root/stay
             faering app run left db -- sh -c 'echo runs; read line' <>/root/stay |
             { read line; faering deploy --yes --recover-after never && faering status || :; echo >/root/stay; }""")
-        assert re.search(r"left-db@\d{4,}.service has RecoverAfter=, but left-db@1.service", status), status
+        assert re.search(r"db of left \(a one-off run\) has RecoverAfter=, but db of left", status), status
 
 
 def reserve(three: Machines, name: str, machines: str) -> None:

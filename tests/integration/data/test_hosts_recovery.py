@@ -204,9 +204,9 @@ def test_a_move_takes_a_guarded_service_without_data_along(book: Book) -> None:
 def test_status_says_why_a_recovery_is_held_back_and_it_then_goes_on(book: Book) -> None:
     others = list(map(name_of, book.others))
     book.home.ok("faering", "machine", "drain", *others)
-    book.await_status("could not recover by itself now: book-main@1.service could not run on m")
+    book.await_status("could not recover by itself now: main of book could not run on m")
     with power_cut(book):
-        book.await_status("The recovery of volume book_data is held back: book-main@1.service could not run on m")
+        book.await_status("The recovery of volume book_data is held back: main of book could not run on m")
         book.others[0].ok("faering", "machine", "uncordon", *others)
         book.await_successor()
 

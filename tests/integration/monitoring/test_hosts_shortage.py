@@ -71,7 +71,7 @@ def test_the_kernel_kills_the_service_that_takes_all_memory(web: Application) ->
         with Application(machines, "hog", {"eater": service("until [ -e /tmp/eat ]; do sleep 0.1; done; exec tail /dev/zero")}) as hog:
             hog.deploy()
             hog.sh("eater", "touch /tmp/eat")
-            wait_for("status names it", lambda: "hog-eater@1.service has failed on m1: it was killed for lack of memory" in machines.sh("m1", "faering status"))
+            wait_for("status names it", lambda: "eater of hog has failed on m1: it was killed for lack of memory" in machines.sh("m1", "faering status"))
             assert problems(machines) == ["failed hog-eater@1.service"]
     finally:
         limit.write_text("max" if limit.name == "memory.max" else "-1")

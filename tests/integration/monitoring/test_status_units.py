@@ -91,7 +91,7 @@ def test_a_scheduled_service_is_a_problem_from_a_failed_run_until_one_succeeds(o
     script = "echo >>/signs/runs; [ -e /signs/slow ] && sleep 4; [ -e /signs/mended ] || { echo no database; exit 4; }"
     with Application(one, "nightly", {"dump": {"image": "bb", "command": ["sh", "-c", script], "x-faering": OFTEN, **STEERED}}) as app:
         app.deploy()
-        problem = await_problem(one, "nightly-dump@1.service has failed in its last run on m1: its program exited with status 4.")
+        problem = await_problem(one, "dump of nightly has failed in its last run on m1: its program exited with status 4.")
         assert "no database" in follow_advice(one, problem)
         wait_for("there is an event", lambda: "status 4" in one.sh("m1", "faering events nightly-dump@1"))
         assert 'unit="nightly-dump@1.service",condition="failed"' in one.sh("m1", "curl -s --unix-socket /run/faering/fleet.sock http://fleet/metrics")
@@ -158,7 +158,7 @@ def test_a_pause_by_hand_is_a_problem_until_its_advice_is_followed(one: Machines
         app.deploy()
         one.sh("m1", "docker pause still.web.1")
         [problem] = problems(one)
-        assert (problem["kind"], problem["text"]) == ("paused", "The container of still-web@1.service is paused on m1.")
+        assert (problem["kind"], problem["text"]) == ("paused", "The container of web of still is paused on m1.")
         assert json.loads(one.sh("m1", "faering app top still --json"))[0]["why"] == "paused"
         follow_advice(one, problem)
         assert not problems(one)

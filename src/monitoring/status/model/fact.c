@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/service-names.h"
 
 #define NAMED(text) .name = (text), .mark = text "Mark"
 
@@ -82,6 +83,28 @@ void facts_replace_probes(json_t *facts, const json_t *from) {
                 replace_member(facts, from, table[fact].name);
                 replace_member(facts, from, table[fact].mark);
         }
+}
+
+/* Without a majority no version can be read, but fleet still knows the application of a unit in trouble. */
+int facts_list_services(const json_t *facts, StringList *services) {
+        const json_t *item;
+        size_t i;
+
+        json_array_foreach (json_object_get(facts, "services"), i, item)
+                if (string_list_add(services, json_as_text(item)) < 0)
+                        return -ENOMEM;
+        json_array_foreach (json_object_get(json_object_get(facts, "fleet"), "troubles"), i, item) {
+                const char *application = json_text(item, "application"), *unit = json_text(item, "unit");
+                const size_t start = strlen(application) + 1, end = strcspn(unit, "@");
+                _cleanup_free_ char *service = NULL;
+
+                if (!*application || end <= start)
+                        continue;
+                service = slice_dup((Slice){unit + start, end - start});
+                if (!service || service_names_add(services, application, service) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 bool facts_are_expected(const json_t *facts) {

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/str.h"
+
 typedef enum Fact {
         FACT_FLEET,   /* the answer of /faering/v1/overview */
         FACT_VOLUMES, /* this and the next five: the answer of the route of that name */
@@ -65,6 +67,9 @@ int fact_mark(json_t *facts, Fact fact, FactState state, const char *reason, jso
 
 /* Replaces the values and marks of all probes by those of `from`, or removes them if that is NULL. */
 void facts_replace_probes(json_t *facts, const json_t *from);
+
+/* Adds the services of applications, for base/service-names.h. -ENOMEM. */
+int facts_list_services(const json_t *facts, StringList *services);
 
 /* Whether the store and fleet work. Otherwise the report has a problem that explains why other facts are missing. */
 bool facts_are_expected(const json_t *facts);
