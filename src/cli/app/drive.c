@@ -76,6 +76,7 @@ typedef struct Driver {
         App *app;
         AppChange *change;
         Rollout *rollout;
+        Usec began;
         json_t *sent; /* the uploads so far */
         Buffer rest;  /* what would be left if the command ended now */
 } Driver;
@@ -139,7 +140,8 @@ static int print(const Driver *driver, const RolloutAction *action) {
         }
         ui_complain(app->ui, "%s", named ?: action->text);
         if (*action->machine)
-                fleet_print_own_lines(app_group(app), action->unit.text, action->machine, 2 * FLEET_TAIL_LINES);
+                fleet_print_own_lines(app_group(app), action->unit.text, action->machine, 2 * FLEET_TAIL_LINES,
+                                      clock_monotonic() - driver->began);
         return 0;
 }
 
@@ -264,6 +266,7 @@ int app_drive(App *app, AppChange *change) {
         if (check_left_servers(app, &change->request) != 0)
                 return CLI_FAILED;
         change->request.can_ask = !change->yes && isatty(STDIN_FILENO);
+        driver.began = clock_monotonic();
         driver.rollout = rollout_new(&app->state, &change->request);
         if (!driver.rollout)
                 return app_out_of_memory(app);

@@ -127,7 +127,7 @@ static int await_container(OneOff *run, const char **ret_machine) {
                         continue;
                 ui_complain(app->ui, "the container cannot be made: %s", verdict.why);
                 if (has_failed && instance->is_present)
-                        fleet_print_own_lines(app_group(app), run->unit.text, NULL, FLEET_TAIL_LINES);
+                        fleet_print_own_lines(app_group(app), run->unit.text, NULL, FLEET_TAIL_LINES, 0);
                 return CLI_FAILED;
         }
         return code;

@@ -1,12 +1,14 @@
 /* Reads the end of one unit's log on one machine. journal.c merges and follows logs. */
 #include "cli/fleet/log-tail.h"
 
+#include <errno.h>
 #include <time.h>
 
+#include "app/report/traces.h"
 #include "base/json.h"
 #include "base/time-text.h"
 
-enum { CONNECT_SEC = 3, ANSWER_SEC = 10, SEARCHED_LINES = 500 /* each restart adds several of systemd */ };
+enum { CONNECT_SEC = 3, ANSWER_SEC = 10, SEARCHED_LINES = 5000 /* Java writes up to 1,024 frames for each cause */ };
 
 static void print_line(const json_t *line, const char *indent, FILE *to) {
         time_t seconds = (time_t)(json_int(line, "time") / (json_int_t)USEC_PER_SEC);
@@ -65,13 +67,64 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
         print_last(all, json_array_size(all), indent, to);
 }
 
-void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines) {
-        json_auto_t *all = read_lines(group, unit, machine, SEARCHED_LINES, "    ", stderr), *own = json_array();
+/*
+ * Appends the program's own lines, and returns how many of them are too old to explain the failure. They may be from the
+ * version before. The supervisor's notes lie between the runs, and all times are from the machine's own clock.
+ */
+static size_t take_own_lines(const json_t *all, Usec span, json_t *own) {
+        const json_int_t since = json_int(json_array_get(all, json_array_size(all) - 1), "time") - (json_int_t)span;
+        bool begins_run = true, is_recent = false;
+        size_t i, old = 0;
         json_t *line;
-        size_t i;
 
-        json_array_foreach (all, i, line)
-                if (!str_equals(json_text(line, "stream"), "note"))
-                        (void)json_array_append(own, line);
-        print_last(json_array_size(own) > 0 ? own : all, lines, "    ", stderr);
+        json_array_foreach (all, i, line) {
+                if (str_equals(json_text(line, "stream"), "note")) {
+                        begins_run = true;
+                        continue;
+                }
+                if (begins_run && !is_recent) {
+                        old = json_array_size(own);
+                        is_recent = json_int(line, "time") >= since;
+                }
+                begins_run = false;
+                (void)json_array_append(own, line);
+        }
+        return old;
+}
+
+static void print_gap(size_t lines) {
+        if (lines > 0)
+                (void)fprintf(stderr, "    … %zu more line%s\n", lines, lines == 1 ? "" : "s");
+}
+
+static int print_chosen(const json_t *own, size_t first, unsigned tail) {
+        const size_t count = json_array_size(own) - first;
+        _cleanup_free_ LogLine *lines = calloc(count, sizeof(*lines));
+        size_t next = 0; /* the line after the last that was printed */
+
+        if (!lines)
+                return -ENOMEM;
+        for (size_t i = 0; i < count; i++)
+                lines[i].text = json_text(json_array_get(own, first + i), "text");
+        if (traces_choose(lines, count, tail) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < count; i++) {
+                if (!lines[i].is_chosen)
+                        continue;
+                if (next > 0)
+                        print_gap(i - next);
+                print_line(json_array_get(own, first + i), "    ", stderr);
+                next = i + 1;
+        }
+        print_gap(count - next);
+        return 0;
+}
+
+void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines, Usec span) {
+        json_auto_t *all = read_lines(group, unit, machine, SEARCHED_LINES, "    ", stderr), *own = json_array();
+        const size_t old = take_own_lines(all, span, own), count = json_array_size(own);
+        const size_t tail = count - min_of(count, (size_t)lines);
+
+        if (count == 0 || print_chosen(own, min_of(old, tail), lines) < 0)
+                print_last(all, lines, "    ", stderr);
 }

@@ -9,5 +9,8 @@ enum { FLEET_TAIL_LINES = 10 };
 void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
                           FILE *to);
 
-/* The same to standard error, without the lines of systemd, unless the unit has written none of its own. */
-void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines);
+/*
+ * The same to standard error, without the lines of systemd, unless the unit has written none of its own. It adds the errors
+ * of stack traces further up, from the last run and from those that began within `span` of the log's end.
+ */
+void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines, Usec span);

@@ -139,7 +139,7 @@ static void follow(Starts *starts, Start *start, const Instance *instance, Usec 
                 fleet_complain(starts->group, "%s cannot start: %s", start->unit,
                                buffer_length(&why) > 0 ? text_of(&why) : "no machine has taken it");
                 if (instance->is_present && !is_blocked(&verdict))
-                        fleet_print_own_lines(starts->group, start->unit, instance->machine, FLEET_TAIL_LINES);
+                        fleet_print_own_lines(starts->group, start->unit, instance->machine, FLEET_TAIL_LINES, 0);
                 return;
         }
         if (now < starts->begun + TELL_AFTER || verdict.kind == VERDICT_WORKS || verdict.reason <= start->told ||

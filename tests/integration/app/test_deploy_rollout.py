@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
-from applications import CHECK, Application, at_terminal, kill_at, prepare, service
+from applications import CHECK, QUICK_CHECK, Application, at_terminal, kill_at, prepare, service
 from fleets import wait_for
 from machines import Machines
+from stores import ROOT
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
@@ -44,6 +45,25 @@ def visits(machines: Machines) -> Iterator[set[str]]:
         finally:
             machines.sh("m1", "touch /tmp/enough")
         answers.update(visitor.communicate()[0].split())
+
+
+def test_a_failure_shows_the_error_above_a_long_stack_trace(three: Machines) -> None:
+    """The version that works has logged a trace, too, which must not be taken for the cause."""
+    files = {"volumes": ["./traces:/traces:ro"]}
+    with Application(three, "traced", {"web": service("cat /traces/python-chain", healthcheck=QUICK_CHECK, **files)}) as app:
+        for name in ("python-chain", "java", "node-cause"):
+            app.write(f"traces/{name}", (ROOT / "tests/fuzz/corpus/traces" / name).read_text())
+        app.deploy()
+        app.services["migrate"] = service("cat /traces/node-cause >&2; exit 1", **files, **{"x-faering": {"once": True}})
+        said = app.try_deploy().stderr
+        assert "migrate of traced has failed" in said and 'relation "orders" does not exist' in said, said
+
+        del app.services["migrate"]
+        app.services["web"] = service("cat /traces/java >&2; exit 1", **files)
+        said = app.try_deploy().stderr
+        assert said.count("cannot create the bean") == said.count("Caused by: java.sql.SQLException") == 1, said
+        assert re.search(r"… \d{3} more lines", said) and said.count("Shop.start") == 3, said
+        assert "DATABASE_URL" not in said.partition("cannot create the bean")[0], said
 
 
 @pytest.mark.variant
