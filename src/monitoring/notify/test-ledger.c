@@ -106,6 +106,23 @@ static void test_problem_and_its_end_must_last(void **state) {
         assert_string_equal(json_text(last(&world), "status"), "over");
 }
 
+static void test_titles_call_a_service_by_its_name(void **state) {
+        _cleanup_world_ World world = world_make();
+        json_t *problems = json_object_get(world.selection, "problems");
+        const json_t *over;
+
+        (void)state;
+        assert_int_equal(json_object_set_new(problems, "unit/a-b@1.service",
+                                             json_pack("{s:s, s:s}", "subject", "a-b@1.service", "service", "b of a")),
+                         0);
+        assert_int_equal(pass(&world, HOUR), 1);
+        assert_int_equal(json_object_clear(problems), 0);
+        assert_int_equal(pass(&world, HOUR), 2);
+        over = json_array_get(json_object_get(last(&world), "over"), 0);
+        assert_string_equal(json_text(over, "title"), "b of a did not work");
+        assert_string_equal(json_text(over, "subject"), "a-b@1.service");
+}
+
 static void test_recovery_is_told_at_once_and_is_never_over(void **state) {
         _cleanup_world_ World world = world_make();
 
@@ -336,6 +353,7 @@ int main(void) {
                 cmocka_unit_test(test_no_pause_outlasts_a_clock_that_was_ahead),
                 cmocka_unit_test(test_a_heartbeat_keeps_its_interval),
                 cmocka_unit_test(test_problem_and_its_end_must_last),
+                cmocka_unit_test(test_titles_call_a_service_by_its_name),
                 cmocka_unit_test(test_recovery_is_told_at_once_and_is_never_over),
                 cmocka_unit_test(test_day_of_flapping_sends_few),
                 cmocka_unit_test(test_dead_machine_and_its_units_share_a_message),
