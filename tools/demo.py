@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Shows an application with a database on three local machines: it is published, changed and rolled back, and then loses machines.
+"""Shows Faering's four parts on three local machines: the host with its cloud-config, the store, the container engine and fleet.
+On top of them, an application with a database is published, changed and rolled back, and then loses machines.
 
 Machines are made of namespaces: nothing of this host changes, and all is removed at the end, also after Ctrl-C. With
 --keep they stay, and how to use them is printed.
@@ -37,6 +38,7 @@ URL = f"https://{HOST}:{PORT}/"
 BOLD, DIM, PLAIN = ("\033[1m", "\033[2m", "\033[0m") if sys.stdout.isatty() and not os.environ.get("NO_COLOR") else ("", "", "")
 MACHINES = ("m1", "m2", "m3")
 GUESTS = ("Ada", "Grace", "Edsger")
+GREETING = "Hello from m2"
 
 
 def say(text: str) -> None:
@@ -173,15 +175,34 @@ def show_page(title: str, count: int, signs: bool = False) -> None:
 # ---- steps ----
 
 def make_machines() -> None:
-    say(f"Three machines boot from one cloud-config, {FILES.relative_to(ROOT)}/cluster.yml")
+    say(f"The host: three machines boot from one cloud-config, {FILES.relative_to(ROOT)}/cluster.yml")
     run(str(FAERING), "local", "up", "3", "--cloud-config", str(FILES / "cluster.yml"), show="faering local up 3 --cloud-config cluster.yml")
     for machine in MACHINES:
         run(str(FAERING), "local", "exec", machine, "--", "tar", "-xC", "/root", quiet=True,
-            data=subprocess.run(["tar", "-cC", FILES, "guestbook"], stdout=subprocess.PIPE, check=False).stdout)
+            data=subprocess.run(["tar", "-cC", FILES, "guestbook", "twin@.service"], stdout=subprocess.PIPE, check=False).stdout)
     wait_for("three machines in fleet", 20, lambda: len(on("m1", "fleetctl list-machines --no-legend", quiet=True).splitlines()) == 3)
     for image in demo_images.DEMO:
         on("m1", shlex.join(image.import_command()), data=demo_images.archive_of(image, BUILD).read_bytes(), quiet=True)
     note("m1 gets two images made from Debian's packages. The other machines fetch them from there.")
+
+
+def share_a_key() -> None:
+    say("The store and the container engine: m2 writes a key, and a container on m1 reads it")
+    on("m2", f"etcdctl set /greeting '{GREETING}'")
+    answer = on("m1", "docker run --rm debian-httpd wget -qO- 'http://10.66.0.11:2379/v2/keys/greeting?quorum=true'")
+    if GREETING not in answer:
+        raise Failure("the container has not read what m2 has written")
+
+
+def place_apart() -> None:
+    listing = "fleetctl list-units --no-legend --fields unit,machine,sub"
+    say("fleet: two systemd units that must not share a machine")
+    on("m3", "grep Conflicts ../twin@.service")
+    on("m3", "fleetctl start ../twin@1 ../twin@2 >/dev/null")
+    wait_for("both units run", 20, lambda: on("m3", listing, quiet=True).count("running") == 2)
+    if len({line.split()[1] for line in on("m3", listing).splitlines()}) != 2:
+        raise Failure("the two units share a machine")
+    on("m3", "fleetctl destroy twin@1 twin@2", quiet=True)
 
 
 def deploy() -> str:
@@ -277,6 +298,8 @@ To see the cluster in your browser, run this and open the link that it prints:
 
 def show_all() -> None:
     make_machines()
+    share_a_key()
+    place_apart()
     home = deploy()
     change_and_roll_back()
     victim, third = (machine for machine in MACHINES if machine != home)

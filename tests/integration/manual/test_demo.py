@@ -74,6 +74,8 @@ def test_demo_shows_all_it_promises(host: int):
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr
     assert re.findall(r"^\$ curl .*\n  (.*)", done.stdout, re.M) == [
         "Guestbook: Ada", "Visitors: Ada, Grace", "Guestbook: Ada, Grace", "Guestbook: Ada, Grace, Edsger", "Guestbook: Ada, Grace, Edsger"]
+    assert re.search(r"\[m2\] etcdctl set .*\n.*\n.*\[m1\] docker run .*\n.*\"value\":\"Hello from m2\"", done.stdout), done.stdout
+    assert len(set(re.findall(r"^ +twin@[12].service\s+(\S+)\s+running$", done.stdout, re.M))) == 2, done.stdout
     victim, home = re.findall(r"local down (m\d) --plug", done.stdout)
     assert len(re.findall(r"^ +db +debian-postgres +m\d +unchanged$", done.stdout, re.M)) == 1, done.stdout
     assert len(re.findall(rf"^ +web +\d +(?!{victim})m\d .* running ", done.stdout, re.M)) == 3, done.stdout
@@ -89,7 +91,7 @@ def test_demo_shows_all_it_promises(host: int):
 
 
 @pytest.mark.variant
-@pytest.mark.parametrize("line", ["== Three machines", "$ faering local up 3", "$ [m1] faering deploy", "== Change it"],
+@pytest.mark.parametrize("line", ["== The host", "$ faering local up 3", "$ [m1] faering deploy", "== Change it"],
                          ids=["first", "up", "deploy", "running"])
 def test_interrupted_demo_leaves_nothing(host: int, line: str):
     with subprocess.Popen(demo(host), env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:
