@@ -91,7 +91,7 @@ def test_containers(reader: HostsReader) -> None:
 def test_short_pages(reader: HostsReader) -> None:
     reader.follow("install", "Ports and firewall")
     reader.follow("monitoring", "Check the status")
-    reader.follow("troubleshooting")
+    reader.follow("troubleshooting", "Services", "The daemons' logs")
     reader.follow("host")
 
 
