@@ -242,7 +242,7 @@ static int describe_run(ImageJob *job, void *input, Error *error) {
         RegistryOptions options = registry_options(job, upload.push);
 
         options.only_reads = true;
-        return image_registry_reach(upload.push->reference.host, &options, describe, &upload, error);
+        return registry_reach_mirrored(upload.push->reference.host, &options, describe, &upload, error);
 }
 
 int image_describe_start(ImageStore *store, const char *name, const RegistryOptions *credentials,

@@ -359,6 +359,11 @@ def test_a_mirror_keeps_its_path_and_resumes(engine: Engine) -> None:
         assert mirror.asked("GET", "/below/v2/library/mirrored/manifests/")
 
 
+def test_a_mirror_says_what_a_tag_means_now(engine: Engine) -> None:
+    with ScriptedRegistry(engine, MIRROR) as mirror:
+        assert mirror.tags["latest"] in str(engine.request("GET", "/distribution/mirrored/json")[1])
+
+
 @pytest.mark.variant
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("source", ["upper", "lower", "both", "file", "flags"])
