@@ -72,7 +72,7 @@ def pack(image: Image, debian: Path, root: Path, archive: Path) -> None:
     make_root(root)
     for name in {"usr/bin/busybox", *image.programs, *image.files, *re.findall(r"\s/(\S+) \(0x", loaded)}:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
-        run("cp", "--recursive", "--dereference", debian / name, root / name)
+        run("cp", "--recursive", "-H", debian / name, root / name)
     for name in set(run(*busybox, "--list").split()) - {"busybox"}:
         link(root / "usr/bin" / name, "busybox")
     if image.script:

@@ -236,8 +236,8 @@ class ScriptedRegistry(socketserver.ThreadingMixIn, socketserver.BaseServer):
             tar.addfile(info, io.BytesIO(os.urandom(info.size)))
         return self.add("", gzip.compress(out.getvalue()))["digest"]
 
-    def add_image(self, *layers: str, architecture: str = ARCHITECTURE) -> dict:
-        config = {"architecture": architecture, "os": "linux", "config": {},
+    def add_image(self, *layers: str, architecture: str = ARCHITECTURE, settings: dict | None = None) -> dict:
+        config = {"architecture": architecture, "os": "linux", "config": settings or {},
                   "rootfs": {"type": "layers", "diff_ids": [digest(gzip.decompress(self.blobs[layer])) for layer in layers]}}
         manifest = {"schemaVersion": 2, "mediaType": OCI + "manifest.v1+json", "config": self.add("config.v1+json", json.dumps(config).encode()),
                     "layers": [self.add("layer.v1.tar+gzip", self.blobs[layer]) for layer in layers]}

@@ -58,15 +58,16 @@ def prepare_computer(computer: Host, machines: list[Host], has_sshd: bool = Fals
 
 
 class Terminal:
-    """One shell in CLONE, with a terminal. `answers` says what its user types after which question. `transcript` is all that it has shown."""
+    """One shell in `folder`, with a terminal. `answers` says what its user types after which question. `transcript` is all that it has shown."""
 
-    def __init__(self, computer: Host, as_root: bool = False):
+    def __init__(self, computer: Host, as_root: bool = False, home: str = HOME, folder: str = CLONE):
         self.answers = {r"\[y/N\] \Z": "y"}
         self.transcript = ""
         self.fd, other = pty.openpty()
         weakref.finalize(self, os.close, self.fd)
         user = [] if as_root else ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
-        shell = ["setsid", "--ctty", "--wait", *user, "env", f"--chdir={CLONE}", f"HOME={HOME}", "PS1=<ended with $?>", "PS2=", "bash", "--norc", "--noediting"]
+        shell = ["setsid", "--ctty", "--wait", *user, "env", f"--chdir={folder}", f"HOME={home}", "PS1=<ended with $?>", "PS2=",
+                 "bash", "--norc", "--noediting"]
         self.process = subprocess.Popen(computer.command(*shell), stdin=other, stdout=other, stderr=other)  # pylint: disable=consider-using-with
         os.close(other)
         self.read_until(PROMPT)

@@ -48,7 +48,8 @@ FEATURES = (
             end_to_end="postgres_log postgres_rules hosts_applications_keys"),
     Feature("monitoring", "monitoring fleet/event", "dashboard events notify status", "data/dashboard data/grafana data/prometheus",
             end_to_end="hosts_status machines_dashboard machines_notify"),
-    Feature("manual", "", "*", "docs README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md mkdocs.yml demo data/examples/demo tools/demo.py tools/demo_images.py",
+    Feature("manual", "", "*", "docs README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md mkdocs.yml demo data/examples/demo data/examples/shop "
+            "tools/demo.py tools/demo_images.py",
             end_to_end="command_line demo docs docs_local"),
     Feature("upgrade", "", "", "docs/formats debian tests/upgrade",
             end_to_end="upgrade_0_4"),

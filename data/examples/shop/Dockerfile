@@ -1,0 +1,5 @@
+FROM python:3.13-slim
+RUN pip install flask gunicorn psycopg2-binary
+WORKDIR /app
+COPY shop.py schema.sql ./
+CMD ["gunicorn", "--bind", "0.0.0.0:8000", "--threads", "4", "shop:app"]
