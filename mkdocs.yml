@@ -10,6 +10,10 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - Overview: index.md
+  - Guides:
+      - one-server.md
+      - own-application.md
+      - high-availability.md
   - Tutorials:
       - first-application.md
       - local-machines.md

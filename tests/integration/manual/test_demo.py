@@ -84,7 +84,7 @@ def test_demo_shows_all_it_promises(host: int):
     assert "only-for-the-demo" not in done.stdout  # the password
     # A deploy says what it waits for only when a step is slow, so the number of those lines depends on the machine's load.
     assert len([line for line in done.stdout.splitlines() if " waiting: " not in line]) <= 120, done.stdout
-    shown = next(all_blocks("README")).lines[1:]
+    shown = next(block for block in all_blocks("README") if block.language == "console").lines[1:]
     assert {anywhere(line) for line in shown} <= {anywhere(line) for line in done.stdout.splitlines()}, done.stdout
     assert "Fetched" not in done.stderr
     assert left_behind(host) == []
