@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from hosts import Hosts, wait_until
+from pages import Command
 from reboots import ReaderWithImages
 from setups import Firmware, needs_ssh
 
@@ -28,14 +29,16 @@ def test_setup(reader: ReaderWithImages) -> None:
     assert firmware.boots == reader.hosts.hosts[:3]
 
 
-def test_one_server(reader: ReaderWithImages) -> None:
-    reader.follow("install", "One server")
+def test_one_server_grows(reader: ReaderWithImages) -> None:
+    reader.follow("install", "Two machines and a small third", only_files=True)
+    reader.type(Command("pc", "./setup root@m1"))
+    reader.terminal.ok("scp -r notes root@m1: && ssh -t root@m1 faering deploy notes/compose.yaml --publish web:8000=notes.test")
+    reader.follow("install", "Add machines")
     assert reader.hosts[0].ok("faering", "app", "ps", "notes").count("running") == 4
     assert reader.hosts[0].journal("notes-web@1.service", 1000).count("Started") == 1
 
 
 def test_two_machines(reader: ReaderWithImages) -> None:
-    reader.follow("install", "One server", only_files=True)
     reader.follow("install", "Two machines and a small third")
     small = reader.hosts[2]
     assert small.ok("docker", "ps", "-aq") + small.ok("docker", "volume", "ls", "-q") == "" and not small.is_active("faering-entrance")

@@ -1,38 +1,34 @@
 """The pages about deploy keys, typed into one shell of a computer that has no `faering`; pages.py tells how they are read.
-No CI system runs here: after each push, the test runs the steps of the page's workflow in a fresh clone."""
+The script and the workflow are those of the guide, on a smaller application."""
 import re
-import shlex
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import yaml
 from deploy_keys import install_sshd, needs_sshd
+from forges import FORGE, make_forge, run_workflow
 from hosts import Hosts
-from pages import Command
+from pages import Command, blocks
 from reboots import ReaderWithImages
 from setups import HOME
 
 pytestmark = needs_sshd
 
-SECRETS = {"STAGING_KEY": f"{HOME}/staging-key", "PRODUCTION_KEY": f"{HOME}/production-key"}
+SHOP = """
+services:
+  web:
+    image: busybox
+    command: httpd -f -h /www
+    init: true
+    environment:
+      API_TOKEN: ${API_TOKEN:?}
+    volumes:
+      - ./www:/www:ro
+"""
 
 
 class ReaderWithForge(ReaderWithImages):
-    def run_workflow(self, branch: str) -> str:
-        """The job has neither the reader's keys nor its known hosts, but for those in the repository."""
-        clone = self.terminal.ok("mktemp -d").strip()
-        self.terminal.ok(f"git clone -q --depth 1 -b {branch} file://{HOME}/forge.git {clone}")
-        workflow = yaml.safe_load(self.hosts[-1].read(f"{clone}/.github/workflows/deploy.yaml"))
-        assert branch in workflow[True]["push"]["branches"]  # YAML 1.1 reads "on" so
-        (job,) = [job for job in workflow["jobs"].values() if job["if"] == f"github.ref_name == '{branch}'"]
-        checkout, step = job["steps"]
-        assert checkout["uses"].startswith("actions/checkout@")
-        ((variable, value),) = step["env"].items()
-        secret = SECRETS[re.fullmatch(r"\$\{\{ secrets\.(\w+) }}", value)[1]]
-        return self.terminal.ok(f'env -C {clone} {variable}="$(cat {secret})" sh -ec {shlex.quote(step["run"])} </dev/null')
-
     def open_dashboard(self, text: str) -> subprocess.CompletedProcess:
         self.terminal.begin(text)
         said = self.terminal.read_until(r"#code=\w+\n")
@@ -47,10 +43,22 @@ class ReaderWithForge(ReaderWithImages):
     def enter(self, machine: str, text: str) -> subprocess.CompletedProcess:
         if "faering dashboard" in text:
             return self.open_dashboard(text)
-        done = super().enter(machine, text)
-        if text.startswith("git push"):
-            assert "is running" in self.run_workflow(re.search(r"\w+$", text)[0])
-        return done
+        return super().enter(machine, text)
+
+    def deploy_once(self) -> None:
+        """Leaves the shell in a repository, whose last commit is not deployed."""
+        self.terminal.ok(f"git clone -q {FORGE} ~/shop && cd ~/shop")
+        self.terminal.write("compose.yaml", SHOP)
+        self.terminal.write("www/index.html", "Welcome\n")
+        self.terminal.ok("scp -rq ~/shop root@m1:")
+        for name, host in (("shop-staging", "staging.shop.test"), ("shop", "shop.test")):
+            self.terminal.ok(f"openssl rand -hex 16 | ssh root@m1 faering app env set {name} API_TOKEN")
+            self.terminal.ok(f"ssh root@m1 faering deploy shop/compose.yaml --yes --name {name} --publish web:80={host}")
+        for block in blocks("own-application", "Deploy on each push"):
+            if name := block.file_name():
+                self.terminal.write(name, "\n".join(block.lines).replace("in m1;", "in m1 m2 m3;") + "\n")
+        self.terminal.ok("for machine in m1 m2 m3; do ssh-keygen -F $machine; done >known_hosts")
+        self.terminal.ok("echo Welcome back >www/index.html; git add . && git commit -qm 'Deploy on each push'")
 
     def page(self, name: str) -> str:
         return self.hosts[0].ok("faering", "app", "exec", name, "web", "--", "cat", "/www/index.html").strip()
@@ -66,14 +74,17 @@ def reader_fixture(tmp_path: Path) -> Iterator[ReaderWithForge]:
         made.sit_down(has_sshd=True)
         made.terminal.ok(f"""mkdir ~/bin; printf '#!/bin/sh\\nexit 127\\n' >~/bin/faering; chmod +x ~/bin/faering; PATH={HOME}/bin:$PATH""")
         made.type(Command("pc", "FAERING=none ./setup root@m1 root@m2 root@m3"))
-        made.terminal.ok("cd; git config --global user.name Reader; git config --global user.email reader@example.org; git init -q --bare forge.git; "
-                         "git init -q -b main shop; git -C shop remote add origin ~/forge.git")
+        make_forge(made.terminal)
+        made.deploy_once()
         yield made
         print(made.terminal.transcript)
 
 
 def test_push_and_mac(reader: ReaderWithForge) -> None:
-    reader.follow("push")
+    reader.follow("push", "Allow a key")
+    reader.terminal.ok("ssh-keygen -q -t ed25519 -N '' -f ~/production-key; ssh root@m1 faering app allow shop - --name ci <~/production-key.pub")
+    reader.terminal.ok("git push -q origin HEAD:main")
+    assert "is running" in run_workflow(reader.terminal, "main")
     assert reader.page("shop-staging") == reader.page("shop") == "Welcome back"
     tokens = {reader.hosts[0].ok("faering", "app", "exec", name, "web", "--", "sh", "-c", "echo $API_TOKEN").strip() for name in ("shop", "shop-staging")}
     assert [len(token) for token in tokens] == [32, 32]
@@ -83,6 +94,10 @@ def test_push_and_mac(reader: ReaderWithForge) -> None:
     assert reader.page("shop-staging") == "Welcome back"
 
     reader.hosts[0].sh("systemctl stop ssh")
-    reader.terminal.ok("git commit -qam 'Greet from a laptop'; git push -q origin staging")
-    reader.run_workflow("staging")
+    reader.terminal.ok("git commit -qam 'Greet from a laptop'; git push -q origin HEAD:staging")
+    run_workflow(reader.terminal, "staging")
     assert reader.page("shop-staging") == "Hello from a laptop"
+
+    reader.hosts[0].sh("systemctl start ssh")
+    reader.follow("push", "Manage deploy keys")
+    assert "Permission denied" in run_workflow(reader.terminal, "staging", code=255)
