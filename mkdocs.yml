@@ -45,6 +45,8 @@ nav:
   - Reference:
       - commands/README.md
       - compose.md
+      - deploy-reference.md
+      - deploy-key-reference.md
       - data-reference.md
       - entrance-reference.md
       - status.md

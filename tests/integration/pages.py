@@ -33,9 +33,9 @@ FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "RELEASING", "performance")
 
 # Sections whose commands no test types from the page: why not, and the test that runs them.
 UNTYPED = {
-    ("README", "Faering"): ("it is a part of the demo's output", "tests/integration/manual/test_demo.py"),
     ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/manual/test_demo.py"),
     ("README", "Real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
+    ("applications", "Coming from docker compose"): ("it needs a project that Compose runs", "tests/integration/data/test_deploy_volumes.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
     ("boot", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/host/test_hosts_network.py"),
     ("boot", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/host/test_boot_differential.py"),

@@ -50,7 +50,16 @@ def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsRe
 
 def test_the_first_application(reader: ReaderWithImages) -> None:
     reader.follow("first-application")
+    assert_nothing_is_left(reader)
+
+
+def test_daily_work(reader: ReaderWithImages) -> None:
+    reader.follow("applications")
     reader.terminal.leave()
+    assert_nothing_is_left(reader)
+
+
+def assert_nothing_is_left(reader: HostsReader) -> None:
     assert [host.failed_units() + host.ok("docker", "ps", "-aq") + host.ok("docker", "volume", "ls", "-q") for host in reader.hosts] == ["", "", ""]
 
 
