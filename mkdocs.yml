@@ -24,6 +24,7 @@ nav:
   - How-to:
       - Machines:
           - install.md
+          - firewall.md
           - maintain.md
           - laptop.md
           - host.md
@@ -54,6 +55,8 @@ nav:
       - containers.md
       - store.md
       - boot.md
+      - host-reference.md
+      - packages.md
       - settings.md
       - limits.md
       - performance.md

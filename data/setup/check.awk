@@ -64,14 +64,14 @@ function check_system(m,    parts) {
         return
     split(fact[m, "system"], parts, "-")
     if (!has[m, "apt-get"])
-        problem(login(m) " runs " fact[m, "system"] ", and Faering's packages are for Debian 12 and 13. Install it there from source; see docs/install.md.")
+        problem(login(m) " runs " fact[m, "system"] ", and Faering's packages are for Debian 12 and 13. Install it there from source; see docs/packages.md.")
     else if (fact[m, "architecture"] != "amd64" && fact[m, "architecture"] != "arm64")
         problem(login(m) " has a system for " fact[m, "architecture"] ", and Faering runs on amd64 and arm64. A Raspberry Pi needs the 64-bit system.")
     else if (parts[1] == "debian" && parts[2] ~ /^[0-9]+$/ && parts[2] + 0 < 12)
         problem(login(m) " runs Debian " parts[2] ", and Faering needs Debian 12 or later.")
     else if (fact[m, "system"] == "ubuntu-22.04" && !is_member(m))
         note(name(m) " runs Ubuntu 22.04, whose own HAProxy and meson are too old, so the installation will fail unless you have newer ones. " \
-            "See docs/install.md.")
+            "See docs/packages.md.")
     else if (parts[1] != "debian" && !is_member(m))
         note(name(m) " runs " fact[m, "system"] ". Faering is tested only on Debian 12 and 13.")
 }
@@ -283,7 +283,7 @@ function check_all(    m, other) {
     for (m = 1; m <= count; m++)
         check_reach(m)
     if (is_walled)
-        problem("Between the machines, open these ports and UDP port 2372; see docs/install.md. " \
+        problem("Between the machines, open these ports and UDP port 2372; see docs/firewall.md. " \
             "Or choose another network with --network; behind NAT they need a VPN.")
     return !problems && !questions
 }

@@ -225,7 +225,7 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
     guest.sh(f"docker run -d --name web -p 8080:80 {SERVER}")
     guest.wait_for("docker logs web | grep -qx ready")
     try:
-        for block in (block for block in all_blocks("install") if block.section == firewall):
+        for block in (block for block in all_blocks("firewall") if block.section == firewall):
             text = "\n".join([command.text for command in block.commands()] or block.lines).replace("203.0.113.7", blocked).replace("10.0.0.", f"{NET}.")
             guest.sh(f"bash -ec {shlex.quote(text)}" if block.commands() else f"echo {shlex.quote(text)} >>{block.file_name()}")
         for name, option in list(networks.items())[1:]:

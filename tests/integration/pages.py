@@ -36,7 +36,7 @@ UNTYPED = {
     ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/manual/test_demo.py"),
     ("README", "Real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("applications", "Coming from docker compose"): ("it needs a project that Compose runs", "tests/integration/data/test_deploy_volumes.py"),
-    ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
+    ("packages", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
     ("boot", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/host/test_hosts_network.py"),
     ("boot", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/host/test_boot_differential.py"),
     ("host", "Try it"): ("the image is built from downloaded packages", "tests/integration/host/test_host_image.py"),
@@ -50,8 +50,8 @@ UNTYPED = {
     ("host", "Without questions"): ("it needs QEMU", "tests/image/test_installer.py"),
     ("host", "Install it"): ("they erase a disk", "tests/integration/host/test_host_install.py"),
     ("monitoring", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/monitoring/test_hosts_notify_services.py"),
-    ("install", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
-    ("install", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    ("firewall", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    ("firewall", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("host", "Publish a version"): ("it needs a built image", "tests/integration/host/test_hosts_update.py"),
 }
 

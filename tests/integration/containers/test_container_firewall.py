@@ -77,7 +77,7 @@ def test_only_the_store_is_opened_in_an_input_chain(engine: Engine):
 
 
 def test_every_network_but_an_internal_one_reaches_the_store_with_the_rules_of_the_manual(engine: Engine):
-    nft(engine, "\n".join(next(blocks("install", "Ports and firewall")).lines))
+    nft(engine, "\n".join(next(blocks("firewall", "nftables")).lines))
     assert store_answers(engine) == ["store\nstore\n", "store\nstore\n", ""]
 
 

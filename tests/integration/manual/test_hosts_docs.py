@@ -89,7 +89,7 @@ def test_containers(reader: HostsReader) -> None:
 
 
 def test_short_pages(reader: HostsReader) -> None:
-    reader.follow("install", "Ports and firewall")
+    reader.follow("firewall", "nftables")
     reader.follow("monitoring", "Check the status")
     reader.follow("troubleshooting", "Services", "The daemons' logs")
     reader.follow("host")
