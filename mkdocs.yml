@@ -6,6 +6,7 @@ theme:
   name: mkdocs # Debian 12's other theme lacks its scripts
   highlightjs: false # it would be loaded from another site
 plugins: [search]
+hooks: [tools/site_search.py]
 markdown_extensions:
   - toc: {permalink: true}
 nav:

@@ -30,7 +30,7 @@ CANDIDATES = {
     "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
     "full-setup-packages": f"{PACKAGING} setup data/setup",
     "full-setup-repository": "setup data/setup tools/sign-repository",
-    "full-site": "docs mkdocs.yml",
+    "full-site": "docs mkdocs.yml tools/site_search.py",
     "full-soak": "tests/soak src/store src/fleet src/data",
     "full-soak-deploys": "tests/soak src/app/deploy src/app/rollout",
     "full-stock-kernel": "src/containers/network src/containers/runtime",
