@@ -13,7 +13,7 @@ The lines under a command are all that it prints, in any order and with any spac
 The comment of a command can say "exit code N". If it begins with "after", the command is repeated until it prints what the page shows.
 
 Any other block is a file. The paragraph before it ends with a colon, and the last name in backquotes is the file's. It is written on the
-machine of the next command, or on m1 to m3 if the paragraph says "On each machine".
+machine of the next command, on m1 if none follows, or on m1 to m3 if the paragraph says "On each machine".
 A block of `yaml` may go without a name. It is then an example, and is not written. test_docs_examples.py reads each Compose file, with or without a name.
 
 A test follows a whole page, or some of its chapters. A chapter begins with a heading of the first or second level.
@@ -195,7 +195,7 @@ class Reader:
         self.names = {}
         for at, block in enumerate(found):
             if name := block.file_name():
-                following = next(command.machine for later in found[at:] for command in later.commands())
+                following = next((command.machine for later in found[at:] for command in later.commands()), "m1")
                 for machine in ("m1", "m2", "m3") if "On each machine" in block.before else (following,):
                     self.write(machine, name, self.translate("\n".join(block.lines)) + "\n")
             for command in [] if only_files else block.commands():

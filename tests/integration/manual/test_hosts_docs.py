@@ -97,7 +97,8 @@ def test_short_pages(reader: HostsReader) -> None:
 
 def test_dashboard_uses_metrics_that_exist(reader: HostsReader) -> None:
     """They are reached as the page on monitoring says, while a container runs."""
-    reader.follow("monitoring", "Prometheus and Grafana", "Details")
+    reader.follow("monitoring", "Prometheus and Grafana")
+    reader.follow("status")
     one = reader.hosts[0]
     one.ok("docker", "run", "-d", "--name", "measured", "busybox", "sleep", "1000")
     config = one.read("/etc/prometheus/prometheus.yml")
