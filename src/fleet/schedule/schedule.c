@@ -526,9 +526,34 @@ static void describe_path(const Decision *decision, const PictureUnit *unit, con
                 (void)buffer_printf(to, ": %s", why);
 }
 
+/* A new volume gets no home if the unit fits nowhere, so the reason is the unit's own. */
+static int describe_homeless(const Decision *decision, Buffer *to) {
+        const Picture *picture = decision->picture;
+        const PictureMachine *examples[OBSTACLE_KINDS] = {0};
+        const char *separator = ": ";
+
+        for (size_t slot = 0; slot < picture->n_slots; slot++) {
+                const PictureMachine *machine = picture->slots[slot];
+                const ObstacleKind kind = machine ? first_obstacle(picture, decision->unit, machine, MAY_SETTLE) : OBSTACLE_KINDS;
+
+                if (kind != OBSTACLE_KINDS && (!examples[kind] || strcmp(machine->id, examples[kind]->id) < 0))
+                        examples[kind] = machine;
+        }
+        (void)buffer_printf(to, "no machine can run it with the new volume %s", decision->volume);
+        for (ObstacleKind kind = 0; kind < OBSTACLE_KINDS; kind++) {
+                if (!examples[kind])
+                        continue;
+                (void)buffer_printf(to, "%smachine %s %s", separator, examples[kind]->id, obstacle_phrase(kind));
+                separator = ", ";
+        }
+        return buffer_failed(to);
+}
+
 static int describe_volumes(const Decision *decision, Buffer *to) {
         if (decision->machine)
                 return buffer_printf(to, "its volume %s is there", decision->volume);
+        if (decision->homeless)
+                return describe_homeless(decision, to);
         if (!decision->home)
                 return buffer_printf(to, "it waits for volume %s, which has no home yet", decision->volume);
         if (decision->stray)
