@@ -153,10 +153,10 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
                 return;
         for (size_t i = 0; i < told.length; i++)
                 text_list(&names, told.items[i]);
-        app_note(app, price, "  These services go silent while their machine reaches no majority of the voters: %s.",
+        app_note(app, price,
+                 "  While their machine cannot reach most voters, the traffic of these services is blocked: %s.",
                  text_of(&names));
         bytes = measure(app, plan);
-        app_note(app, price,
-                 "  The machine with the copies keeps one ready, which takes the data's size once more%s%s.",
+        app_note(app, price, "  The machine with the copies needs room for one more full copy%s%s.",
                  bytes > 0 ? ": now " : "", bytes > 0 ? copies_size(bytes).text : "");
 }
