@@ -43,6 +43,8 @@ static size_t count_shown(Buffer *log, const char *wanted) {
 
 static void test_each_error_is_shown_once_also_in_a_crash_loop(void **state) {
         static const char *const cases[][2] = {
+                {"gunicorn", "KeyError: 'SECRET'"},
+                {"gunicorn", "File \"/shop.py\", line 3"},
                 {"java", "IllegalStateException: cannot create the bean"},
                 {"java", "Caused by: java.sql.SQLException: No suitable driver"},
                 {"java", "Closing pool 21"},

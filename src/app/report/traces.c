@@ -162,9 +162,28 @@ static void choose(Log *log, size_t from, LineKind kind, size_t most) {
                 log->lines[i].is_chosen = true;
 }
 
+/* The innermost frame is mostly a library's, so this also chooses the innermost one of the user's own code. */
+static void choose_python_frames(Log *log, Trace trace) {
+        static const char *const libraries[] = {"File \"<*", "File \"*/lib/python*", "File \"*-packages/*", NULL};
+        size_t end = trace.end;
+
+        for (size_t i = trace.end; i-- > trace.begin;) {
+                const char *words = log->lines[i].text + indent_of(log->lines[i].text);
+                const bool is_own = !matches_any(words, libraries);
+
+                if (!str_starts_with(words, "File \""))
+                        continue;
+                if (is_own || end == trace.end)
+                        choose(log, i, LINE_PYTHON_FRAME, min_of(end - i, (size_t)NEAR_LINES));
+                if (is_own)
+                        return;
+                end = i;
+        }
+}
+
 static void choose_trace(Log *log, Trace trace) {
         if (log->kinds[trace.begin] == LINE_PYTHON_FRAME) {
-                choose(log, go_back(log, trace.end, LINE_PYTHON_FRAME, NEAR_LINES), LINE_PYTHON_FRAME, NEAR_LINES);
+                choose_python_frames(log, trace);
                 choose(log, trace.end, LINE_TEXT, AFTER_LINES);
                 return;
         }

@@ -70,9 +70,11 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
 /*
  * Appends the program's own lines, and returns how many of them are too old to explain the failure. They may be from the
  * version before. The supervisor's notes lie between the runs, and all times are from the machine's own clock.
+ * If no run is recent by this computer's clock, the last one counts, and so do the last `tail` lines.
  */
-static size_t take_own_lines(const json_t *all, Usec span, json_t *own) {
-        const json_int_t since = json_int(json_array_get(all, json_array_size(all) - 1), "time") - (json_int_t)span;
+static size_t take_own_lines(const json_t *all, Usec span, size_t tail, json_t *own) {
+        const json_int_t last = json_int(json_array_get(all, json_array_size(all) - 1), "time");
+        const json_int_t since = max_of(last, (json_int_t)clock_wall()) - (json_int_t)span;
         bool begins_run = true, is_recent = false;
         size_t i, old = 0;
         json_t *line;
@@ -89,7 +91,10 @@ static size_t take_own_lines(const json_t *all, Usec span, json_t *own) {
                 begins_run = false;
                 (void)json_array_append(own, line);
         }
-        return old;
+        if (is_recent)
+                return old;
+        tail = min_of(tail, json_array_size(own));
+        return min_of(old, json_array_size(own) - tail);
 }
 
 static void print_gap(size_t lines) {
@@ -111,8 +116,7 @@ static int print_chosen(const json_t *own, size_t first, unsigned tail) {
         for (size_t i = 0; i < count; i++) {
                 if (!lines[i].is_chosen)
                         continue;
-                if (next > 0)
-                        print_gap(i - next);
+                print_gap(i - next);
                 print_line(json_array_get(own, first + i), "    ", stderr);
                 next = i + 1;
         }
@@ -122,9 +126,8 @@ static int print_chosen(const json_t *own, size_t first, unsigned tail) {
 
 void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines, Usec span) {
         json_auto_t *all = read_lines(group, unit, machine, SEARCHED_LINES, "    ", stderr), *own = json_array();
-        const size_t old = take_own_lines(all, span, own), count = json_array_size(own);
-        const size_t tail = count - min_of(count, (size_t)lines);
+        const size_t old = take_own_lines(all, span, lines, own), count = json_array_size(own);
 
-        if (count == 0 || print_chosen(own, min_of(old, tail), lines) < 0)
+        if (count == 0 || print_chosen(own, old, lines) < 0)
                 print_last(all, lines, "    ", stderr);
 }

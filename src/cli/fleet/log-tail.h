@@ -11,6 +11,6 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
 
 /*
  * The same to standard error, without the lines of systemd, unless the unit has written none of its own. It adds the errors
- * of stack traces further up, from the last run and from those that began within `span` of the log's end.
+ * of stack traces further up. If runs have begun within the last `span`, it leaves the earlier ones out.
  */
 void fleet_print_own_lines(FleetGroup *group, const char *unit, const char *machine, unsigned lines, Usec span);

@@ -65,6 +65,10 @@ def test_a_failure_shows_the_error_above_a_long_stack_trace(three: Machines) -> 
         assert re.search(r"… \d{3} more lines", said) and said.count("Shop.start") == 3, said
         assert "DATABASE_URL" not in said.partition("cannot create the bean")[0], said
 
+        app.services["web"] = service("echo short and last; exit 1")
+        said = app.try_deploy().stderr
+        assert re.search(r"has failed.*\n.*short and last", said), said
+
 
 @pytest.mark.variant
 @pytest.mark.parametrize("keys", [{"healthcheck": {**CHECK, "retries": 100}}, {"deploy": {"update_config": {"order": "start-first"}}}],
