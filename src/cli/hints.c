@@ -10,7 +10,10 @@ typedef struct Hint {
 } Hint;
 
 static const Hint hints[] = {
-        {"", "apply stack compose redeploy", {"deploy"}},
+        {"", "up apply stack compose redeploy", {"deploy"}},
+        {"", "down", {"app remove", "app stop"}},
+        {"", "exec", {"app exec", "containers exec"}},
+        {"", "get", {"app ps", "store get"}},
         {"", "build", {"deploy", "containers build"}},
         {"",
          "apps application applications project projects namespace namespaces deployment deployments",

@@ -1,6 +1,7 @@
 /* faering: finds the command, by the program's own name or by the first argument. */
 #include <libgen.h>
 #include <signal.h>
+#include <unistd.h>
 
 #include "base/help.h"
 #include "base/text.h"
@@ -195,6 +196,15 @@ static void warn_of_carriage_returns(int argc, char **argv) {
                                               "If it comes from a script or a file, save that with LF line ends", i);
 }
 
+/* Under Compose, these words are about the application. Scripts that use the older spelling get no warning. */
+static void warn_of_local_verb(const Verb *verb) {
+        _cleanup_buffer_ Buffer meant = BUFFER_INIT;
+
+        if (isatty(STDERR_FILENO) && hints_find(PROGRAM, verb->name, &meant))
+                cli_complain(PROGRAM, "warning: this is \"faering local %s\", which is for test machines on this computer; did you mean %s?",
+                             verb->name, text_of(&meant));
+}
+
 static int run(int argc, char **argv) {
         const char *name = argc > 0 ? basename(argv[0]) : PROGRAM;
         Error error = ERROR_NONE;
@@ -222,6 +232,7 @@ static int run(int argc, char **argv) {
         verb = machine_verb_find(argv[1]); /* up, down and exec were released without "local" */
         if (!verb)
                 return complain_unknown(argv[1]);
+        warn_of_local_verb(verb);
         return context_refuse(PROGRAM, argc - 1, argv + 1) ?: machine_verb_main(PROGRAM, verb, argc - 1, argv + 1);
 }
 

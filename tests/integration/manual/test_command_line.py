@@ -13,6 +13,7 @@ import manual
 import reference
 
 PROGRAM = str(BUILD / "src/cli/faering")
+LOCAL_VERBS = {"up": "deploy", "down": "app remove", "exec": "app exec"}  # released without "local", and what users of Compose mean
 
 
 def faering(*words: str, name: str = "faering") -> subprocess.CompletedProcess:
@@ -127,8 +128,15 @@ def test_each_hint_is_given_and_names_commands_that_exist(commands: dict[str, ma
         hints = [f"faering {hint}" for hint in re.findall(r'"([^"]+)"', listed)]
         for name, _, option in (hint.partition(" --") for hint in hints):
             assert f"--{option or 'help'}" in manual.options_of(commands[name])
-        for word in words.split():
+        for word in set(words.split()) - set([] if group else LOCAL_VERBS):
             assert re.findall(r'"([^"]+)"', faering(*group.split(), word, "--help").stderr.partition("did you mean")[2]) == hints, (group, word)
+
+
+@pytest.mark.parametrize("word, hint", LOCAL_VERBS.items())
+def test_a_local_verb_gets_its_hint_only_on_a_terminal(word: str, hint: str) -> None:
+    screen = subprocess.check_output(["script", "-qc", f"'{PROGRAM}' {word} --help", "/dev/null"], stdin=subprocess.DEVNULL, text=True)
+    assert f'did you mean "faering {hint}"' in screen
+    assert faering(word, "--help").stderr == ""
 
 
 def test_the_old_names_give_no_such_hints() -> None:
