@@ -200,6 +200,9 @@ static void note_costs(Judge *judge, const json_t *rows) {
                 (void)buffer_printf(&bare, " and %zu more", count - NAMED_MAX);
         if (count > 0)
                 judge_add_note(judge, "Data without a copy on another machine: %s.", buffer_string(&bare) ?: "");
+        if (count > 0 && json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
+                judge_add_note(judge, "The losses below do not count off-site backups. \"faering offsite list\" shows "
+                                      "what you could restore.");
         json_object_foreach (oldest, machine, row)
                 judge_add_note(judge, "Losing %s would cost the last %s of %s, whose copy is on %s.", machine,
                                copies_span((uint64_t)age_of(row)).text, json_text(row, "name"),

@@ -23,6 +23,7 @@ def test_one_server(tmp_path: Path) -> None:
         reader.computer.ok(*categories, "-d", '{"title": "Boats"}')
         reader.follow("one-server", "Back it up", "Hear of problems")
         assert "test" in reader.messages("feeds-k7w2q9")
+        assert "do not count off-site backups" in old.ok("faering", "status")
 
         guide_images.publish(reader.registry, guide_images.MINIFLUX, "second")
         reader.follow("one-server", "Update it")
