@@ -1,6 +1,5 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
-#include <unistd.h>
-
+#include "cli/volume/plan.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/writers.h"
@@ -106,15 +105,21 @@ static void describe_service(const App *app, const Service *service, const char 
                 (void)buffer_printf(notes, " (stays on %s)", str_equals(machine, "-") ? "its first machine" : machine);
 }
 
+static const char *name_source(const char *source) {
+        return strstr(source, APP_INSTANCE) ? "an unnamed volume" : source;
+}
+
 static void warn_of_other_data(const App *app, const Service *from, const Service *to) {
         for (size_t i = 0; i < from->data.keys.length; i++) {
                 const char *target = from->data.keys.items[i], *old = from->data.values.items[i];
                 const char *new = pairs_get(&to->data, target);
 
-                if (!str_equals(old, new))
-                        app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
-                                 "%s no longer gets the data of %s at %s%s%s. That data is kept", to->name, old, target,
-                                 *new ? ", but " : "", new);
+                if (str_equals(old, new))
+                        continue;
+                app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                         "%s no longer gets the data of %s at %s%s%s%s. The old data is kept", to->name,
+                         name_source(old), target, *new ? ", but " : "", name_source(new),
+                         *new ? ", which is empty if it is new" : "");
         }
 }
 
@@ -482,11 +487,22 @@ static bool knows_the_way_back(const App *app, const AppPlan *plan) {
         return app->state.head.versions.length > 1 && has_data(current);
 }
 
-void app_begin_plan(App *app) {
-        const bool is_plain = *(getenv("NO_COLOR") ?: "") || str_equals(getenv("TERM") ?: "dumb", "dumb");
+/* A rollback reports a job as replaced and done, just as a deploy that runs it does. */
+static void describe_skipped_jobs(const App *app, const AppPlan *plan) {
+        const Version *current = app->state.current;
 
-        if (!app->notes && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
-                app->notes = notes_new(is_plain ? NOTES_PLAIN : NOTES_COLOURED);
+        if (!current || plan->version->number == 0 || plan->version->number >= current->number)
+                return;
+        version_foreach (plan->version, service)
+                if (service->kind == SERVICE_JOB && version_service(current, service->name) &&
+                    string_list_contains(&plan->changed, service->name))
+                        app_note(app, NOTE(.kind = NOTE_ADVICE, .script = SCRIPT_NOTHING),
+                                 "The job %s goes back to its old settings, but does not run again.", service->name);
+}
+
+void app_begin_plan(App *app) {
+        if (!app->notes)
+                app->notes = plan_notes_new();
 }
 
 int app_show_plan(App *app, AppPlan *plan) {
@@ -514,6 +530,7 @@ int app_show_plan(App *app, AppPlan *plan) {
         if (rows.changed > 0 && print_remarks(app, plan) != 0)
                 return CLI_FAILED;
         app_describe_globals(app, plan);
+        describe_skipped_jobs(app, plan);
         if (current && app->state.pending)
                 app_advise(app, "This continues a change that was interrupted%s.",
                            app->lock.holder ? "" : ", or waits for it if it is still under way");

@@ -41,7 +41,8 @@ static const char *const gap_reasons[] = {
         [ORDER_FILE_SAYS_SO] = "the file says \"order: stop-first\". \"start-first\" would end that",
         [ORDER_SEVERAL] = "only one instance runs. " START_FIRST " would end that",
         [ORDER_UNPUBLISHED] = "only a published service starts first by default. " START_FIRST " would end that",
-        [ORDER_UNCHECKED] = "there is no health check. One would end that, and so would " START_FIRST,
+        [ORDER_UNCHECKED] =
+                "there is no health check. To start the new container first, add one, or write  " START_FIRST,
         [ORDER_FROM_BEFORE] = "the application keeps the order that it had. " START_FIRST " would end that",
 };
 
@@ -295,6 +296,7 @@ static int list_undone(App *app, const AppPlan *plan, StringList *undone) {
 /* Colleagues who log in as the same user have folders of their own. */
 static int warn_of_undoing(App *app, const AppPlan *plan) {
         const Version *current = app->state.current;
+        const NoteKind kind = plan->version->number > 0 ? NOTE_WARNING : NOTE_LOSS; /* a rollback is meant to undo */
         const Checkout *checkout = plan->checkout;
         _cleanup_buffer_ Buffer what = BUFFER_INIT, age = BUFFER_INIT;
         _cleanup_string_list_ StringList undone = {0};
@@ -313,7 +315,7 @@ static int warn_of_undoing(App *app, const AppPlan *plan) {
                                     current->commit);
         human_duration((Usec)max_of(clock_wall() - current->time * (WallUsec)USEC_PER_SEC, (WallUsec)0), &age);
         if (buffer_length(&what) > 0)
-                app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
+                app_note(app, NOTE(.kind = kind, .script = SCRIPT_WARNING),
                          "this undoes the newer version %u, which %s has deployed%s%s (age: %s): %s", current->number,
                          current->by, *current->folder ? " from " : "", current->folder, text_of(&age), text_of(&what));
         return 0;

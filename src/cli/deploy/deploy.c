@@ -1,5 +1,6 @@
 /* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
 #include <errno.h>
+#include <unistd.h>
 
 #include "app/deploy/claims.h"
 #include "app/deploy/confine.h"
@@ -534,6 +535,11 @@ static int take_key(FleetGroup *group, VerbCall *call, Deploy *deploy) {
         return option_default(&deploy->name, group->key->application) < 0 ? fleet_fail(group, "out of memory") : 0;
 }
 
+/* Compose's "up" takes services where this command takes a file. */
+static bool is_like_a_service(const char *argument) {
+        return !strpbrk(argument, "./") && !str_equals(argument, "-") && access(argument, F_OK) < 0;
+}
+
 static int run_deploy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object(), .names = json_object()};
@@ -615,6 +621,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return CLI_FAILED;
         if (call->arguments.length > 0 && deploy.request.files.length > 0)
                 return fleet_refuse(group, "give one FILE, or each of several with -f");
+        if (call->arguments.length > 0 && is_like_a_service(call->arguments.items[0]))
+                fleet_complain(group, "the argument must be a Compose file. To deploy one service, give --only %s",
+                               call->arguments.items[0]);
         if (call->arguments.length > 0)
                 string_list_swap(&call->arguments, &deploy.request.files);
         if (deploy.only.named.length > 0 && find_general_option(&deploy))

@@ -231,21 +231,22 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
 static int confirm_import(FleetGroup *group, const VolumeCommand *command, const char *machine, const json_t *names) {
         const char *name = command->arguments->items[0], *home = json_text(command->volume, "machine");
         json_auto_t *request = json_pack("{s:s, s:s}", "do", "look", "volume", name), *found = NULL;
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         int code = archive_ask(group, machine, request, &found);
 
         if (code != 0 || (!command->volume && !json_flag(found, "hasFiles")))
                 return code;
-        (void)buffer_append_string(&facts, "This replaces all files of ");
-        volume_name_several(names, &facts);
-        (void)buffer_printf(&facts, " on %s with those of the archive.", fleet_machine_label(machine).text);
+        (void)buffer_append_string(volume_plan_loss(&shown), "This replaces all files of ");
+        volume_name_several(names, volume_plan_loss(&shown));
+        (void)buffer_printf(volume_plan_loss(&shown), " on %s with those of the archive.",
+                            fleet_machine_label(machine).text);
         if (json_flag(found, "hasFiles"))
-                (void)buffer_append_string(&facts, "\nWhat is there now is kept as a copy.");
+                (void)buffer_append_string(&shown.facts, "\nWhat is there now is kept as a copy.");
         if (*home && !str_equals(home, machine))
-                (void)buffer_printf(&facts, "\nThe data on %s stays there, and is no longer used.",
+                (void)buffer_printf(&shown.facts, "\nThe data on %s stays there, and is no longer used.",
                                     fleet_place_label(command->volume).text);
-        volume_name_units(command->all, names, "stop meanwhile", &facts);
-        return fleet_ask_user(group, &facts, command->yes);
+        volume_name_units(command->all, names, "stop meanwhile", volume_plan_downtime(&shown));
+        return volume_plan_ask(group, &shown, "Go on?", command->yes);
 }
 
 /* `ret_replaced` gets the ID of the copy with the old files, if there were any. The caller frees it. */

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "cli/volume/volume.h"
 
 enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
@@ -26,7 +27,7 @@ json_t *volume_of_lone_copies(const json_t *all, const char *name) {
 
 /* The name may be an application's, whose volumes begin with it. */
 static void complain_of_unknown(FleetGroup *group, const json_t *all, const char *name) {
-        _cleanup_buffer_ Buffer similar = BUFFER_INIT;
+        _cleanup_buffer_ Buffer similar = BUFFER_INIT, meant = BUFFER_INIT;
         json_auto_t *names = json_array();
         const json_t *volume;
         size_t i;
@@ -36,11 +37,16 @@ static void complain_of_unknown(FleetGroup *group, const json_t *all, const char
 
                 if (str_starts_with(other, name) && strspn(other + strlen(name), "_.") > 0)
                         (void)json_array_append_new(names, json_string(other));
+                if (strchr(other, '_') && str_equals(strrchr(other, '_') + 1, name))
+                        text_list(&meant, other);
         }
         copies_join(names, &similar);
         if (buffer_length(&similar) > 0 && buffer_string(&similar))
                 fleet_complain(group, "there is no volume %s. These begin with that name: %s", name,
                                buffer_string(&similar));
+        else if (buffer_length(&meant) > 0)
+                fleet_complain(group, "there is no volume %s. Its application is a part of its name: %s", name,
+                               text_of(&meant));
         else
                 fleet_complain(group,
                                "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= "

@@ -166,7 +166,7 @@ int volume_verb_discard(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         json_auto_t *copies = NULL, *order = NULL, *plan = NULL;
         const json_t *copy;
         int code;
@@ -182,9 +182,9 @@ int volume_verb_discard(void *userdata, VerbCall *call) {
                 return fleet_fail(group, "there is no copy with the ID %s; see \"%s copies\"", call->arguments.items[0],
                                   group->program);
         order = json_pack("{s:s, s:s}", "kind", "discard", "copy", json_text(copy, "id"));
-        describe_discard(command.all, copy, &facts);
+        describe_discard(command.all, copy, volume_plan_loss(&shown));
         code = volume_order_check(group, order, &plan)
-                       ?: fleet_ask_user(group, &facts, command.yes) ?: fleet_transfer_run(group, order, NULL);
+                       ?: volume_plan_ask(group, &shown, "Go on?", command.yes) ?: fleet_transfer_run(group, order, NULL);
         if (code == 0)
                 printf("Copy %s is deleted\n", json_text(copy, "id"));
         return code;

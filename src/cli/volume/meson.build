@@ -7,6 +7,7 @@ cli_sources += files(
   'list.c',
   'move.c',
   'orders.c',
+  'plan.c',
   'recover.c',
   'remove.c',
   'rewind.c',

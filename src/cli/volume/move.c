@@ -2,7 +2,8 @@
 #include "base/json.h"
 #include "cli/volume/volume.h"
 
-static void describe_move(const VolumeCommand *command, const json_t *plan, Buffer *facts) {
+static void describe_move(const VolumeCommand *command, const json_t *plan, VolumePlan *shown) {
+        Buffer *facts = &shown->facts;
         const MachineLabel from = fleet_machine_label(json_text(plan, "from")),
                            to = fleet_machine_label(json_text(plan, "to"));
         const json_t *names = json_object_get(plan, "volumes"), *name;
@@ -12,7 +13,8 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Buff
         (void)buffer_append_string(facts, "This moves ");
         volume_name_several(names, facts);
         (void)buffer_printf(facts, " from %s to %s.", from.text, to.text);
-        volume_name_units(command->all, names, "go along, and stop while the last changes are sent", facts);
+        volume_name_units(command->all, names, "go along, and stop while the last changes are sent",
+                          volume_plan_downtime(shown));
         json_array_foreach (names, i, name) {
                 const char *text = json_as_text(name);
 
@@ -33,14 +35,15 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Buff
 }
 
 static int begin_move(FleetGroup *group, const VolumeCommand *command, const json_t *order, json_t **ret_transfer) {
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         json_auto_t *plan = NULL;
         int code = volume_order_check(group, order, &plan);
 
         if (code != 0)
                 return code;
-        describe_move(command, plan, &facts);
-        return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
+        describe_move(command, plan, &shown);
+        return volume_plan_ask(group, &shown, "Go on?", command->yes)
+                       ?: fleet_transfer_order(group, order, ret_transfer);
 }
 
 int volume_verb_move(void *group, VerbCall *call) {

@@ -38,30 +38,33 @@ static void name_users(const json_t *volume, const char *what, Buffer *facts) {
 
 int volume_verb_abandon(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
+        Buffer *loss = volume_plan_loss(&shown);
         int code;
 
         if (!order_begin(group, call, &order))
                 return call->exit_code;
-        (void)buffer_printf(&facts, "This gives up the data of volume %s", json_text(order.volume, "name"));
+        (void)buffer_printf(loss, "This gives up the data of volume %s", json_text(order.volume, "name"));
         if (*json_text(order.volume, "machine")) {
-                (void)buffer_append_string(&facts, " on ");
-                name_home(order.volume, &facts);
+                (void)buffer_append_string(loss, " on ");
+                name_home(order.volume, loss);
         }
-        (void)buffer_append_byte(&facts, '.');
-        name_users(order.volume, "will start with an empty volume", &facts);
-        (void)buffer_append_string(&facts, "\nNo file is deleted. The new home will be a machine that has no old files "
-                                           "of the volume.");
+        (void)buffer_append_byte(loss, '.');
+        name_users(order.volume, "will start with an empty volume", loss);
+        (void)buffer_append_string(&shown.facts,
+                                   "\nNo file is deleted. The new home will be a machine that has no old files "
+                                   "of the volume.");
         if (json_is_object(json_object_get(order.volume, "copy")) &&
             !str_equals(json_text(order.volume, "state"), "ready")) {
-                (void)buffer_printf(&facts,
+                (void)buffer_printf(&shown.facts,
                                     "\nTo keep the data, use \"faering volume recover %s\" instead. It starts from ",
                                     shell_word(json_text(order.volume, "name")).text);
-                volume_name_copy(json_object_get(order.volume, "copy"), &facts);
-                (void)buffer_append_byte(&facts, '.');
+                volume_name_copy(json_object_get(order.volume, "copy"), &shown.facts);
+                (void)buffer_append_byte(&shown.facts, '.');
         }
-        warn_of_home(order.volume, &facts);
-        code = fleet_ask_user(group, &facts, order.yes) ?: fleet_order_volume(group, "abandon", order.volume, "");
+        warn_of_home(order.volume, &shown.facts);
+        code = volume_plan_ask(group, &shown, "Go on?", order.yes)
+                       ?: fleet_order_volume(group, "abandon", order.volume, "");
         if (code == 0)
                 printf("Volume %s is abandoned\n", json_text(order.volume, "name"));
         return code;
@@ -156,7 +159,7 @@ static void describe_forgotten(const VolumeCommand *order, const json_t *machine
         fleet_volume_machine(json_text(machine, "id"), json_text(machine, "hostname"), facts);
         json_array_foreach (json_object_get(order->all, "volumes"), i, volume)
                 if (str_equals(json_text(volume, "machine"), json_text(machine, "id")))
-                        (void)buffer_printf(facts, "\n    has volume %s, which goes on waiting for it",
+                        (void)buffer_printf(facts, "\n    has volume %s, which waits until you recover or abandon it",
                                             json_text(volume, "name"));
 }
 

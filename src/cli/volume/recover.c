@@ -43,7 +43,8 @@ static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *
         }
 }
 
-static void describe(const FleetGroup *group, const VolumeCommand *command, const json_t *plan, Buffer *facts) {
+static void describe(const FleetGroup *group, const VolumeCommand *command, const json_t *plan, VolumePlan *shown) {
+        Buffer *facts = &shown->facts;
         const json_t *volume = command->volume, *names = json_object_get(plan, "volumes"), *name;
         const json_t *copy = copies_find(json_object_get(volume, "copies"), json_text(plan, "copy"));
         const MachineLabel to = fleet_machine_label(json_text(plan, "to")), home = fleet_place_label(volume);
@@ -53,7 +54,8 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         volume_name_several(names, facts);
         (void)buffer_printf(facts, " on %s from ", to.text);
         volume_name_copy(copy, facts);
-        (void)buffer_append_string(facts, ".\nAll that was written after that time is lost.");
+        (void)buffer_append_byte(facts, '.');
+        (void)buffer_append_string(volume_plan_loss(shown), "\nAll that was written after that time is lost.");
         volume_warn_of_copy(copy, facts);
         name_newer_copy(volume, copy, facts);
         volume_name_lacking(volume, copy, "Units that need it go on waiting, until you recover or abandon that, too.",
@@ -75,16 +77,12 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
 
 static int ask(FleetGroup *group, const VolumeCommand *command, const json_t *plan) {
         _cleanup_free_ char *question = str_printf("Is %s really off?", fleet_place_label(command->volume).text);
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        Error error = {"out of memory"};
+        _cleanup_volume_plan_ VolumePlan shown = {0};
 
-        describe(group, command, plan, &facts);
-        if (question && buffer_failed(&facts) == 0 && buffer_string(&facts)) {
-                (void)fprintf(stderr, "%s\n", buffer_string(&facts));
-                if (cli_ask(is_home_away(command->volume) ? question : "Go on?", command->yes, &error) >= 0)
-                        return 0;
-        }
-        return fleet_fail(group, "%s", error.text);
+        if (!question)
+                return fleet_fail(group, "out of memory");
+        describe(group, command, plan, &shown);
+        return volume_plan_ask(group, &shown, is_home_away(command->volume) ? question : "Go on?", command->yes);
 }
 
 static int begin(FleetGroup *group, const VolumeCommand *command, json_t *order, json_t **ret_transfer) {

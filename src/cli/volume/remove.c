@@ -178,7 +178,7 @@ int volume_verb_remove(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         json_auto_t *all = NULL, *chosen = json_object();
         const char *name;
         json_t *volume;
@@ -199,8 +199,8 @@ int volume_verb_remove(void *userdata, VerbCall *call) {
         }
         if (code != 0)
                 return code;
-        volume_describe_removal(group, all, chosen, &facts);
-        code = fleet_ask_user(group, &facts, yes);
+        volume_describe_removal(group, all, chosen, volume_plan_loss(&shown));
+        code = volume_plan_ask(group, &shown, "Go on?", yes);
         json_object_foreach (chosen, name, volume)
                 code = code ?: remove_one(group, volume);
         return code;

@@ -5,30 +5,35 @@
 
 static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *copy, const json_t *order,
                  json_t **ret_transfer) {
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         json_auto_t *plan = NULL;
         int code = volume_order_check(group, order, &plan);
         const json_t *names = json_object_get(plan, "volumes");
 
         if (code != 0)
                 return code;
-        (void)buffer_append_string(&facts, "This takes ");
-        volume_name_several(names, &facts);
-        (void)buffer_append_string(&facts, " back to ");
-        volume_name_copy(copy, &facts);
+        (void)buffer_append_string(&shown.facts, "This takes ");
+        volume_name_several(names, &shown.facts);
+        (void)buffer_append_string(&shown.facts, " back to ");
+        volume_name_copy(copy, &shown.facts);
         if (command->lone)
-                (void)buffer_printf(&facts, ".\nThe cluster has no volume %s at present. Its home will be %s.",
+                (void)buffer_printf(&shown.facts, ".\nThe cluster has no volume %s at present. Its home will be %s.",
                                     json_text(command->volume, "name"),
                                     fleet_machine_label(json_text(plan, "to")).text);
         else
-                (void)buffer_append_string(&facts, ".\nThe present data is kept as another copy.");
+                (void)buffer_append_string(&shown.facts, ".\nThe present data is kept as another copy.");
         if (json_array_size(names) > 1)
-                (void)buffer_printf(&facts, " With --only, just %s goes back.", json_text(command->volume, "name"));
-        volume_warn_of_copy(copy, &facts);
+                (void)buffer_printf(&shown.facts, " With --only, just %s goes back.",
+                                    json_text(command->volume, "name"));
+        volume_warn_of_copy(copy, &shown.facts);
         if (!json_flag(order, "only"))
-                volume_name_lacking(command->volume, copy, "That stays as it is.", &facts);
-        volume_name_units(command->all, names, "stop meanwhile", &facts);
-        return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
+                volume_name_lacking(command->volume, copy, "That stays as it is.", &shown.facts);
+        volume_name_units(command->all, names, "stop meanwhile", volume_plan_downtime(&shown));
+        if (!command->lone)
+                (void)buffer_append_string(volume_plan_loss(&shown),
+                                           "\nAll that was written after that copy is undone.");
+        return volume_plan_ask(group, &shown, "Go on?", command->yes)
+                       ?: fleet_transfer_order(group, order, ret_transfer);
 }
 
 /* A volume that had no files leaves no copy. */

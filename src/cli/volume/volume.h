@@ -3,6 +3,7 @@
 #include "cli/confirm.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "cli/volume/plan.h"
 #include "client/fleet/copies.h"
 #include "client/fleet/names.h"
 

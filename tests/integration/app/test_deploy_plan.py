@@ -103,7 +103,13 @@ def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
         app.write(".env", "KEY=edited\n")
         screen = on_screen(app, "deploy", "n")
         assert "!! DOWNTIME mail stops, and is removed." in alarms(screen) and "whatever .env says: KEY" in screen, screen
-        assert alarms(screen)[-1] == "!! LOSS db no longer gets the data of calm_rows at /rows. That data is kept."
+        assert alarms(screen)[-1] == "!! LOSS db no longer gets the data of calm_rows at /rows. The old data is kept."
+        pair.sh("m1", "faering volume copy calm_rows")
+        assert alarms(on_screen(app, "volume rewind calm_rows --to latest", "n")) == [
+            "!! DOWNTIME These units stop meanwhile: db of calm.", "!! LOSS All that was written after that copy is undone."]
+        assert alarms(on_screen(app, "volume abandon calm_rows", "n"))[0].endswith("with an empty volume: db of calm.")
+        assert "a part of its name: calm_rows" in on_screen(app, "volume copies rows")
+        assert "give --only web" in on_screen(app, "deploy web")
         assert "!! DOWNTIME  mail stops, since it gets no instance." in on_screen(app, "app scale calm mail=0 --dry-run")
         assert alarms(on_screen(app, "app remove calm --volumes", "n"))[-1].startswith("!! LOSS This deletes volume calm_rows")
         assert "\033[1;31m!! LOSS" in on_screen(app, "app remove calm", "n", "NO_COLOR=")
