@@ -193,7 +193,7 @@ static void describe_path(const App *app, const Service *service, const char *pa
                 app_warn(app,
                          "no machine that is on has files at %s, so %s gets an empty directory wherever it "
                          "runs. Once "
-                         "the files are there, \"faering deploy --recreate --only %s\" keeps it with them",
+                         "the files are there, a deploy with --recreate --only %s keeps it with them",
                          path, service->name, service->name);
         if (is_needed && is_empty)
                 app_warn(app,

@@ -134,7 +134,7 @@ int app_draft_image(Drafting *service, Error *error) {
         if (json_object_set_new(service->work, "image", image) < 0)
                 return -ENOMEM;
         if (!is_known && compose_warn(service->project, service->model, "pull_policy",
-                                      "the image is not pulled by its age; \"faering deploy --pull\" upgrades it") < 0)
+                                      "the image is not pulled by its age; a deploy with --pull upgrades it") < 0)
                 return -ENOMEM;
         return build ? read_build(service, build, image, error) : 0;
 }

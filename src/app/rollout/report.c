@@ -8,6 +8,9 @@ static void tell_copies(Rollout *run) {
 
         if (copies->keys.length == 0)
                 rollout_tell(run, ROLLOUT_COMPLAIN, "there is no copy of the data from just before this change");
+        else
+                rollout_tell(run, ROLLOUT_COMPLAIN,
+                             "rewind only a volume that is damaged, because that undoes all writes since its copy");
         for (size_t i = 0; i < copies->keys.length; i++) {
                 _cleanup_buffer_ Buffer volume = BUFFER_INIT;
 

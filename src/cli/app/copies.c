@@ -133,8 +133,7 @@ static void warn_of_expiry(const App *app, const CopyTerms *from, const CopyTerm
 
         if (from->every > 0 && keep < (from->keep ?: UNIT_COPY_KEEP_DEFAULT))
                 app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_NOTHING),
-                         "Daily copies of the data of %s now expire after only %s.", service,
-                         duration_spell(keep).text);
+                         "Copies of the data of %s now expire after only %s.", service, duration_spell(keep).text);
 }
 
 /* One line for all would hide a slip in the keys of a single service. */
@@ -177,7 +176,7 @@ void app_describe_copies(const App *app, const Version *version) {
                 describe_terms(app, version);
         else if (*earlier(app, COPY_KEY_EVERY))
                 app_note(app, NOTE(.kind = NOTE_LOSS),
-                         "The data is no longer copied. \"faering deploy --copy-every %s\" would go on with it.",
+                         "The data is no longer copied. A deploy with --copy-every %s would go on with it.",
                          shell_word(earlier(app, COPY_KEY_EVERY)).text);
         else if (fleet_has_one_machine())
                 app_note(app, uncopied,

@@ -149,10 +149,11 @@ static int check_others(const DeployKeys *keys, const DeployKey *key, Error *err
                                          other->application);
                 if (!is_same_key && str_equals(other->application, key->application) &&
                     str_equals(other->name, key->name))
-                        return error_set(error, -EEXIST,
-                                         "%s has another key of the name %s. Add --name, or first run \"faering app "
-                                         "disallow %s %s\"",
-                                         key->application, key->name, key->application, key->name);
+                        return error_set(
+                                error, -EEXIST,
+                                "%s has another key of the name %s. Give another --name, or first run \"faering app "
+                                "disallow %s %s\"",
+                                key->application, key->name, key->application, key->name);
         }
         return 0;
 }

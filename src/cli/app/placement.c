@@ -47,7 +47,7 @@ void app_describe_waiting_keys(const App *app, const AppDraft *draft) {
                         app_advise(app,
                                    "%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
                                    "counts "
-                                   "from its next change, or after \"faering deploy --recreate --only %s\".",
+                                   "from its next change, or after a deploy with --recreate --only %s.",
                                    service->name, service->name);
         }
 }

@@ -205,7 +205,7 @@ static void describe_deleted(const App *app, const AppPlan *plan) {
         list_some(&plan->staying, &names);
         if (plan->staying.length > 0)
                 app_advise(app,
-                           "What was deleted here stays in the services' copy: %s. \"faering deploy --delete-files\" "
+                           "What was deleted here stays in the services' copy: %s. A deploy with --delete-files "
                            "removes "
                            "such files, unless a service has changed them.",
                            text_of(&names));

@@ -59,8 +59,7 @@ static int find_newer(Update *update) {
                                        service->name, why);
                 if (age > IMAGE_UNKNOWN && is_named)
                         return ui_fail(app->ui,
-                                       "%s cannot be updated: %s. Nothing was changed: use \"faering deploy --only %s "
-                                       "--pull\"",
+                                       "%s cannot be updated: %s. Nothing was changed: deploy with --only %s --pull",
                                        service->name, why, service->name);
                 if (age > IMAGE_UNKNOWN)
                         printf("%s is left out: %s.\n", service->name, why);
@@ -159,10 +158,8 @@ static int revise_service(Update *update, Service *service) {
             json_object_set(update->bundles, service->name, files) < 0)
                 return app_out_of_memory(app);
         if (app_revise_image(service, container, image, &error) < 0)
-                return ui_fail(
-                        app->ui,
-                        "%s. Nothing was changed: run \"faering deploy --only %s --pull\" in the project's folder",
-                        error.text, service->name);
+                return ui_fail(app->ui, "%s. Nothing was changed: deploy with --only %s --pull in the project's folder",
+                               error.text, service->name);
         if (replace_container(files, container, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         return set_bundle(app, service, "new");
