@@ -25,7 +25,8 @@ static json_t *describe_data(const json_t *cost) {
 }
 
 json_t *costs_describe(const json_t *cost, bool keeps_majority) {
-        const bool stays = keeps_majority || str_equals(json_text(cost, "outage"), "none");
+        const bool is_spared = str_equals(json_text(cost, "outage"), "none") && !json_flag(cost, "needsMajority");
+        const bool stays = keeps_majority || is_spared;
         const char *outage = stays ? json_text(cost, "outage") : "machine";
         json_auto_t *row = json_deep_copy(cost);
         json_t *texts = json_pack("{s:s, s:o, s:o}", "outage", outage, "time",

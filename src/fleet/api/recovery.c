@@ -122,6 +122,8 @@ int fleet_write_costs(JsonWriter *json, const Loss *loss, Forecast *forecast) {
                 json_field_u64(json, "lostSec", cost->lost_seconds == COST_ALL_DATA ? 0 : cost->lost_seconds);
                 if (cost->relies_on_role)
                         json_field_bool(json, "reliesOnRole", true);
+                if (cost->needs_majority)
+                        json_field_bool(json, "needsMajority", true);
                 json_end_object(json);
         }
         json_end_array(json);

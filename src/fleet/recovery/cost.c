@@ -124,6 +124,21 @@ static int add_cost(Costs *costs, const Cost *cost) {
         return 0;
 }
 
+static void mark_guarded(const Loss *loss, Costs *costs) {
+        map_foreach (registry_units(loss->registry), entry) {
+                const RegistryUnit *unit = entry->value;
+                const PictureUnit *known = picture_unit(loss->picture, unit->name);
+                ApplicationName application;
+
+                if (unit->desired != UNIT_LAUNCHED || !known || known->requirements->copying.recover_after == 0)
+                        continue;
+                application = recorder_application_of(unit->text);
+                for (size_t i = 0; i < costs->length; i++)
+                        costs->items[i].needs_majority |=
+                                str_equals(costs->items[i].application.text, application.text);
+        }
+}
+
 int costs_find(const Loss *loss, Forecast *forecast, Costs *costs) {
         for (size_t i = 0; i < forecast->length; i++) {
                 ForecastRow *row = &forecast->rows[i];
@@ -138,5 +153,6 @@ int costs_find(const Loss *loss, Forecast *forecast, Costs *costs) {
                         return -ENOMEM;
                 forecast->homeless -= was_homeless && !row->homeless;
         }
+        mark_guarded(loss, costs);
         return 0;
 }

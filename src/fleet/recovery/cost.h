@@ -23,6 +23,7 @@ typedef struct Cost {
         uint64_t seconds;
         uint64_t lost_seconds; /* the writes of so long, or COST_ALL_DATA */
         bool relies_on_role;   /* only the service knows whether its other instances have the data */
+        bool needs_majority;   /* one of its services is fenced without a majority, wherever it runs */
 } Cost;
 
 typedef struct Costs {

@@ -1,4 +1,5 @@
 """Each of the three guides, typed from empty machines to its end. guides.py has their surroundings."""
+import json
 from pathlib import Path
 
 import guide_images
@@ -63,6 +64,8 @@ def test_high_availability(tmp_path: Path) -> None:
         reader.follow("high-availability", "Add a floating IP", "Add backups and messages", "Pull the plug")
         wait_until("the receiver hears of the recovery", lambda: "recovered" in reader.messages("shop-k7w2q9"))
         reader.terminal("pc").ok("curl -sSf -d item=mug https://shop.example.org")
+        costs = json.loads(reader.servers[1].ok("faering", "status", "--json"))["costs"]
+        assert {cost["outage"] for cost in costs} == {"machine"}, "the loss of a second machine takes the shop off"
         reader.switch_on("m1")
         reader.follow("high-availability", "Bring the machine back")
         assert reader.terminal("pc").ok("curl -sS https://shop.example.org") == "Orders\nposter: ordered\nmug: ordered\n"
