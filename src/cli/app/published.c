@@ -49,9 +49,11 @@ int app_check_published(App *app, const Version *version) {
                         return app_out_of_memory(app);
                 if (!pairs_has(&names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
-                return ui_fail(
-                        app->ui, "%s is published by %s. Nothing was changed: choose another %s, or take it back there",
-                        name, json_text(route, "owner"), app_publish_is_tcp(name) ? "port" : "name or a path below it");
+                return ui_fail(app->ui,
+                               "%s is published by %s. Nothing was changed: choose another %s, or take it back there. "
+                               "If your file has it, --unpublish leaves it out",
+                               name, json_text(route, "owner"),
+                               app_publish_is_tcp(name) ? "port" : "name or a path below it");
         }
         return 0;
 }

@@ -325,7 +325,11 @@ static int draft_version(Deploy *deploy) {
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
         if (code != 0)
                 return code;
-        if (app_check_published(app, deploy->project.draft.version) != 0 || resolve_images(deploy) != 0)
+        /* With --only, the draft still has services that will be left out. The plan checks the names of the others. */
+        if (app_check_published(app, deploy->only.named.length > 0 ? app->state.current
+                                                                   : deploy->project.draft.version) != 0)
+                return CLI_FAILED;
+        if (resolve_images(deploy) != 0)
                 return CLI_FAILED;
         code = project_settle_copies(app, &deploy->project, &deploy->copies);
         if (code != 0)

@@ -110,6 +110,9 @@ def test_each_form_is_served_remembered_shown_and_rolled_back(three):
         assert re.search(r"^:2223 +web +82 proxy-protocol +- ", app.app("ps"), re.M) and "web      redirects to shop.test" in app.app("ps")
         assert ":2222 is published by shop" in rival.try_deploy("--publish", "web:1=:2222").stderr
         assert "www.shop.test is published by shop" in rival.try_deploy("--publish", "web:1=www.shop.test").stderr
+        with Application(three, "old", {"db": service(), "web": service(**{"x-faering": {"publish": "80=www.shop.test"}})}) as old:
+            assert "is published by shop" in old.try_deploy("--only", "web").stderr
+            assert "old is running" in old.deploy("--only", "db")
 
         del app.services["web"]["ports"]
         app.deploy("--unpublish", "www.shop.test=shop.test", "--unpublish", ":2223", "--publish", "web:83=shop.test/api https")
