@@ -203,6 +203,10 @@ static void note_costs(Judge *judge, const json_t *rows) {
         if (count > 0 && json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
                 judge_add_note(judge, "The losses below do not count off-site backups. \"faering offsite list\" shows "
                                       "what you could restore.");
+        if (judge->has_majority && json_find(rows, "state", "away"))
+                judge_add_note(
+                        judge,
+                        "The cost of losing another machine leaves out the data that is away already, and its copies.");
         json_object_foreach (oldest, machine, row)
                 judge_add_note(judge, "Losing %s would cost the last %s of %s, whose copy is on %s.", machine,
                                copies_span((uint64_t)age_of(row)).text, json_text(row, "name"),
