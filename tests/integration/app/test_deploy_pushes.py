@@ -296,11 +296,12 @@ def test_a_service_of_the_last_release_waits_for_its_stored_variables(one, name,
 def test_the_last_release_reads_the_new_records(one):
     with Application(one, "fall", {"web": service(environment=["MAIL", "WORD=${WORD:-changeme}"])}) as app:
         app.write(".env", "WORD=mine\n")
-        one.sh("m1", "faering app env set fall MAIL=new")
+        one.sh("m1", "faering app env set fall MAIL=new spring.profile=live")
         app.deploy()
         starts = app.starts()
         deploy_with_last_release(app)
         assert app.starts() == starts
         app.services["web"]["working_dir"] = "/tmp"
         deploy_with_last_release(app)
+        assert "spring.profile" in one.sh("m1", "faering app env list fall")
         assert "lacks: WORD." in Pusher(app).refusal()
