@@ -20,12 +20,12 @@ static void take_header(Slice line, Slice *rest, Buffer *header) {
         (void)buffer_append(header, line.data, line.length);
 }
 
-static void append_comment(const char *header, Buffer *to) {
+static void append_comment(Slice header, Buffer *to) {
         Slice value;
 
-        if (strncasecmp(header, COMMENT, strlen(COMMENT)) != 0)
+        if (header.length < strlen(COMMENT) || strncasecmp(header.data, COMMENT, strlen(COMMENT)) != 0)
                 return;
-        value = slice_trim(slice_from(header + strlen(COMMENT)));
+        value = slice_trim((Slice){header.data + strlen(COMMENT), header.length - strlen(COMMENT)});
         if (value.length >= 2 && value.data[0] == '"' && value.data[value.length - 1] == '"')
                 value = (Slice){value.data + 1, value.length - 2};
         if (value.length > 0)
@@ -53,7 +53,7 @@ int key_block_convert(Slice lines, Buffer *to, Error *error) {
                         continue;
                 }
                 take_header(line, &lines, &header);
-                append_comment(text_of(&header), &comment);
+                append_comment(buffer_text(&header), &comment);
         }
         if (buffer_failed(&encoded))
                 return -ENOMEM;
