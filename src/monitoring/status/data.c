@@ -200,7 +200,8 @@ static void note_costs(Judge *judge, const json_t *rows) {
                 (void)buffer_printf(&bare, " and %zu more", count - NAMED_MAX);
         if (count > 0)
                 judge_add_note(judge, "Data without a copy on another machine: %s.", buffer_string(&bare) ?: "");
-        if (count > 0 && json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
+        if (json_find(volumes_of(judge->facts), "copyState", "local") &&
+            json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
                 judge_add_note(judge, "The losses below do not count off-site backups. \"faering offsite list\" shows "
                                       "what you could restore.");
         if (judge->has_majority && json_find(rows, "state", "away"))
