@@ -161,7 +161,7 @@ def test_a_move_under_writes_loses_no_row(shop: Shop) -> None:
         command = shop.machines.command("exec", "-t", "m3", "--", "faering", "volume", "move", "shop_rows", "m2")
         done = subprocess.run(command, stdin=terminal, stdout=subprocess.PIPE, text=True, timeout=RUN_SECONDS, check=False)
     assert done.returncode == 0, done.stdout
-    for text in ("volumes shop_files, shop_rows from m1 to m2", "shop-db@1.service", "m2 already has files of shop_files", "Moved shop_files, shop_rows to m2"):
+    for text in ("volumes shop_files, shop_rows from m1 to m2", "db of shop", "m2 already has files of shop_files", "Moved shop_files, shop_rows to m2"):
         assert text in done.stdout
     shop.check_rows("m2")
     assert "shop_rows" not in shop.machines.sh("m1", "docker volume ls")
