@@ -43,7 +43,8 @@ def test_the_option_is_remembered_and_no_command_leads_around_the_fence(three: M
         assert "side cannot recover by itself: with CAP_NET_ADMIN" in app.try_deploy(*GUARDED).stderr and not guarded(app)
         del app.services["side"]["cap_add"]
         output = app.deploy(*GUARDED)
-        for words in ("experimental", "away for 5 minutes, up to 1 minute of confirmed writes", "is blocked: db, migrate, quiet, side.", "one more full copy: now "):
+        for words in ("experimental", "away for 5 minutes, up to 1 minute of confirmed writes", "is blocked: db, migrate, quiet, side.",
+                      "one more full copy: now "):
             assert words in output, output
         assert "unchanged" in app.deploy() and guarded(app) == {"db", "migrate", "side", "quiet"}
         assert "with CAP_NET_ADMIN" in three.run("m1", "faering", "app", "rollback", "shop", "1", "--yes").stderr
