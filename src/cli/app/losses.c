@@ -1,4 +1,9 @@
-/* The alarms of a plan for what a script reads from the table's rows: services that stop, ports that close, and files that go. */
+/*
+ * The alarms of a plan for what a script reads from the table's rows: services that stop, ports that close, files that go,
+ * and jobs that a rollback runs again.
+ */
+#include "app/model/units.h"
+#include "base/json.h"
 #include "cli/app/change.h"
 
 static const Note interruption = {.kind = NOTE_INTERRUPTION, .script = SCRIPT_NOTHING};
@@ -28,9 +33,31 @@ static void describe_stops(const App *app, const AppPlan *plan, const Service *o
                         app_note(app, interruption, "%s no longer has the port %s.", old->name, old->ports.items[i]);
 }
 
+/* fleet forgets the finished runs of a job with its unit. The fleet of 0.4.0 does not tell which it remembers. */
+static void describe_earlier_job(const App *app, const Version *version, const Service *job) {
+        const Instance *instance = app_unit(app, app_unit_name(app->name, job->name, 1, "service").text);
+        const json_t *finished = json_object_get(instance->row, "finishedHashes");
+        _cleanup_free_ char *text = service_text(&app->state.head.options, version, job, false);
+        char hash[UNIT_HASH_HEX_SIZE];
+
+        if ((instance->exists && !finished) || app_replicas(app, job) == 0)
+                return;
+        if (text && text_hash(text, hash, NULL) >= 0 && json_has_text(finished, hash))
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .script = SCRIPT_NOTHING),
+                         "The job %s has run with that version, and does not run again.", job->name);
+        else
+                app_note(app, NOTE(.kind = NOTE_RISK), "The job %s of that version runs again, on today's data.",
+                         job->name);
+}
+
 void app_describe_losses(const App *app, const AppPlan *plan) {
         const Note loss = {.kind = NOTE_LOSS, .script = SCRIPT_NOTHING};
+        const unsigned number = plan->version->number; /* a draft has none yet */
+        const bool is_rollback = number > 0 && number != app->state.head.current;
 
+        version_foreach (plan->version, service)
+                if (is_rollback && service->kind == SERVICE_JOB && string_list_contains(&plan->changed, service->name))
+                        describe_earlier_job(app, plan->version, service);
         version_foreach (app->state.current, old) {
                 const Service *new = version_service(plan->version, old->name);
 

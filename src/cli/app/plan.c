@@ -487,19 +487,6 @@ static bool knows_the_way_back(const App *app, const AppPlan *plan) {
         return app->state.head.versions.length > 1 && has_data(current);
 }
 
-/* A rollback reports a job as replaced and done, just as a deploy that runs it does. */
-static void describe_skipped_jobs(const App *app, const AppPlan *plan) {
-        const Version *current = app->state.current;
-
-        if (!current || plan->version->number == 0 || plan->version->number >= current->number)
-                return;
-        version_foreach (plan->version, service)
-                if (service->kind == SERVICE_JOB && version_service(current, service->name) &&
-                    string_list_contains(&plan->changed, service->name))
-                        app_note(app, NOTE(.kind = NOTE_ADVICE, .script = SCRIPT_NOTHING),
-                                 "The job %s goes back to its old settings, but does not run again.", service->name);
-}
-
 void app_begin_plan(App *app) {
         if (!app->notes)
                 app->notes = plan_notes_new();
@@ -530,7 +517,6 @@ int app_show_plan(App *app, AppPlan *plan) {
         if (rows.changed > 0 && print_remarks(app, plan) != 0)
                 return CLI_FAILED;
         app_describe_globals(app, plan);
-        describe_skipped_jobs(app, plan);
         if (current && app->state.pending)
                 app_advise(app, "This continues a change that was interrupted%s.",
                            app->lock.holder ? "" : ", or waits for it if it is still under way");

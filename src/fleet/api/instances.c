@@ -78,6 +78,7 @@ static void write_on_machine(JsonWriter *json, const Registry *registry, const R
                         state && state->record.round > 0 &&
                                 state->record.round != registry_done(registry, unit->name)->round + 1);
         json_field_bool(json, "done", registry_is_done(registry, unit));
+        json_field_strings(json, "finishedHashes", &registry_done(registry, unit->name)->hashes);
 }
 
 /* A global unit has a row for each machine that is to run it. An inactive one has those that have not let go of it yet. */

@@ -115,6 +115,31 @@ def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
         assert "\033[1;31m!! LOSS" in on_screen(app, "app remove calm", "n", "NO_COLOR=")
 
 
+def test_a_rollback_says_whether_a_job_runs(pair: Machines) -> None:
+    def migration(edition: str) -> dict:
+        return service(f"echo {edition} >>/rows/log; exit 0", volumes=["rows:/rows"], **{"x-faering": {"once": True}})
+
+    def roll_back(version: int, runs: list[str]) -> None:
+        before = app.sh("db", "cat /rows/log").split()
+        screen = on_screen(app, f"app rollback jobs {version}")
+        assert "jobs is running" in screen and app.sh("db", "cat /rows/log").split() == before + runs, screen
+        assert ("The job migrate has run with that version, and does not run again." in screen) == (not runs), screen
+        assert ("! RISK The job migrate of that version runs again, on today's data." in alarms(screen)) == bool(runs), screen
+
+    services = {"db": service(healthcheck=QUICK_CHECK, volumes=["rows:/rows"]), "migrate": migration("first")}
+    with Application(pair, "jobs", services, volumes={"rows": {}}) as app:
+        app.deploy()
+        services["migrate"] = migration("second")
+        assert "The job" not in on_screen(app, "deploy")
+        roll_back(1, [])
+        roll_back(2, [])
+        del services["migrate"]  # the cluster forgets its runs
+        app.deploy()
+        roll_back(2, ["second"])
+        roll_back(1, ["first"])
+        roll_back(2, [])
+
+
 def test_a_deleted_file_stays_until_the_option_removes_it(pair: Machines) -> None:
     with Application(pair, "pages", {"web": service("echo own >/www/own", volumes=["./pages:/www"])}) as app:
         for name in ("index", "prices", "notes"):
