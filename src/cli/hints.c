@@ -22,6 +22,7 @@ static const Hint hints[] = {
         {"", "ps", {"app ps", "containers ps"}},
         {"", "log logs tail", {"app logs", "fleet logs"}},
         {"", "shell bash sh", {"app exec", "fleet ssh"}},
+        {"", "stats", {"app top", "containers stats"}},
         {"", "describe", {"app ps", "fleet status"}},
         {"", "replicas ps:scale", {"app scale"}},
         {"", "ps:restart", {"app restart"}},
