@@ -187,13 +187,12 @@ static void describe_path(const App *app, const Service *service, const char *pa
         else if (*share && string_list_contains(&service->volumes, path))
                 app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = old && string_list_contains(&old->volumes, path)),
                          "%s is a network share (%s), and counts as data: %s stays on one machine, and copies read it "
-                         "over the network. \"x-faering: shared:\" would end both.",
+                         "over the network. To avoid both, name it under \"x-faering: shared:\".",
                          path, share, service->name);
         if (!is_needed && string_list_contains(&service->made_paths, path))
                 app_warn(app,
                          "no machine that is on has files at %s, so %s gets an empty directory wherever it "
-                         "runs. Once "
-                         "the files are there, a deploy with --recreate --only %s keeps it with them",
+                         "runs. Once the files are there, a deploy with --recreate --only %s keeps it with them",
                          path, service->name, service->name);
         if (is_needed && is_empty)
                 app_warn(app,

@@ -176,7 +176,7 @@ void app_describe_copies(const App *app, const Version *version) {
                 describe_terms(app, version);
         else if (*earlier(app, COPY_KEY_EVERY))
                 app_note(app, NOTE(.kind = NOTE_LOSS),
-                         "The data is no longer copied. A deploy with --copy-every %s would go on with it.",
+                         "The data is no longer copied. To keep copying it, deploy with --copy-every %s.",
                          shell_word(earlier(app, COPY_KEY_EVERY)).text);
         else if (fleet_has_one_machine())
                 app_note(app, uncopied,

@@ -46,8 +46,7 @@ void app_describe_waiting_keys(const App *app, const AppDraft *draft) {
                 if (service->has_old_unit && service->n_cluster > 0 && app_wants_own_addresses(model))
                         app_advise(app,
                                    "%s keeps the addresses that an earlier release has given it. Its \"endpoint_mode\" "
-                                   "counts "
-                                   "from its next change, or after a deploy with --recreate --only %s.",
+                                   "counts from its next change, or after a deploy with --recreate --only %s.",
                                    service->name, service->name);
         }
 }

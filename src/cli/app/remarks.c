@@ -20,11 +20,11 @@ static void list_some(const StringList *names, Buffer *to) {
 /* ---- gaps ---- */
 
 #define START_FIRST "\"deploy: {update_config: {order: start-first}}\""
+#define TO_AVOID "To avoid the gap, "
 
 static const char *const gap_reasons[] = {
-        [ORDER_STARTS_FIRST] =
-                "no machine has room for an additional instance. More free memory, or another machine where "
-                "its ports are free, would end that",
+        [ORDER_STARTS_FIRST] = "no machine has room for an additional instance. " TO_AVOID
+                               "free some memory, or add a machine where its ports are free",
         [ORDER_WRITES_DATA] =
                 "two containers must not write to the same data. Only a service without writable data can "
                 "start first",
@@ -36,14 +36,12 @@ static const char *const gap_reasons[] = {
                 "start first",
         [ORDER_SHARES_NAMESPACE] = "only a service with a network and processes of its own can start first",
         [ORDER_FIXED_PORT] =
-                "two containers cannot have the same port of a machine. --publish instead of the port would "
-                "end that",
-        [ORDER_FILE_SAYS_SO] = "the file says \"order: stop-first\". \"start-first\" would end that",
-        [ORDER_SEVERAL] = "only one instance runs. " START_FIRST " would end that",
-        [ORDER_UNPUBLISHED] = "only a published service starts first by default. " START_FIRST " would end that",
-        [ORDER_UNCHECKED] =
-                "there is no health check. To start the new container first, add one, or write  " START_FIRST,
-        [ORDER_FROM_BEFORE] = "the application keeps the order that it had. " START_FIRST " would end that",
+                "two containers cannot have the same port of a machine. " TO_AVOID "use --publish instead of the port",
+        [ORDER_FILE_SAYS_SO] = "the file says \"order: stop-first\". " TO_AVOID "write \"start-first\"",
+        [ORDER_SEVERAL] = "only one instance runs. " TO_AVOID "write " START_FIRST,
+        [ORDER_UNPUBLISHED] = "only a published service starts first by default. " TO_AVOID "write " START_FIRST,
+        [ORDER_UNCHECKED] = "there is no health check. " TO_AVOID "add one, or write " START_FIRST,
+        [ORDER_FROM_BEFORE] = "the application keeps the order that it had. " TO_AVOID "write " START_FIRST,
 };
 
 /* Several instances are replaced one by one, so the others serve meanwhile. */
@@ -108,8 +106,8 @@ static void describe_gaps(const App *app, const Version *version) {
                 if (is_only_port) {
                         app_note(app,
                                  NOTE(.kind = NOTE_INTERRUPTION, .is_known = has_had_gap(app, service->name, order)),
-                                 "%s starts first, but its port %s will have a gap, since that belongs to one machine. "
-                                 "--publish instead of the port would end that.",
+                                 "%s starts first, but its port %s will have a gap, since that belongs to one "
+                                 "machine. " TO_AVOID "use --publish instead of the port.",
                                  service->name, service->ports.items[0]);
                         continue;
                 }
@@ -206,8 +204,7 @@ static void describe_deleted(const App *app, const AppPlan *plan) {
         if (plan->staying.length > 0)
                 app_advise(app,
                            "What was deleted here stays in the services' copy: %s. A deploy with --delete-files "
-                           "removes "
-                           "such files, unless a service has changed them.",
+                           "removes such files, unless a service has changed them.",
                            text_of(&names));
 }
 

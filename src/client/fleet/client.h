@@ -24,8 +24,7 @@ struct FleetClient {
         const char *deploy_key; /* the name of the one that it acts for, or NULL */
         bool is_tunnelled;      /* the endpoint is reached through ssh */
         bool is_fleetctl;       /* errors have the words of fleetctl 1.0, and machines keep their IDs */
-        StringList *
-                services; /* borrowed, or NULL; collects those of each version that is read, for base/service-names.h */
+        StringList *services;   /* borrowed, or NULL; gets those of each version that is read (base/service-names.h) */
 };
 
 /* -ENOMEM. A zeroed client may be deinitialized, too. */
