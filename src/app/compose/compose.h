@@ -25,6 +25,7 @@ typedef struct ComposeRequest {
         char *const *environment;              /* like environ */
         json_t *stored;         /* name → text: the cluster's variables, which lie over .env; borrowed, may be NULL */
         const char *if_missing; /* advice that follows the error about a missing file or variable; may be NULL */
+        const char *if_unset;   /* the same, only for a variable, and only without `if_missing` */
         /* Gives the value of a variable that is interpolated and set nowhere, or NULL. It is borrowed. May be NULL. */
         const char *(*supply)(void *userdata, Slice name);
         void *userdata;

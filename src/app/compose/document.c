@@ -23,8 +23,9 @@ json_t *file_load(Loader *l, const json_t *path, bool optional, Buffer *content)
                 return loader_fail(l, path, "%s is larger than %d MiB", name, COMPOSE_FILE_MAX >> 20);
         if (r < 0) {
                 loader_fail(l, path, "cannot read %s: %s", name, strerror(-r));
-                return r == -ENOENT && !str_ends_with(name, ".yaml") && !str_ends_with(name, ".yml") ? loader_advise(l)
-                                                                                                     : NULL;
+                return r == -ENOENT && !str_ends_with(name, ".yaml") && !str_ends_with(name, ".yml")
+                               ? loader_advise(l, MISSING_FILE)
+                               : NULL;
         }
         r = utf16_decode_file(buffer_text(&file), content, &why);
         if (r == -EINVAL)

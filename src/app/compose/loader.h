@@ -94,8 +94,10 @@ json_t *model_member(Loader *l, json_t *object, const char *key);
 /* The text of a node for a message, unless it came from a variable. */
 const char *model_shown(const ComposeProject *project, const json_t *node);
 
+typedef enum Missing { MISSING_FILE, MISSING_VARIABLE } Missing;
+
 /* Adds the request's advice to the failure that was just recorded. Returns NULL. */
-json_t *loader_advise(Loader *l);
+json_t *loader_advise(Loader *l, Missing missing);
 
 /* The text behind `prefix`, or NULL. */
 static inline const char *text_after(const char *text, const char *prefix) {

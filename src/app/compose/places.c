@@ -120,11 +120,17 @@ json_t *loader_fail(Loader *l, const json_t *node, const char *format, ...) {
         return NULL;
 }
 
-json_t *loader_advise(Loader *l) {
+json_t *loader_advise(Loader *l, Missing missing) {
         const Error failure = l->error ? *l->error : ERROR_NONE;
+        const char *advice;
 
-        if (l->request && l->request->if_missing)
-                (void)error_set(l->error, 0, "%s. %s", failure.text, l->request->if_missing);
+        if (!l->request)
+                return NULL;
+        advice = l->request->if_missing;
+        if (!advice && missing == MISSING_VARIABLE)
+                advice = l->request->if_unset;
+        if (advice)
+                (void)error_set(l->error, 0, "%s. %s", failure.text, advice);
         return NULL;
 }
 

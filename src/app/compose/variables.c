@@ -115,7 +115,7 @@ static const char *substitute_braced(Substitution *s, const char *at, const char
         else
                 (void)buffer_append_string(&s->result, value ?: "");
         if (*sign == '?' && !set)
-                loader_advise(s->loader);
+                loader_advise(s->loader, MISSING_VARIABLE);
         return close + 1;
 }
 

@@ -102,6 +102,9 @@ int app_read_heads(const App *app, Heads *heads);
 /* Reads the head, its two versions and the units. With `must_exist`, an unknown application is an error. */
 int app_read(App *app, bool must_exist);
 
+/* After app_read(), for a command that also takes the name of a future application: warns if that looks mistyped. */
+void app_warn_of_near_name(const App *app);
+
 /* Takes the lock if `changes`, and reads an application that must exist. */
 int app_open(App *app, bool changes);
 

@@ -156,7 +156,8 @@ int app_read_version(App *app, unsigned number, Version **ret) {
         return ui_check(app->ui, app_load_version(app->fleet, app->name, number, ret, &error), &error);
 }
 
-static int complain_unknown(App *app) {
+/* The name of another application that a typing mistake could have turned into this one's, or NULL. The caller frees it. */
+static char *find_near_name(const App *app) {
         _cleanup_string_list_ StringList names = {0};
         _cleanup_heads_ Heads heads = {0};
         const char *near;
@@ -166,6 +167,19 @@ static int complain_unknown(App *app) {
                 if (!heads.items[i].is_removed)
                         (void)string_list_add(&names, heads.names.items[i]);
         near = suggest_nearest(app->name, (const char *const *)names.items, names.length);
+        return near ? strdup(near) : NULL;
+}
+
+void app_warn_of_near_name(const App *app) {
+        _cleanup_free_ char *near = application_latest(&app->state) ? NULL : find_near_name(app);
+
+        if (near && !str_equals(near, app->name))
+                ui_complain(app->ui, "warning: there is no application \"%s\" yet; did you mean %s?", app->name, near);
+}
+
+static int complain_unknown(App *app) {
+        _cleanup_free_ char *near = find_near_name(app);
+
         return ui_fail(app->ui, "there is no application \"%s\"; %s%s%s", app->name,
                        near ? "did you mean " : "\"faering app list\" shows all", near ?: "", near ? "?" : "");
 }

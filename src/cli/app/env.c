@@ -137,6 +137,7 @@ static int change(App *app, json_t *changes, IfStored if_stored) {
                 printf("This replaces the stored %s.\n", text_of(&replaced));
         printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
                app->name, text_of(&names));
+        app_warn_of_near_name(app);
         return CLI_OK;
 }
 

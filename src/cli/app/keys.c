@@ -145,8 +145,8 @@ static int check_others(const DeployKeys *keys, const DeployKey *key, Error *err
                 if (is_same_key && !str_equals(other->application, key->application))
                         return error_set(error, -EEXIST,
                                          "this key opens %s, and a key opens only one application. Make another one "
-                                         "with \"ssh-keygen -t ed25519\"",
-                                         other->application);
+                                         "with \"ssh-keygen -t ed25519\", or first run \"faering app disallow %s %s\"",
+                                         other->application, other->application, other->name);
                 if (!is_same_key && str_equals(other->application, key->application) &&
                     str_equals(other->name, key->name))
                         return error_set(
@@ -211,6 +211,7 @@ static int allow(App *app, const char *word, Wishes *wishes) {
                             "warning: %s has not been deployed yet. Until you deploy it once yourself, the key can "
                             "give it no port and no published name",
                             app->name);
+        app_warn_of_near_name(app);
         return key_voters_report(&voters, app, &key);
 }
 

@@ -25,7 +25,7 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
                         Project *project) {
         const StringList *given = &variables->given;
         _cleanup_string_list_ StringList own = {0};
-        _cleanup_free_ char *name = NULL, *advice = NULL;
+        _cleanup_free_ char *name = NULL, *advice = NULL, *storing = NULL;
         Error problem = ERROR_NONE;
         int r = 0, code;
 
@@ -45,11 +45,14 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
                         "the key may read all of that file. Another env_file is stored in the same way, and .env takes "
                         "its place in the Compose file",
                         name);
+        if (name)
+                storing = str_printf("To store it in the cluster instead, run \"faering app env set %s NAME\"", name);
         request->stored = variables->stored.values;
+        request->if_unset = storing;
         request->if_missing = advice;
         code = project_read(&group->ui, request, project); /* a mistake in the file is named also without a cluster */
         request->environment = NULL;
-        request->if_missing = NULL;
+        request->if_missing = request->if_unset = NULL;
         if (code != 0)
                 return code;
         if (r < 0)

@@ -57,6 +57,15 @@ def test_variables_from_a_file_and_mistakes(one):
     assert "has no variable C" in refusal(one, "faering app env unset file A C") and names(one, "file") == ["A", "B"]
 
 
+def test_a_forgotten_variable_and_a_mistyped_application_get_advice(one):
+    with Application(one, "staging", {"web": service(environment={"WORD": "${WORD:?}"})}) as app:
+        assert 'To store it in the cluster instead, run "faering app env set staging NAME"' in app.try_deploy().stderr
+        assert "warning" not in one.sh("m1", "faering app env set staging WORD=x 2>&1")
+        app.deploy()
+        assert "did you mean staging?" in one.sh("m1", "faering app env set stagin WORD=y 2>&1")
+        assert "warning" not in one.sh("m1", "faering app env set staging WORD=y 2>&1; faering app env set staging-two WORD=y 2>&1")
+
+
 def test_each_name_that_compose_takes_reaches_the_service(one):
     lines = ["2FA=on", "größe=1", "log-level=info", "servers[0]=a", "spring.profile=x"]
     one.write("m1", "/root/spring.env", "\r\n".join(lines))
