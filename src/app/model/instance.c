@@ -42,6 +42,10 @@ static Instance read_instance(const char *app, const json_t *row) {
         return instance;
 }
 
+bool instance_has_finished(const Instance *instance, const char *hash) {
+        return json_has_text(json_object_get(instance->row, "finishedHashes"), hash);
+}
+
 void instances_deinit(Instances *instances) {
         map_deinit(&instances->by_unit);
         free(instances->items);

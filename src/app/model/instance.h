@@ -68,6 +68,9 @@ const Instance *instances_find(const Instances *instances, const char *unit);
 /* unit_verdict(), held against what the cluster wants of the unit and has recorded of it. */
 UnitVerdict instance_verdict(const Instance *instance, ServiceKind kind);
 
+/* Whether fleet says that the job's text with this hash has finished, so that it would not run again. */
+bool instance_has_finished(const Instance *instance, const char *hash);
+
 /* Whether nothing of the unit runs. One on a machine that is away has no state, and is stopped when the machine returns. */
 bool instance_has_stopped(const Instance *instance);
 

@@ -33,6 +33,8 @@ typedef struct Unit {
         bool was_launched; /* after a failure, without being watched */
         bool has_renewed;  /* the trial that an earlier command has left */
         bool has_more_time, was_refused_time; /* the answer to ROLLOUT_ASK */
+        bool is_spared;                       /* it is a job whose new text has finished before */
+        uint16_t closed_port; /* the published port for which its new text waited at the last look, or 0 */
         WatchTerms terms;
         Watch watch;
         Usec began;

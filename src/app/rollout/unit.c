@@ -63,6 +63,16 @@ static bool fails_rollout(const Rollout *run, const Unit *unit) {
         return unit_counts(unit) && !(run->goes_back && unit->stranded_since > 0);
 }
 
+/* More time helps a slow start, but not these two mistakes, which look the same. */
+static void advise_on_port(Rollout *run, const Unit *unit) {
+        if (unit->closed_port == 0)
+                return;
+        rollout_tell(
+                run, ROLLOUT_COMPLAIN,
+                "if %s has finished starting, check that it listens on port %u, and on 0.0.0.0 rather than localhost",
+                unit->part->service->name, unit->closed_port);
+}
+
 void unit_fail(Rollout *run, Unit *unit, const char *why, const char *machine) {
         const bool counts = unit_counts(unit);
         char *text = str_printf("%s of %s %s: %s", unit_label(unit).text, run->app->name,
@@ -98,7 +108,7 @@ static void succeed(Rollout *run, Unit *unit, const UnitVerdict *verdict) {
                 unit_say(run, unit, "done",
                          ". It runs again after each boot, unless you give it \"x-faering: {once: true}\"");
         else if (verdict->kind == VERDICT_DONE)
-                unit_say(run, unit, "done", "");
+                unit_say(run, unit, "done", unit->is_spared ? " earlier, and not run again" : "");
         else
                 unit_say(run, unit, verdict->reason == REASON_HEALTHY ? "healthy" : "running", "");
 }
@@ -194,7 +204,8 @@ static void change(Rollout *run, Unit *unit, const UnitVerdict *before) {
                 restart(run, unit);
                 return;
         }
-        if (runs)
+        unit->is_spared = instance_has_finished(instance, unit->part->hashes[unit->is_timer]);
+        if (runs && !unit->is_spared)
                 unit_say(run, unit, unit->is_alone ? "replacing" : "starting", "");
         if (unit->place && instance->desired == UNIT_LAUNCHED) {
                 global_roll(run, unit);
@@ -319,6 +330,7 @@ static void ask_for_time(Rollout *run, Unit *unit, const char *why) {
         }
         run->lacks_memory |= !text;
         rollout_act(run, ROLLOUT_COMPLAIN, unit->name.text, text)->machine = unit_instance(run, unit)->machine;
+        advise_on_port(run, unit);
         rollout_tell(run, ROLLOUT_ASK, "Wait for it for another %g s?", (double)unit->terms.patience / USEC_PER_SEC);
 }
 
@@ -355,6 +367,7 @@ static void handle_slowness(Rollout *run, Unit *unit, const UnitVerdict *verdict
                 return;
         run->was_too_slow |= is_busy;
         fail_for(run, unit, verdict, why);
+        advise_on_port(run, unit);
 }
 
 static void note_use_of_data(Unit *unit, const UnitVerdict *verdict) {
@@ -376,6 +389,8 @@ static bool follow_trial(Rollout *run, Unit *unit) {
                                                       .crash = ""});
                 run->was_too_slow |= instance->trial.is_too_slow;
                 unit_fail(run, unit, instance->trial.why, instance->trial.machine);
+                if (instance->trial.is_too_slow)
+                        advise_on_port(run, unit);
         } else if (instance->trial.state == INSTANCE_TRIAL_PASSED) {
                 unit->phase = PHASE_WATCHED;
         } else if (unit->has_more_time) {
@@ -406,6 +421,8 @@ static void follow_start(Rollout *run, Unit *unit) {
                 return;
         }
         note_use_of_data(unit, &verdict);
+        if (verdict_is_running(&verdict)) /* otherwise fleet may be ending a trial that took too long */
+                unit->closed_port = verdict.reason == REASON_PORT_CLOSED ? verdict.port : 0;
         outcome = verdict_watch(&unit->watch, &unit->terms, &verdict, run->now, &why);
         rollout_look_again(run, unit->watch.next);
         if (outcome == WATCH_TOO_SLOW) {

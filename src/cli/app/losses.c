@@ -36,18 +36,21 @@ static void describe_stops(const App *app, const AppPlan *plan, const Service *o
 /* fleet forgets the finished runs of a job with its unit. The fleet of 0.4.0 does not tell which it remembers. */
 static void describe_earlier_job(const App *app, const Version *version, const Service *job) {
         const Instance *instance = app_unit(app, app_unit_name(app->name, job->name, 1, "service").text);
-        const json_t *finished = json_object_get(instance->row, "finishedHashes");
         _cleanup_free_ char *text = service_text(&app->state.head.options, version, job, false);
         char hash[UNIT_HASH_HEX_SIZE];
 
-        if ((instance->exists && !finished) || app_replicas(app, job) == 0)
+        if ((instance->exists && !json_object_get(instance->row, "finishedHashes")) || app_replicas(app, job) == 0)
                 return;
-        if (text && text_hash(text, hash, NULL) >= 0 && json_has_text(finished, hash))
-                app_note(app, NOTE(.kind = NOTE_ADVICE, .script = SCRIPT_NOTHING),
-                         "The job %s has run with that version, and does not run again.", job->name);
-        else
+        if (!text || text_hash(text, hash, NULL) < 0 || !instance_has_finished(instance, hash)) {
                 app_note(app, NOTE(.kind = NOTE_RISK), "The job %s of that version runs again, on today's data.",
                          job->name);
+                return;
+        }
+        app_note(app, NOTE(.kind = NOTE_ADVICE, .script = SCRIPT_NOTHING),
+                 "The job %s has run with that version, and does not run again.", job->name);
+        if (version->number > app->state.head.current)
+                app_advise(app, "If you have rewound the data since, run \"faering app restart %s %s\" afterwards.",
+                           app->name, job->name);
 }
 
 void app_describe_losses(const App *app, const AppPlan *plan) {

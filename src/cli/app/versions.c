@@ -204,7 +204,8 @@ int app_verb_rollback(void *group, VerbCall *call) {
         if (dry)
                 return preview_rollback(&app, &plan, no_copy);
         app_end_plan(&app);
-        question = str_printf("Go back to version %u?", version->number);
+        question = str_printf("Go %s to version %u?", version->number > app.state.head.current ? "forward" : "back",
+                              version->number);
         if (!question || (plan.has_changes && cli_ask(question, change.yes, &error) < 0))
                 return fleet_fail(group, "%s", error.text);
         if (!no_copy && app_copy_before(&app, version, APP_COPY_SCHEDULED, &copies) != 0)

@@ -125,7 +125,15 @@ def test_a_new_service_that_crashes_late_or_never_listens_fails(three: Machines)
         app.services["web"] = service("httpd -h /bin", ports=["8080:80"])
         done = app.try_deploy("--publish", "web:8080=late.test", "--wait", "2s")
         assert done.returncode == 1 and "Did you mean web:80?" in done.stderr and "published port 8080" in done.stderr, done.stderr
+        advice = "check that it listens on port {}, and on 0.0.0.0 rather than localhost"
+        assert advice.format(8080) in done.stderr, done.stderr
         app.deploy("--publish", "web:80=late.test")
+        app.services["web"] = service("httpd -p 127.0.0.1:80 -h /bin")
+        done = app.try_deploy("--wait", "5s")
+        assert done.returncode == 1 and done.stderr.count(advice.format(80)) == 1, done.stderr
+        app.services["web"] = service("sleep 1; exit 1")
+        done = app.try_deploy()
+        assert done.returncode == 1 and "listens on" not in done.stderr, done.stderr
 
 
 def database(three: Machines, name: str) -> Application:
