@@ -211,6 +211,31 @@ static int note_change(AppPlan *plan, const Service *service, const json_t *phra
         return string_list_add(&plan->changed, service->name);
 }
 
+static void list_phrases(const json_t *phrases, const char *title, Buffer *notes) {
+        const size_t count = json_array_size(phrases);
+
+        if (count > 0)
+                begin_note(notes);
+        for (size_t i = 0; i < min_of(count, (size_t)PHRASES_MAX); i++)
+                (void)buffer_printf(notes, "%s%s", i == 0 ? title : ", ", json_item(phrases, i));
+        if (count > PHRASES_MAX)
+                (void)buffer_printf(notes, " and %zu more", count - PHRASES_MAX);
+}
+
+/* A failed first deploy stays in place, so its database may already have been made with the earlier password. */
+static int compare_with_attempt(App *app, const AppPlan *plan, const Service *service, Buffer *notes) {
+        const Service *tried = version_service(app->state.pending, service->name);
+        json_auto_t *phrases = json_array();
+
+        if (!tried)
+                return 0;
+        if (app_compare(app, tried, service, json_object_get(plan->bundles, service->name), phrases) != 0)
+                return CLI_FAILED;
+        list_phrases(phrases, "changed since the last attempt: ", notes);
+        warn_of_other_data(app, tried, service);
+        return 0;
+}
+
 static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *service) {
         const Service *old = version_service(app->state.current, service->name);
         const unsigned replicas = app_replicas(app, service), before = old ? count_instances(app, old) : 0;
@@ -230,12 +255,11 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
         if (!old) {
                 (void)buffer_append_string(&notes, app->state.current ? "new" : "");
                 describe_service(app, service, text_of(&places), &notes);
+                if (compare_with_attempt(app, plan, service, &notes) != 0)
+                        return CLI_FAILED;
                 return add_row(app, rows, service, &places, &notes);
         }
-        for (size_t i = 0; i < min_of(count, (size_t)PHRASES_MAX); i++)
-                (void)buffer_printf(&notes, "%s%s", i == 0 ? "changed: " : ", ", json_item(phrases, i));
-        if (count > PHRASES_MAX)
-                (void)buffer_printf(&notes, " and %zu more", count - PHRASES_MAX);
+        list_phrases(phrases, "changed: ", &notes);
         if (replicas != before) {
                 begin_note(&notes);
                 (void)buffer_printf(&notes, "from %u to %u instances", before, replicas);

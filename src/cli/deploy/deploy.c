@@ -1,6 +1,6 @@
 /* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
 #include <errno.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
 #include "app/deploy/claims.h"
 #include "app/deploy/confine.h"
@@ -539,9 +539,20 @@ static int take_key(FleetGroup *group, VerbCall *call, Deploy *deploy) {
         return option_default(&deploy->name, group->key->application) < 0 ? fleet_fail(group, "out of memory") : 0;
 }
 
-/* Compose's "up" takes services where this command takes a file. */
-static bool is_like_a_service(const char *argument) {
-        return !strpbrk(argument, "./") && !str_equals(argument, "-") && access(argument, F_OK) < 0;
+/* Compose's "up" takes services where this command takes a file, and a service often has a folder of its name. */
+static void advise_on_argument(FleetGroup *group, const char *argument) {
+        const bool is_word = !strpbrk(argument, "./") && !str_equals(argument, "-");
+        struct stat about;
+        const bool exists = stat(argument, &about) == 0;
+        const bool is_folder = exists && S_ISDIR(about.st_mode);
+
+        if (is_folder)
+                fleet_complain(group, "the argument must be a Compose file. To deploy a folder's project, run the "
+                                      "command in that folder, or name its compose.yaml");
+        else if (is_word && !exists)
+                fleet_complain(group, "the argument must be a Compose file");
+        if (is_word && (is_folder || !exists))
+                fleet_complain(group, "to deploy one service, give --only %s", argument);
 }
 
 static int run_deploy(void *userdata, VerbCall *call) {
@@ -625,11 +636,10 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 return CLI_FAILED;
         if (call->arguments.length > 0 && deploy.request.files.length > 0)
                 return fleet_refuse(group, "give one FILE, or each of several with -f");
-        if (call->arguments.length > 0 && is_like_a_service(call->arguments.items[0]))
-                fleet_complain(group, "the argument must be a Compose file. To deploy one service, give --only %s",
-                               call->arguments.items[0]);
-        if (call->arguments.length > 0)
+        if (call->arguments.length > 0) {
+                advise_on_argument(group, call->arguments.items[0]);
                 string_list_swap(&call->arguments, &deploy.request.files);
+        }
         if (deploy.only.named.length > 0 && find_general_option(&deploy))
                 return fleet_refuse(group, "--only cannot be combined with %s: that concerns the whole application",
                                     find_general_option(&deploy));

@@ -134,8 +134,8 @@ static int describe_gains(App *app, const Project *project, const Service *servi
         for (size_t i = 0; i < gained.length; i++)
                 text_list(&names, gained.items[i]);
         if (gained.length > 0)
-                app_advise(app, "%s gets new values from the cluster in these variables: %s", service->name,
-                           text_of(&names));
+                app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = !app->state.current), /* all is new then */
+                         "%s gets new values from the cluster in these variables: %s", service->name, text_of(&names));
         return 0;
 }
 

@@ -88,7 +88,7 @@ def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
             app.write(".env", f"EDITION={edition}\n")
             screens.append(on_screen(app, "deploy", answer))
         assert [[one for one in advice if one in screen] for screen in screens] == [advice[:5], advice[5:], []], screens
-        assert "web gets new values from the cluster in these variables: KEY. The same holds for mail." in screens[0]
+        assert "gets new values" not in screens[0] and "The same holds for" in screens[0], screens[0]
         assert all(screen.count("logging driver") == 1 and "\033" not in screen for screen in screens), screens
         exposure, *others = alarms(screens[2])
         assert re.fullmatch(r"! RISK compose.yaml:\d+:\d+: db opens port 5432 .* do not stop that.", exposure)
@@ -110,6 +110,7 @@ def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
         assert alarms(on_screen(app, "volume abandon calm_rows", "n"))[0].endswith("with an empty volume: db of calm.")
         assert "a part of its name: calm_rows" in on_screen(app, "volume copies rows")
         assert "give --only web" in on_screen(app, "deploy web")
+        assert "run the command in that folder" in on_screen(app, "deploy .")
         assert "!! DOWNTIME  mail stops, since it gets no instance." in on_screen(app, "app scale calm mail=0 --dry-run")
         assert alarms(on_screen(app, "app remove calm --volumes", "n"))[-1].startswith("!! LOSS This deletes volume calm_rows")
         assert "\033[1;31m!! LOSS" in on_screen(app, "app remove calm", "n", "NO_COLOR=")
@@ -119,25 +120,40 @@ def test_a_rollback_says_whether_a_job_runs(pair: Machines) -> None:
     def migration(edition: str) -> dict:
         return service(f"echo {edition} >>/rows/log; exit 0", volumes=["rows:/rows"], **{"x-faering": {"once": True}})
 
-    def roll_back(version: int, runs: list[str]) -> None:
+    def roll_back(version: int, runs: list[str]) -> str:
         before = app.sh("db", "cat /rows/log").split()
         screen = on_screen(app, f"app rollback jobs {version}")
         assert "jobs is running" in screen and app.sh("db", "cat /rows/log").split() == before + runs, screen
         assert ("The job migrate has run with that version, and does not run again." in screen) == (not runs), screen
         assert ("! RISK The job migrate of that version runs again, on today's data." in alarms(screen)) == bool(runs), screen
+        assert ("migrate  replacing" in screen or "migrate  starting" in screen) == bool(runs) == ("not run again\n" not in screen), screen
+        return screen
 
     services = {"db": service(healthcheck=QUICK_CHECK, volumes=["rows:/rows"]), "migrate": migration("first")}
     with Application(pair, "jobs", services, volumes={"rows": {}}) as app:
         app.deploy()
         services["migrate"] = migration("second")
         assert "The job" not in on_screen(app, "deploy")
-        roll_back(1, [])
-        roll_back(2, [])
+        assert "Go back to version 1?" in roll_back(1, [])
+        screen = roll_back(2, [])
+        assert "Go forward to version 2?" in screen
+        pair.sh("m1", re.search('If you have rewound the data since, run "(.*)"', screen)[1])
+        assert app.sh("db", "cat /rows/log").split() == ["first", "second", "second"]
         del services["migrate"]  # the cluster forgets its runs
         app.deploy()
         roll_back(2, ["second"])
         roll_back(1, ["first"])
         roll_back(2, [])
+
+
+def test_the_plan_after_a_failed_first_deploy_names_what_changes(pair: Machines) -> None:
+    services = {"db": service(healthcheck=QUICK_CHECK, environment={"PASSWORD": "first"}, volumes=["rows:/rows"]), "web": service("exit 1")}
+    with Application(pair, "again", services, volumes={"rows": {}}) as app:
+        assert app.try_deploy().returncode == 1
+        assert "changed" not in app.deploy("--dry-run").partition("This was")[0]
+        services["db"] |= {"environment": {"PASSWORD": "second"}, "volumes": ["rows:/other"]}
+        said = app.deploy("--dry-run")
+        assert re.search("  db .*; changed since the last attempt: .*variable PASSWORD", said) and "db no longer gets the data of again_rows" in said, said
 
 
 def test_a_deleted_file_stays_until_the_option_removes_it(pair: Machines) -> None:
