@@ -40,6 +40,16 @@
                  NULL},                                                                                                \
                 OFFSITE_IMAGE_OPTION((reading).image)
 
+#define WRITER_OPTION(reading)                                                                                         \
+        {"writer",                                                                                                     \
+         0,                                                                                                            \
+         OPTION_U64,                                                                                                   \
+         "NUMBER",                                                                                                     \
+         NULL,                                                                                                         \
+         "if two clusters have saved under one name: the one that a warning has given this number",                    \
+         &(reading).writer,                                                                                            \
+         NULL}
+
 /* As verb_read(), and it also reads --at. */
 static bool parse(FleetGroup *group, VerbCall *call, const Option *options, OffsiteReading *reading) {
         time_t at;
@@ -118,11 +128,11 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
 
         if (r < 0)
                 return r;
-        snapshot = snapshots_find(reading->snapshots, "backup", NULL, reading->at);
+        snapshot = offsite_choose_snapshot(reading, "backup", NULL);
         if (!snapshot)
                 return error_set(error, -ENOENT,
                                  "the repository has no %sbackup; \"faering offsite list\" shows what it has",
-                                 reading->when || reading->cluster ? "such " : "");
+                                 reading->when || reading->cluster || reading->writer ? "such " : "");
         r = backup_target_open(&target, path, error);
         if (r < 0)
                 return r;
@@ -141,7 +151,7 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
 
 int offsite_verb_fetch(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
-        const Option options[] = {READING_OPTIONS(reading), {0}};
+        const Option options[] = {READING_OPTIONS(reading), WRITER_OPTION(reading), {0}};
         Error error = ERROR_NONE;
 
         if (!parse(group, call, options, &reading))
@@ -153,7 +163,7 @@ int offsite_verb_fetch(void *group, VerbCall *call) {
 
 int offsite_verb_restore(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
-        const Option options[] = {READING_OPTIONS(reading), {0}};
+        const Option options[] = {READING_OPTIONS(reading), WRITER_OPTION(reading), {0}};
         Error error = ERROR_NONE;
 
         if (context_refuse("faering offsite restore", call->argc, call->argv) != 0)

@@ -13,6 +13,7 @@ offsite_sources = files(
   'snapshots.c',
   'unlocked.c',
   'verify.c',
+  'writers.c',
 )
 offsite_dependencies = [app_deploy_dep, fleet_disk_dep]
 liboffsite = static_library('offsite', offsite_sources, include_directories: source_root, dependencies: offsite_dependencies)

@@ -6,6 +6,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "data/offsite/settings.h"
+#include "data/offsite/writers.h"
 #include "os/user-file.h"
 
 void offsite_deinit(Offsite *offsite) {
@@ -47,6 +48,9 @@ int offsite_request_run(Offsite *offsite, const char *proof, Error *error) {
 
         if (json_object_set_new(request, "request", json_integer(number)) < 0 ||
             (proof && json_object_set_new(request, proof, json_integer(number)) < 0))
+                return -ENOMEM;
+        /* New settings get a new "since", but the cluster stays the same writer. */
+        if (json_object_set_new(request, "writer", json_integer(writers_own(before) ?: writers_own(request))) < 0)
                 return -ENOMEM;
         return service_put(offsite->system, OFFSITE_REQUEST_KEY, take_ptr(request), 0, error)
                        ?: offsite_read_notes(offsite, READ_QUORUM, true, error);

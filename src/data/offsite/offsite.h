@@ -75,8 +75,8 @@ int offsite_save_copies(Offsite *offsite, const char *machine, OffsiteHeld *held
 /* Sets "holders", "untrusted", "uncopied" and "away" in the note. */
 int offsite_survey(Offsite *offsite, json_t *note, Error *error);
 
-/* Saves the images and the cluster's backup. */
-int offsite_save_cluster(Offsite *offsite, Error *error);
+/* Saves the images and the cluster's backup. The note gets what writers_watch() finds. */
+int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error);
 
 /* ---- images.c ---- */
 
@@ -112,6 +112,7 @@ typedef struct OffsiteReading {
         StringList arguments;                    /* for a restore, the volumes; none means all that lack their data */
         char *env_file, *image, *cluster, *when; /* the options; each may be NULL */
         int64_t at;                              /* `when` in seconds since 1970; INT64_MAX without it */
+        uint64_t writer;                         /* the option; 0 without it */
         json_t *snapshots;
 } OffsiteReading;
 
@@ -125,6 +126,12 @@ int offsite_read_one_cluster(OffsiteReading *reading, Error *error);
 
 /* Without `when`, a snapshot from the future is refused: it may be stale, or this machine's clock may be behind. */
 int offsite_check_newest(const OffsiteReading *reading, Error *error);
+
+/*
+ * The backup, or the copy of a volume, that the user has asked for, or NULL. Borrowed. It prefers this cluster's own, and
+ * warns if two clusters have saved under one name.
+ */
+json_t *offsite_choose_snapshot(const OffsiteReading *reading, const char *kind, const char *volume);
 
 /* Brings copies and images back to this machine, and says how to start from each copy. */
 int offsite_restore(OffsiteReading *reading, Error *error);

@@ -224,10 +224,14 @@ int restic_list(const Restic *restic, const char *kind, Buffer *ids, Error *erro
 
 int restic_save(const Restic *restic, const json_t *snapshot, const char *directory, const char *const *more,
                 Error *error) {
+        json_auto_t *tagged =
+                json_pack("{s:I, s:s*}", "writer", (json_int_t)restic->writer, "machine", restic->machine);
         _cleanup_string_list_ StringList arguments = {0};
 
+        if (json_object_update_new(tagged, json_deep_copy(snapshot)) < 0)
+                return -ENOMEM;
         if (add_all(&arguments, (const char *const[]){"backup", "--quiet", NULL}) < 0 ||
-            snapshot_describe(snapshot, &arguments) < 0 || add_all(&arguments, more) < 0)
+            snapshot_describe(tagged, &arguments) < 0 || add_all(&arguments, more) < 0)
                 return -ENOMEM;
         return restic_run(restic, (const char *const *)arguments.items, directory, (ResticOutput){0}, error);
 }

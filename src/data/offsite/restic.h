@@ -18,6 +18,8 @@ enum { RESTIC_TICK_SEC = 20 };
 typedef struct Restic {
         const json_t *variables;
         const char *image;
+        int64_t writer;               /* for the tags of new snapshots; see writers.h */
+        const char *machine;          /* likewise; may be NULL */
         bool is_service;              /* it has a cache, and its container has a name */
         bool is_append_only;          /* the user has said so, and no removal is tried */
         bool is_trial;                /* it has no cache after all, and its lock keeps a prune away while it reads */

@@ -13,6 +13,7 @@
 #include "data/offsite/offsite.h"
 #include "data/offsite/snapshots.h"
 #include "data/offsite/unlocked.h"
+#include "data/offsite/writers.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */
@@ -88,9 +89,51 @@ CopiesText offsite_snapshot_age(const json_t *snapshot) {
         return copies_span((uint64_t)max_of(offsite_now() - json_int(snapshot, "at"), 0));
 }
 
+/* 0 if this cluster does not save under the name that the snapshot has. */
+static int64_t own_writer(const OffsiteReading *reading, const json_t *snapshot) {
+        const json_t *notes = reading->offsite.notes;
+
+        if (!str_equals(json_text(snapshot, "cluster"), json_text(json_object_get(notes, "settings"), "cluster")))
+                return 0;
+        return writers_own(json_object_get(notes, "request"));
+}
+
+json_t *offsite_choose_snapshot(const OffsiteReading *reading, const char *kind, const char *volume) {
+        json_t *newest = snapshots_find(reading->snapshots, kind, volume, reading->at), *preferred;
+        const int64_t own = own_writer(reading, newest), writer = json_int(newest, "writer");
+        const char *what = volume ?: "the cluster's state";
+        const json_t *successor;
+
+        if (reading->writer > 0)
+                return writers_find(reading->snapshots, (int64_t)reading->writer, kind, volume, reading->at);
+        if (writer == 0 || writer == own)
+                return newest;
+        preferred = own > 0 ? writers_find(reading->snapshots, own, kind, volume, reading->at) : NULL;
+        if (preferred) {
+                ui_complain(reading->offsite.ui,
+                            "warning: the newest snapshot of %s is not taken, because another cluster has saved it, on "
+                            "%s. This takes the cluster's own. For the other, add --writer %lld",
+                            what, json_text(newest, "machine"), (long long)writer);
+                return preferred;
+        }
+        successor = writers_find_successor(reading->snapshots, newest);
+        if (successor)
+                ui_complain(reading->offsite.ui,
+                            "warning: this snapshot of %s may be stale: %s has saved it after the cluster was restored "
+                            "on %s. For the restored cluster's snapshots, add --writer %lld",
+                            what, json_text(newest, "machine"), json_text(successor, "machine"),
+                            (long long)json_int(successor, "writer"));
+        else if (own > 0 && writer > own)
+                ui_complain(
+                        reading->offsite.ui,
+                        "warning: another cluster has saved this snapshot of %s, on %s. This cluster has saved none",
+                        what, json_text(newest, "machine"));
+        return newest;
+}
+
 /* Adds the snapshot of a volume to `chosen`, by the ID of its copy. *ret_found: there is one. */
 static int choose(const OffsiteReading *reading, const char *volume, json_t *chosen, bool *ret_found) {
-        json_t *snapshot = snapshots_find(reading->snapshots, "copy", volume, reading->at);
+        json_t *snapshot = offsite_choose_snapshot(reading, "copy", volume);
 
         *ret_found = snapshot;
         return snapshot && json_object_set(chosen, json_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
@@ -109,7 +152,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                         return error_set(
                                 error, -ENOENT,
                                 "the repository has no %scopy of %s; \"faering offsite list\" shows what it has",
-                                reading->when ? "such " : "", reading->arguments.items[i]);
+                                reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : json_object_get(all, "volumes"), i, volume) {
                 if (str_equals(json_text(volume, "state"), "ready"))
@@ -118,7 +161,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                         return -ENOMEM;
                 if (!found)
                         ui_complain(reading->offsite.ui, "warning: the repository has no %scopy of %s",
-                                    reading->when ? "such " : "", json_text(volume, "name"));
+                                    reading->when || reading->writer ? "such " : "", json_text(volume, "name"));
         }
         return 0;
 }

@@ -11,6 +11,7 @@
 #include "client/fleet/volumes.h"
 #include "data/offsite/offsite.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/writers.h"
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"
@@ -285,7 +286,7 @@ static int save_backup(Offsite *offsite, const char *images, Error *error) {
         return r;
 }
 
-int offsite_save_cluster(Offsite *offsite, Error *error) {
+int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error) {
         json_auto_t *snapshots = NULL;
         _cleanup_free_ char *digest = NULL;
         Error trouble = ERROR_NONE;
@@ -294,6 +295,9 @@ int offsite_save_cluster(Offsite *offsite, Error *error) {
         if (r < 0)
                 return r;
         r = open_repository(offsite, &snapshots, error);
+        if (r < 0)
+                return r;
+        r = writers_watch(snapshots, offsite->restic.writer, offsite_now(), note);
         if (r < 0)
                 return r;
         images = offsite_save_images(offsite, snapshots, WORK, &digest, &trouble);

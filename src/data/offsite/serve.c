@@ -17,6 +17,7 @@
 #include "data/offsite/scratch.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/writers.h"
 #include "os/file.h"
 
 enum {
@@ -291,7 +292,7 @@ static int run_cluster(Server *server, Error *error) {
         note = begin_note(server, json_object_get(offsite->notes, "cluster"));
         if (!note || begin_checks(note) < 0)
                 return -ENOMEM;
-        r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
+        r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, note, &failure);
         r = note_result(server, note, r, &failure) ?: verify_if_asked(server, note, NULL);
         if (r < 0)
                 return r;
@@ -406,6 +407,7 @@ static int step(Server *server, int64_t *ret_pause, Error *error) {
         *ret_pause = SLEEP_MAX_SEC;
         if (r < 0 || !is_wanted(server))
                 return r;
+        server->offsite.restic.writer = writers_own(json_object_get(notes, "request"));
         copies = due(server, json_object_get(json_object_get(notes, "machines"), server->id)) - offsite_now();
         if (is_voter(server)) {
                 cluster = due(server, json_object_get(notes, "cluster")) - offsite_now();
@@ -462,7 +464,7 @@ static int prepare(Server *server, const char *directory, Error *error) {
         own = key_in(OFFSITE_MACHINE_KEYS, server->id);
         server->note_key = key_in(own.text, OFFSITE_NOTE_NAME);
         server->busy_key = key_in(own.text, OFFSITE_BUSY_NAME);
-        offsite->restic = (Restic){.is_service = true, .tick = renew, .userdata = server};
+        offsite->restic = (Restic){.machine = server->name, .is_service = true, .tick = renew, .userdata = server};
         offsite_prepare_restic(offsite);
         wake_fd = eventfd(0, EFD_CLOEXEC);
         if (wake_fd < 0)

@@ -5,6 +5,7 @@
 #include "data/offsite/snapshots.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/encode.h"
 #include "base/json.h"
@@ -13,7 +14,7 @@
 #define HEX_DIGITS "0123456789abcdef"
 #define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
 
-enum { HOUR = 3600, DAY = 24 * HOUR, NEWEST_KEPT = 3, ID_MAX = 64 };
+enum { HOUR = 3600, DAY = 24 * HOUR, NEWEST_KEPT = 3, ID_MAX = 64, NUMBER_TEXT = 24 };
 
 static int64_t time_of(const json_t *snapshot) {
         return json_int(snapshot, "at");
@@ -39,13 +40,16 @@ static int add_tag(StringList *arguments, const char *key, const char *value) {
 }
 
 int snapshot_describe(const json_t *snapshot, StringList *arguments) {
-        static const char *const keys[] = {"kind", "copy", "images", "of"};
+        static const char *const keys[] = {"kind", "copy", "images", "of", "machine"};
+        const long long writer = json_int(snapshot, "writer");
         const json_t *value;
         const char *name;
 
         if (string_list_take(arguments, str_printf("--host=%s", json_text(snapshot, "cluster"))) < 0 ||
             string_list_add(arguments, "--tag=" SNAPSHOT_TAG) < 0 ||
             string_list_take(arguments, str_printf("--tag=at=%lld", (long long)time_of(snapshot))) < 0)
+                return -ENOMEM;
+        if (writer > 0 && string_list_take(arguments, str_printf("--tag=writer=%lld", writer)) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (*json_text(snapshot, keys[i]) && add_tag(arguments, keys[i], json_text(snapshot, keys[i])) < 0)
@@ -77,7 +81,7 @@ static int add_pinned(json_t *snapshot, const char *tag) {
 static int read_tag(const char *tag, json_t *snapshot) {
         const Slice key = {tag, strcspn(tag, "=")};
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
-        uint64_t at;
+        uint64_t number;
         int r = tag[key.length] ? url_decode(&value, slice_from(tag + key.length + 1), false, NULL) : -EINVAL;
 
         if (r == -EINVAL || !is_plain(buffer_text(&value)))
@@ -88,9 +92,10 @@ static int read_tag(const char *tag, json_t *snapshot) {
                 r = json_object_set_new(json_object_get(snapshot, "volumes"), buffer_string(&value), json_true());
         else if (slice_equals(key, slice_from("pinned")))
                 r = add_pinned(snapshot, buffer_string(&value));
-        else if (slice_equals(key, slice_from("at")) && str_parse_u64(buffer_text(&value), UINT32_MAX, &at) == 0)
-                r = json_object_set_new(snapshot, "at", json_integer((json_int_t)at));
-        else if (slice_find_word(slice_from("kind copy images of"), ' ', key) >= 0)
+        else if (slice_find_word(slice_from("at writer"), ' ', key) >= 0 &&
+                 str_parse_u64(buffer_text(&value), UINT32_MAX, &number) == 0)
+                r = json_object_setn_new(snapshot, key.data, key.length, json_integer((json_int_t)number));
+        else if (slice_find_word(slice_from("kind copy images of machine"), ' ', key) >= 0)
                 r = json_object_setn_new(snapshot, key.data, key.length, json_string(buffer_string(&value)));
         return r < 0 ? -ENOMEM : 0;
 }
@@ -160,7 +165,7 @@ void snapshots_of_cluster(json_t *snapshots, const char *cluster) {
                         (void)json_array_remove(snapshots, i);
 }
 
-static bool matches(const json_t *snapshot, const char *kind, const char *name) {
+bool snapshot_matches(const json_t *snapshot, const char *kind, const char *name) {
         if (!str_equals(json_text(snapshot, "kind"), kind))
                 return false;
         if (!name)
@@ -174,7 +179,7 @@ json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *na
         size_t i;
 
         json_array_foreach (snapshots, i, snapshot)
-                if (time_of(snapshot) <= at && matches(snapshot, kind, name))
+                if (time_of(snapshot) <= at && snapshot_matches(snapshot, kind, name))
                         return snapshot;
         return NULL;
 }
@@ -184,7 +189,8 @@ json_t *snapshots_find_pinned(const json_t *snapshots, const char *tag) {
         size_t i;
 
         json_array_foreach (snapshots, i, snapshot)
-                if (matches(snapshot, "images", NULL) && json_object_get(json_object_get(snapshot, "pinned"), tag))
+                if (snapshot_matches(snapshot, "images", NULL) &&
+                    json_object_get(json_object_get(snapshot, "pinned"), tag))
                         return snapshot;
         return NULL;
 }
@@ -226,23 +232,27 @@ static int keep_one(Keeping *keeping, const json_t *snapshot) {
 }
 
 static int keep_series(Keeping *keeping, const char *kind, const char *name) {
+        json_auto_t *last = json_object(); /* writer → the time of its snapshot that the loop has passed last */
         const json_t *snapshot;
-        int64_t later = -DAY;
         size_t count = 0, i;
 
         json_array_foreach (keeping->snapshots, i, snapshot) {
                 const int64_t at = time_of(snapshot);
+                char writer[NUMBER_TEXT];
+                int64_t later;
 
-                if (!matches(snapshot, kind, name))
+                if (!snapshot_matches(snapshot, kind, name))
                         continue;
+                (void)snprintf(writer, sizeof(writer), "%lld", (long long)json_int(snapshot, "writer"));
+                later = json_int(last, writer) ?: -DAY;
                 /* One from the future stays, as this clock may be the wrong one, but it takes no other's place. */
                 if ((at > keeping->now || count++ < NEWEST_KEPT ||
                      (at >= keeping->hourly && at / HOUR != later / HOUR) ||
                      (at >= keeping->daily && at / DAY != later / DAY)) &&
                     keep_one(keeping, snapshot) < 0)
                         return -ENOMEM;
-                if (at <= keeping->now)
-                        later = at;
+                if (at <= keeping->now && json_object_set_new(last, writer, json_integer(at)) < 0)
+                        return -ENOMEM;
         }
         return 0;
 }
@@ -266,7 +276,7 @@ int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, int64_
             keep_one(&keeping, snapshots_find(snapshots, "images", NULL, INT64_MAX)) < 0)
                 return -ENOMEM;
         json_array_foreach (snapshots, i, snapshot)
-                if (matches(snapshot, "backup", NULL) && json_object_get(kept, json_text(snapshot, "id")) &&
+                if (snapshot_matches(snapshot, "backup", NULL) && json_object_get(kept, json_text(snapshot, "id")) &&
                     keep_one(&keeping, snapshots_find(snapshots, "images", json_text(snapshot, "images"), INT64_MAX)) <
                             0)
                         return -ENOMEM;

@@ -15,6 +15,7 @@
 #include "data/offsite/schedule.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
+#include "data/offsite/writers.h"
 
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
 
@@ -275,6 +276,82 @@ static void test_only_a_forbidden_removal_means_append_only(void **state) {
                 restic_says_refused("Save(<lock/318d06f3f9>) failed: unexpected HTTP response (403): 403 Forbidden"));
 }
 
+/* ---- two clusters under one name ---- */
+
+enum { OLD = NOW - 9 * DAY, RESTORED = NOW - DAY };
+
+static void save_as(json_t *listed, int writer, const char *kind, int64_t at) {
+        json_t *tags;
+
+        save(listed, kind, at, str_equals(kind, "copy") ? "db" : "", NULL);
+        tags = json_object_get(json_array_get(listed, json_array_size(listed) - 1), "tags");
+        assert_int_equal(json_array_append_new(tags, json_sprintf("writer=%d", writer)), 0);
+        assert_int_equal(json_array_append_new(tags, json_string(writer == OLD ? "machine=m1" : "machine=m2")), 0);
+}
+
+/* Returns the rival that the note has after a run. */
+static const json_t *watch(const json_t *listed, int64_t own, int64_t now, json_t *note) {
+        json_auto_t *snapshots = parse(listed);
+
+        assert_int_equal(writers_watch(snapshots, own, now, note), 0);
+        return json_object_get(note, "rival");
+}
+
+static void test_only_a_writer_that_goes_on_saving_is_a_rival(void **state) {
+        json_auto_t *listed = json_array(), *note = json_object();
+
+        (void)state;
+        save_as(listed, OLD, "backup", NOW - 2 * DAY);
+        save_as(listed, OLD, "backup", NOW + HOUR); /* the lost machine's clock was ahead */
+        assert_null(watch(listed, RESTORED, NOW, note));
+        save_as(listed, RESTORED, "backup", NOW);
+        save(listed, "backup", NOW + 1, "", NULL); /* a voter of an earlier release */
+        assert_null(watch(listed, RESTORED, NOW + 2 * HOUR, note));
+        assert_int_equal(json_array_remove(listed, 1), 0); /* it was pruned */
+        assert_null(watch(listed, RESTORED, NOW + 3 * HOUR, note));
+
+        save_as(listed, OLD, "backup", NOW - DAY - HOUR); /* it is back, and its clock is behind */
+        assert_string_equal(json_text(watch(listed, RESTORED, NOW + 4 * HOUR, note), "machine"), "m1");
+        assert_int_equal(json_int(watch(listed, RESTORED, NOW + 5 * HOUR, note), "seen"), NOW + 4 * HOUR);
+}
+
+static void test_a_cluster_that_has_got_a_new_number_is_not_its_own_rival(void **state) {
+        json_auto_t *listed = json_array(), *note = json_object();
+
+        (void)state;
+        assert_null(watch(listed, OLD, NOW, note));
+        save_as(listed, OLD, "backup", NOW);
+        assert_null(watch(listed, RESTORED, NOW + HOUR, note));
+}
+
+static void test_a_snapshot_is_suspect_only_if_its_writer_had_been_replaced(void **state) {
+        json_auto_t *listed = json_array(), *snapshots = NULL;
+
+        (void)state;
+        save_as(listed, OLD, "copy", RESTORED - HOUR);
+        save_as(listed, RESTORED, "backup", RESTORED + 1);
+        save_as(listed, RESTORED, "copy", RESTORED + 2);
+        save_as(listed, OLD, "copy", NOW);
+        snapshots = parse(listed);
+        assert_string_equal(json_text(writers_find_successor(snapshots, json_array_get(snapshots, 0)), "machine"),
+                            "m2");
+        for (size_t i = 1; i < json_array_size(snapshots); i++)
+                assert_null(writers_find_successor(snapshots, json_array_get(snapshots, i)));
+        assert_int_equal(json_int(writers_find(snapshots, RESTORED, "copy", "db", INT64_MAX), "at"), RESTORED + 2);
+        assert_null(writers_find(snapshots, RESTORED, "copy", "db", RESTORED));
+}
+
+static void test_a_rival_does_not_push_out_the_snapshot_of_an_hour(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        for (int hours = 4; hours > 0; hours--) {
+                save_as(listed, RESTORED, "copy", NOW - hours * HOUR);
+                save_as(listed, OLD, "copy", NOW - hours * HOUR + 1);
+        }
+        expect_expired(listed, NOW, "");
+}
+
 /* ---- notes ---- */
 
 static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
@@ -356,6 +433,10 @@ int main(void) {
                 cmocka_unit_test(test_a_marked_snapshot_is_never_chosen_and_goes_before_its_mark),
                 cmocka_unit_test(test_added_snapshots_do_not_push_out_those_that_are_spared),
                 cmocka_unit_test(test_only_a_forbidden_removal_means_append_only),
+                cmocka_unit_test(test_only_a_writer_that_goes_on_saving_is_a_rival),
+                cmocka_unit_test(test_a_cluster_that_has_got_a_new_number_is_not_its_own_rival),
+                cmocka_unit_test(test_a_snapshot_is_suspect_only_if_its_writer_had_been_replaced),
+                cmocka_unit_test(test_a_rival_does_not_push_out_the_snapshot_of_an_hour),
                 cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
                 cmocka_unit_test(test_checks_go_through_all_parts_and_stay_at_one_that_has_not_passed),
                 cmocka_unit_test(test_an_interval_is_shown_as_it_is_typed),

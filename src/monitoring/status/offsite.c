@@ -126,6 +126,32 @@ static void judge_pruning(Judging *judging, const json_t *cluster) {
                                        "runs \"faering offsite prune\"."));
 }
 
+/* The other cluster saves as often as this one, so one run may see nothing new of it. The next one would. */
+static void judge_rival(Judging *judging, const json_t *cluster) {
+        const json_t *rival = json_object_get(cluster, "rival");
+        const char *machine = *json_text(rival, "machine") ? json_text(rival, "machine") : "another machine";
+        const int64_t quiet = 2 * judging->every + max_of(judging->every / 2, (int64_t)GRACE_SEC);
+        _cleanup_free_ char *next = NULL;
+
+        if (!rival || judging->now - offsite_number(rival, "seen") > quiet)
+                return;
+        if (offsite_number(rival, "writer") < offsite_number(cluster, "writer"))
+                next = str_printf("If %s is an old server that has come back, switch it off, or run \"faering offsite "
+                                  "off\" there. This problem ends when no new snapshot of it was seen for %s.",
+                                  machine, offsite_interval(quiet).text);
+        else
+                next = str_printf(
+                        "If %s has replaced this cluster, switch this one off, or run \"faering offsite off\" "
+                        "here. Otherwise run that there. This problem ends when no new snapshot of it was "
+                        "seen for %s.",
+                        machine, offsite_interval(quiet).text);
+        add_problem_of(judging, "rival",
+                       json_sprintf("Another cluster, on %s, saves to the off-site repository under this cluster's "
+                                    "name, so a restore could bring back the wrong data.",
+                                    machine),
+                       next);
+}
+
 /* The note of a machine that has gone stays for a while. A later trial of all data overrules it. */
 static void judge_trial(Judging *judging, const json_t *note) {
         const json_t *verify = json_object_get(note, "verify");
@@ -252,6 +278,7 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
                 add_remark(&judging,
                            json_sprintf("Not saved off-site, since the machine with the newest copy was away: %s.",
                                         text_of(&volumes)));
+        judge_rival(&judging, cluster);
         judge_damage(&judging);
         judge_proof(&judging, json_object_get(cluster, "check"));
         judge_pruning(&judging, cluster);
