@@ -8,6 +8,7 @@
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
 #include "client/fleet/names.h"
+#include "client/fleet/service.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/run-mounts.h"
 
@@ -94,29 +95,62 @@ int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volum
         return fleet_check(group, fleet_client_order_volume(&group->client, order, volume, machine, &group->error));
 }
 
-int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {
-        const json_t *copies = json_object_get(volume, "dataOn");
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+/* The unit exists from "faering offsite set" to "off", and outlasts a restore. Unlike the store, any endpoint has it. */
+bool fleet_volume_needs_offsite(FleetGroup *group, const json_t *volume) {
+        ServiceState state = SERVICE_DESTROYED;
+
+        if (!fleet_volume_lacks_data(volume))
+                return false;
+        (void)service_read_state(&group->client, OWN_UNIT_OFFSITE, ANSWERS_SEC * USEC_PER_SEC, &state, NULL);
+        return state != SERVICE_DESTROYED;
+}
+
+int fleet_describe_confirmation(FleetGroup *group, const json_t *volume, Buffer *facts, Buffer *loss) {
+        const bool has_data = json_array_size(json_object_get(volume, "dataOn")) > 0;
         const char *name = json_text(volume, "name");
-        int code;
 
         if (!str_equals(json_text(volume, "state"), "unconfirmed"))
                 return fleet_fail(group, "volume %s does not wait for a confirmation: %s", name,
                                   json_text(volume, "why"));
-        (void)buffer_printf(&facts, "Not every machine can be asked for data of volume %s: %s.\n%s", name,
-                            json_text(volume, "unasked"),
-                            json_array_size(copies) > 0
-                                    ? "The volume will use the latest data on the machines that run."
-                                    : "No machine that runs has any, so the volume will start empty.");
-        (void)buffer_append_string(&facts, " Data on the others will not be used. Make sure that they do not still run "
-                                           "the volume's units.");
-        code = fleet_ask_user(group, &facts, yes) ?: fleet_order_volume(group, "confirm", volume, "");
+        (void)buffer_printf(facts, "Not every machine can be asked for data of volume %s: %s.", name,
+                            json_text(volume, "unasked"));
+        if (fleet_volume_needs_offsite(group, volume))
+                (void)buffer_printf(facts, "\n" FLEET_OFFSITE_FIRST, name);
+        else if (!has_data && !fleet_volume_lacks_data(volume))
+                (void)buffer_printf(facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
+                                    shell_word(name).text);
+        if (has_data)
+                (void)buffer_append_string(facts, "\nThe volume will use the latest data on the machines that run.");
+        else
+                (void)buffer_append_string(
+                        loss, "\nNo machine that runs has any data of it, so the volume will start empty.");
+        (void)buffer_append_string(facts,
+                                   "\nData on the machines that cannot be asked will not be used. Make sure that "
+                                   "they do not still run the volume's units.");
+        return 0;
+}
+
+int fleet_confirm_volume(FleetGroup *group, const json_t *volume) {
+        const int code = fleet_order_volume(group, "confirm", volume, "");
+
         if (code == 0)
-                printf("Volume %s is confirmed\n", name);
+                printf("Volume %s is confirmed\n", json_text(volume, "name"));
         return code;
 }
 
 /* ---- start ---- */
+
+static int confirm_for_start(FleetGroup *group, const json_t *volume, bool yes) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        int code = fleet_describe_confirmation(group, volume, &facts, &facts);
+
+        if (code != 0)
+                return code;
+        code = fleet_ask_user(group, &facts, yes);
+        if (code != 0)
+                return code;
+        return fleet_confirm_volume(group, volume);
+}
 
 static int decide_for_start(FleetGroup *group, const char *name, const json_t *wait, bool yes) {
         bool unconfirmed = str_equals(json_text(wait, "state"), "unconfirmed");
@@ -125,8 +159,7 @@ static int decide_for_start(FleetGroup *group, const char *name, const json_t *w
         if (unconfirmed && (yes || isatty(STDIN_FILENO))) {
                 int code = fleet_get_volumes(group, &all);
 
-                if (code != 0 ||
-                    fleet_confirm_volume(group, fleet_find_volume(all, json_text(wait, "volume")), yes) == 0)
+                if (code != 0 || confirm_for_start(group, fleet_find_volume(all, json_text(wait, "volume")), yes) == 0)
                         return code;
         }
         return fleet_fail(group, "%s is waiting: %s. The unit starts as soon as that is settled", name,

@@ -22,8 +22,14 @@ int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes);
 /* Sends an order of /faering/v1/volume-orders. `volume` is an entry of fleet_get_volumes(), or NULL. */
 int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volume, const char *machine);
 
-/* Asks whether the volume may get its home without the machines that cannot be asked, and orders that. */
-int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes);
+/* Whether an off-site backup may be all that is left of the volume. */
+bool fleet_volume_needs_offsite(FleetGroup *group, const json_t *volume);
+
+/* Appends what it means that the volume gets its home without the machines that cannot be asked. `loss` may be `facts`. */
+int fleet_describe_confirmation(FleetGroup *group, const json_t *volume, Buffer *facts, Buffer *loss);
+
+/* Orders that, and says so. */
+int fleet_confirm_volume(FleetGroup *group, const json_t *volume);
 
 /* For a unit that is being started: waits until its volumes hold it up no more. Asks for a confirmation if one is
  * needed, and fails if only another command can help. */

@@ -2,8 +2,10 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/confirm.h"
 #include "cli/offsite/verbs.h"
+#include "client/fleet/volumes.h"
 
 enum { SILENCE_SEC = 90, LOOK_MSEC = 250 };
 
@@ -76,16 +78,33 @@ static int report(Offsite *offsite, Error *error) {
         return 0;
 }
 
+static int confirm_resuming(Offsite *offsite, bool yes, Error *error) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT, lacking = BUFFER_INIT;
+        json_auto_t *all = NULL;
+        const json_t *volume;
+        size_t i;
+
+        (void)fleet_client_get_volumes(offsite->fleet, &all, NULL); /* saving can be resumed while fleet is away */
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (fleet_volume_lacks_data(volume))
+                        text_list(&lacking, json_text(volume, "name"));
+        (void)buffer_append_string(&facts, "This cluster was restored from a backup. From now on it saves to the "
+                                           "repository in the place of the original, which must no longer run.");
+        if (buffer_length(&lacking) > 0)
+                (void)buffer_printf(&facts, "\nWarning: not all data is back yet. " FLEET_OFFSITE_FIRST,
+                                    text_of(&lacking));
+        if (buffer_failed(&facts) < 0)
+                return -ENOMEM;
+        return cli_confirm(text_of(&facts), yes, error);
+}
+
 static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
 
         if (r < 0)
                 return r;
         if (!json_object_get(offsite->notes, "request"))
-                r = cli_confirm(
-                        "This cluster was restored from a backup. From now on it saves to the repository in the "
-                        "place of the original, which must no longer run.",
-                        yes, error);
+                r = confirm_resuming(offsite, yes, error);
         if (r < 0)
                 return r;
         r = offsite_revive_unit(offsite, error) ?: offsite_request_run(offsite, NULL, error);

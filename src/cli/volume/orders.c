@@ -1,6 +1,7 @@
 /* abandon, adopt, confirm and forget. Each says what it would do, and asks. None of them deletes a file. */
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "cli/volume/volume.h"
 
 /* Finds the volume that the first argument names. False after the help or a failure was printed. */
@@ -51,6 +52,8 @@ int volume_verb_abandon(void *group, VerbCall *call) {
         }
         (void)buffer_append_byte(loss, '.');
         name_users(order.volume, "will start with an empty volume", loss);
+        if (fleet_volume_needs_offsite(group, order.volume))
+                (void)buffer_printf(&shown.facts, "\n" FLEET_OFFSITE_FIRST, json_text(order.volume, "name"));
         (void)buffer_append_string(&shown.facts,
                                    "\nNo file is deleted. The new home will be a machine that has no old files "
                                    "of the volume.");
@@ -101,6 +104,8 @@ int volume_verb_adopt(void *group, VerbCall *call) {
         else if (is_empty && json_is_object(json_object_get(order.volume, "copy")))
                 (void)buffer_printf(&facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
                                     shell_word(name).text);
+        else if (is_empty && fleet_volume_needs_offsite(group, order.volume))
+                (void)buffer_printf(&facts, "\n" FLEET_OFFSITE_FIRST, name);
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
         if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);
@@ -114,6 +119,8 @@ int volume_verb_adopt(void *group, VerbCall *call) {
 
 int volume_verb_confirm(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
+        _cleanup_volume_plan_ VolumePlan shown = {0};
+        int code;
 
         if (!order_begin(group, call, &order))
                 return call->exit_code;
@@ -121,7 +128,13 @@ int volume_verb_confirm(void *group, VerbCall *call) {
                 printf("Nothing to confirm: %s\n", json_text(order.volume, "why"));
                 return CLI_OK;
         }
-        return fleet_confirm_volume(group, order.volume, order.yes);
+        code = fleet_describe_confirmation(group, order.volume, &shown.facts, volume_plan_loss(&shown));
+        if (code != 0)
+                return code;
+        code = volume_plan_ask(group, &shown, "Go on?", order.yes);
+        if (code != 0)
+                return code;
+        return fleet_confirm_volume(group, order.volume);
 }
 
 /* ---- forget ---- */
@@ -163,9 +176,34 @@ static void describe_forgotten(const VolumeCommand *order, const json_t *machine
                                             json_text(volume, "name"));
 }
 
+/* A volume that has had a home goes on waiting for its data. One that has had none gets an empty one. */
+static void describe_volumes_without_data(FleetGroup *group, const VolumeCommand *order, const json_t *chosen,
+                                          VolumePlan *shown) {
+        const bool forgets_all = json_array_size(chosen) >= json_array_size(json_object_get(order->all, "away")) &&
+                                 (order->arguments->length == 0 || !json_flag(order->all, "othersUnknown"));
+        _cleanup_buffer_ Buffer offsite = BUFFER_INIT;
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(order->all, "volumes"), i, volume) {
+                const char *name = json_text(volume, "name");
+
+                if (fleet_volume_needs_offsite(group, volume))
+                        text_list(&offsite, name);
+                if (forgets_all && str_equals(json_text(volume, "state"), "unconfirmed") &&
+                    json_int(volume, "generation") == 0 && json_array_size(json_object_get(volume, "dataOn")) == 0)
+                        (void)buffer_printf(
+                                volume_plan_loss(shown),
+                                "\nVolume %s will start empty. If these machines have data of it, that is not used.",
+                                name);
+        }
+        if (buffer_length(&offsite) > 0)
+                (void)buffer_printf(&shown->facts, "\n" FLEET_OFFSITE_FIRST, text_of(&offsite));
+}
+
 int volume_verb_forget(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
-        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        _cleanup_volume_plan_ VolumePlan shown = {0};
         json_auto_t *chosen = json_array();
         const Option options[] = {VOLUME_YES_OPTION(order), {0}};
         const json_t *machine;
@@ -183,15 +221,18 @@ int volume_verb_forget(void *group, VerbCall *call) {
                 printf("No machine is away\n");
                 return CLI_OK;
         }
-        (void)buffer_append_string(&facts, "Volumes will get their homes without asking these machines for data:");
+        (void)buffer_append_string(&shown.facts,
+                                   "The cluster stops waiting for these machines, and treats them as gone for good:");
         json_array_foreach (chosen, i, machine)
-                describe_forgotten(&order, machine, &facts);
+                describe_forgotten(&order, machine, &shown.facts);
         if (unknown)
-                (void)buffer_append_string(&facts, "\n  any from before the restore that have not joined again");
-        (void)buffer_append_string(&facts,
-                                   "\nMetadata that was set for them through the API is dropped. A machine that "
-                                   "returns is asked again.");
-        code = fleet_ask_user(group, &facts, order.yes);
+                (void)buffer_append_string(&shown.facts,
+                                           "\n  all machines from before the restore that have not joined again");
+        describe_volumes_without_data(group, &order, chosen, &shown);
+        (void)buffer_append_string(&shown.facts,
+                                   "\nNo file is deleted. If one of these machines returns, the cluster looks at its "
+                                   "data again. It then lacks any labels that a program gave it through fleet's API.");
+        code = volume_plan_ask(group, &shown, "Go on?", order.yes);
         if (code != 0)
                 return code;
         json_array_foreach (chosen, i, machine) {

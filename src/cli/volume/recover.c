@@ -85,10 +85,20 @@ static int ask(FleetGroup *group, const VolumeCommand *command, const json_t *pl
         return volume_plan_ask(group, &shown, is_home_away(command->volume) ? question : "Go on?", command->yes);
 }
 
+static void advise_on_offsite(FleetGroup *group, const json_t *volume) {
+        if (fleet_volume_needs_offsite(group, volume))
+                (void)fprintf(stderr, FLEET_OFFSITE_FIRST "\n", json_text(volume, "name"));
+}
+
 static int begin(FleetGroup *group, const VolumeCommand *command, json_t *order, json_t **ret_transfer) {
         json_auto_t *plan = NULL;
-        int code = volume_order_check(group, order, &plan) ?: ask(group, command, plan);
+        int code = volume_order_check(group, order, &plan);
 
+        if (code != 0) {
+                advise_on_offsite(group, command->volume);
+                return code;
+        }
+        code = ask(group, command, plan);
         if (code != 0)
                 return code;
         /* The order is for exactly what the user has agreed to. */
@@ -133,8 +143,11 @@ int volume_verb_recover(void *group, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         code = volume_command_find_lone(group, &command);
-        if (code == 0 && when)
-                code = volume_choose_copy(group, command.volume, when, &copy);
+        if (code != 0)
+                return code;
+        code = when ? volume_choose_copy(group, command.volume, when, &copy) : 0;
+        if (code == CLI_FAILED)
+                advise_on_offsite(group, command.volume);
         if (code != 0)
                 return code;
         order = json_pack("{s:s, s:s, s:O*}", "kind", "recover", "name", json_text(command.volume, "name"), "copy",

@@ -30,6 +30,21 @@ json_t *fleet_find_volume(json_t *all, const char *name) {
         return json_find(json_object_get(all, "volumes"), "name", name);
 }
 
+bool fleet_volume_lacks_data(const json_t *volume) {
+        const char *state = json_text(volume, "state");
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy)
+                if (copies_is_regular(copy) && json_flag(copy, "present"))
+                        return false;
+        if (str_equals(state, "unconfirmed"))
+                return json_array_size(json_object_get(volume, "dataOn")) == 0;
+        if (str_equals(state, "away"))
+                return !json_flag(volume, "present");
+        return str_equals(state, "missing");
+}
+
 int fleet_client_post_order(FleetClient *client, const char *target, const json_t *order, unsigned seconds,
                             JsonAnswer *ret, Error *error) {
         const Usec end = clock_monotonic() + seconds * USEC_PER_SEC;

@@ -11,6 +11,14 @@ int fleet_client_get_volumes(FleetClient *client, json_t **ret, Error *error);
 /* Borrowed from that answer; NULL: there is none. */
 json_t *fleet_find_volume(json_t *all, const char *name);
 
+/* Whether the volume waits for lost data, and no machine that runs has a copy of it. `volume` may be NULL. */
+bool fleet_volume_lacks_data(const json_t *volume);
+
+/* The advice for such a volume in a cluster that saves off-site. %s is the name of one volume, or of several. */
+#define FLEET_OFFSITE_FIRST                                                                                            \
+        "The off-site repository may have a copy of %s. Run \"faering offsite restore\" first: it brings the copy "    \
+        "back, and says how to start from it."
+
 /* Posts an order, and repeats it for some seconds while machines have yet to answer. A refusal is no failure here. */
 int fleet_client_post_order(FleetClient *client, const char *target, const json_t *order, unsigned seconds,
                             JsonAnswer *ret, Error *error);

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"
+#include "client/fleet/volumes.h"
 #include "fleet/unit/state.h"
 #include "monitoring/status/judge.h"
 
@@ -36,6 +37,21 @@ static const Words *words_of(const json_t *trouble) {
         return words->kind == PROBLEM_WAITING && *json_text(trouble, "machine") ? &stuck : words;
 }
 
+/* The name of a volume that the unit waits for, and of which an off-site backup may be all that is left. Or NULL. */
+static const char *find_offsite_volume(const Judge *judge, const json_t *trouble) {
+        const json_t *volume;
+        size_t i;
+
+        if (!str_equals(json_text(trouble, "condition"), "waiting") || *json_text(trouble, "machine") ||
+            !json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
+                return NULL;
+        json_array_foreach (json_object_get(json_object_get(judge->facts, "volumes"), "volumes"), i, volume)
+                if (fleet_volume_lacks_data(volume) &&
+                    json_has_text(json_object_get(volume, "users"), json_text(trouble, "unit")))
+                        return json_text(volume, "name");
+        return NULL;
+}
+
 static char *describe(const Judge *judge, const json_t *trouble, bool is_current) {
         const char *machine = json_text(trouble, "machine"), *why = json_text(trouble, "why");
         const Words *words = words_of(trouble);
@@ -45,6 +61,8 @@ static char *describe(const Judge *judge, const json_t *trouble, bool is_current
 
         (void)buffer_printf(&text, "%s%s %s", is_current ? "" : "As last known, ", json_text(trouble, "unit"),
                             crashes > 0 ? "keeps crashing" : words->phrase);
+        if (find_offsite_volume(judge, trouble)) /* the cures that fleet names in `why` would give the data up */
+                (void)buffer_append_string(&text, ", which \"faering offsite restore\" may bring back");
         if (is_run)
                 (void)buffer_append_string(&text, " in its last run");
         if (*machine)
@@ -93,10 +111,14 @@ static bool advise_on_service(const json_t *trouble, Buffer *next) {
         return true;
 }
 
-static char *advise(const json_t *trouble) {
+static char *advise(const Judge *judge, const json_t *trouble) {
+        const char *offsite = find_offsite_volume(judge, trouble);
         const Words *words = words_of(trouble);
         _cleanup_buffer_ Buffer next = BUFFER_INIT;
 
+        if (offsite)
+                return str_printf(FLEET_OFFSITE_FIRST " If the volume starts empty instead, its data is lost.",
+                                  offsite);
         if (!advise_on_service(trouble, &next))
                 (void)buffer_printf(&next, "\"faering fleet %s %s\" %s", words->verb,
                                     shell_word(json_text(trouble, "unit")).text, words->purpose);
@@ -111,7 +133,7 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
         const bool is_current = judge->has_majority && json_flag(judge->fleet, "current");
 
         judge_add_problem(judge, words_of(trouble)->kind, json_text(trouble, "unit"),
-                          describe(judge, trouble, is_current), is_current ? advise(trouble) : strdup(""));
+                          describe(judge, trouble, is_current), is_current ? advise(judge, trouble) : strdup(""));
 }
 
 /* systemd does not know of a pause, and health checks rest during one. */

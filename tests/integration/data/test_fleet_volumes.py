@@ -174,7 +174,9 @@ def test_a_machine_that_is_off_needs_a_confirmation(fleet: Fleet, tmp_path: Path
     assert runs_on(fleet, "b.service") == [two]
 
     assert "no machine that is away" in volume(one, "forget", two.id).stderr
-    assert three.id[:8] in order(one, "forget")
+    assert one.fleet("start", unit(tmp_path, "d.service", "Volume=fourth")).returncode == 1
+    said = order(one, "forget")
+    assert three.id[:8] in said and "Volume fourth will start empty" in said and "offsite" not in said
     one.ok("start", unit(tmp_path, "c.service", "Volume=third"))
 
 
