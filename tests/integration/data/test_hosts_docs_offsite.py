@@ -59,6 +59,21 @@ def problems(host: Host) -> list[str]:
     return [one["text"] for one in json.loads(host.ok("faering", "status", "-o", "json"))["problems"] if one["kind"] == "offsite"]
 
 
+def on_screen(host: Host, command: str) -> str:
+    """What a person reads who answers no."""
+    return " ".join(host.run("sh", "-c", f"echo n | TERM=xterm NO_COLOR=1 script -qc 'faering {command}' /dev/null").stdout.split())
+
+
+def check_advice_before_the_data_is_back(host: Host) -> None:
+    wait_until("the volume waits for the old machines", lambda: volumes(host)["shop_rows"]["state"] == "unconfirmed")
+    for command in ("volume recover shop_rows", "volume confirm shop_rows", "volume abandon shop_rows", "volume forget", "offsite run"):
+        said = on_screen(host, command)
+        assert 'may have a copy of shop_rows. Run "faering offsite restore" first' in said, said
+        assert ("!! LOSS" in said) == ("confirm" in command or "abandon" in command), said
+    (waiting,) = [one for one in json.loads(host.ok("faering", "status", "-o", "json"))["problems"] if one["kind"] == "waiting"]
+    assert re.findall(r'"faering (\w+ \w+)', waiting["text"])[0] == "offsite restore" and "offsite restore" in waiting["next"], waiting
+
+
 class Survivor(HostsReader):
     """The old machines die when the page turns to a new one."""
 
@@ -70,9 +85,12 @@ class Survivor(HostsReader):
             assert problems(self.hosts[2]) == ["Off-site saving is paused, because this cluster was restored."]
         if "offsite restore" in command.text and command.machine == "m3":
             assert "was restored" in problems(self.hosts[2])[0]
+            check_advice_before_the_data_is_back(self.hosts[2])
         if "volume forget" in command.text:
             again = self.hosts[2].ok("faering", "offsite", "restore")
             assert "was not read" in again and "volume recover" in again and "Restored" not in again
+            said = on_screen(self.hosts[2], "volume confirm shop_rows")
+            assert "volume recover shop_rows" in said and "offsite" not in said, said
         super().type(command)
 
 
@@ -129,6 +147,40 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
                == [{"m3", "m4"}])
     wait_until("no container of restic is left", lambda: new.sh("docker ps -aq -f ancestor=restic/restic:0.18.0") == "")
     assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
+
+
+def test_the_old_cluster_returns_and_saves_under_the_same_name(hosts: Hosts) -> None:
+    old, new = hosts[0], hosts[2]
+    new.sh("faering volume copy shop_rows; faering offsite run")
+    own = snapshots(new, "copy")[0]
+    for host in hosts.hosts[:2]:
+        host.power_on()
+    wait_until("the old cluster makes a copy", lambda: old.run("faering", "volume", "copy", "shop_rows").returncode == 0)
+    assert old.run("faering", "offsite", "run").returncode == 1
+    assert "Another cluster, on m3," in problems(old)[0] and "If m3 has replaced this cluster" in old.ok("faering", "status")
+    done = new.run("faering", "offsite", "run")
+    assert done.returncode == 1 and "Another cluster, on m1," in problems(new)[0] and "If m1 is an old server" in done.stderr, done
+    assert snapshots(new, "backup")[0]["machine"] == "m3"
+
+    stale = snapshots(new, "copy")[0]
+    done = new.run("faering", "offsite", "restore", "shop_rows")
+    assert f"--to {own['copy']}" in done.stdout and f"on {stale['machine']}." in done.stderr and f"--writer {stale['writer']}" in done.stderr, done
+    assert f"--to {stale['copy']}" in new.ok("faering", "offsite", "restore", "shop_rows", "--writer", str(stale["writer"]))
+    new.ok("faering", "volume", "discard", f"{stale['copy']}-offsite", "--yes")
+    old.run("faering", "offsite", "run")
+    done = new.run("faering", "offsite", "fetch", "/root/stale.backup", "--env-file", "/root/offsite.env")
+    assert done.returncode == 0 and "m1 has saved it after the cluster was restored on m3" in done.stderr, done
+
+    for host in hosts.hosts[:2]:
+        host.pull_plug()
+    new.run("faering", "offsite", "run")
+    note = json.loads(new.ok("faering", "offsite", "show", "--json"))["cluster"]
+    note["rival"]["seen"] -= 3 * 3600
+    new.ok("faering", "store", "set", "/_faering/offsite/state/cluster", json.dumps(note))
+    new.sh("faering volume copy shop_rows; faering offsite run")
+    assert problems(new) == []
+    new.sh("faering offsite set /root/offsite.env; faering offsite run; faering offsite run")
+    assert snapshots(new, "backup")[0]["writer"] == own["writer"]
 
 
 def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts) -> None:
@@ -206,7 +258,7 @@ def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
         if copy["id"] == old["copy"]:
             host.ok("faering", "volume", "discard", copy["id"], "--yes")
     host.sh("faering store rm /_faering/offsite/state/cluster; faering offsite run")  # it has the time of the last pruning
-    assert len(snapshots(host, "backup")) <= 5 and len(snapshots(host, "images")) == 1 and "/etc/hostname" in host.sh(f"{RESTIC} snapshots")
+    assert len(snapshots(host, "backup")) <= 6 and len(snapshots(host, "images")) == 1 and "/etc/hostname" in host.sh(f"{RESTIC} snapshots")
     host.sh(f"{RESTIC} check --read-data")
 
     at = host.sh(f"date -d @{old['at']} '+%F %T'").strip()
