@@ -2,11 +2,10 @@
 /* One container: what it is to be, how it stands, and who waits for it. Owned by the engine. */
 #include "containers/engine/attach.h"
 #include "containers/engine/call.h"
+#include "containers/engine/container-id.h"
 #include "containers/network/network.h"
 #include "containers/runtime/shim-link.h"
 #include "containers/runtime/spec.h"
-
-#define CONTAINER_ID_LENGTH 64
 
 typedef struct Engine Engine;
 

@@ -17,16 +17,11 @@
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
 
-static void random_hex(char text[static CONTAINER_ID_LENGTH + 1]) {
-        static const char digits[] = "0123456789abcdef";
+static void draw_id(char id[static CONTAINER_ID_LENGTH + 1]) {
         uint8_t secret[CONTAINER_ID_LENGTH / 2];
 
         random_secret(secret, sizeof(secret));
-        for (size_t i = 0; i < sizeof(secret); i++) {
-                text[2 * i] = digits[secret[i] >> 4];
-                text[2 * i + 1] = digits[secret[i] & 15];
-        }
-        text[CONTAINER_ID_LENGTH] = '\0';
+        container_id_form(secret, id);
 }
 
 /* ---- what is shown later ---- */
@@ -323,7 +318,7 @@ static int create(Engine *engine, const char *name, const char *platform, const 
         r = name ? engine_check_name(engine, name, error) : 0;
         if (r < 0)
                 return r;
-        random_hex(id);
+        draw_id(id);
         r = container_new(engine, id, str_printf("%s/containers/%s", engine->settings->state_dir, id), &container);
         if (r < 0)
                 return r;

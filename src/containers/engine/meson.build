@@ -4,6 +4,7 @@ container_engine_sources = files(
   'call.c',
   'cgroup-gate.c',
   'cluster-place.c',
+  'container-id.c',
   'container-record.c',
   'container.c',
   'dependents.c',
@@ -47,7 +48,7 @@ libcontainer_engine = static_library('container-engine', container_engine_source
                                      dependencies: container_engine_dependencies)
 container_engine_dep = declare_dependency(link_with: libcontainer_engine, dependencies: container_engine_dependencies)
 
-unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['exec', 'runtime-reason', 'stop-jobs']}]
+unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['container-id', 'exec', 'runtime-reason', 'stop-jobs']}]
 unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['endpoint-names']}]
 fuzzers += [{'name': 'runtime-reason', 'dependencies': [container_engine_dep]}]
 fuzzers += [{'name': 'stop-jobs', 'dependencies': [container_engine_dep]}]
