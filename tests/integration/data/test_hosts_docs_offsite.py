@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 from pages import Command, HostsReader, Reader
+from released_build import LAST_RELEASE, build_release
 from stores import ROOT
 
 pytestmark = [needs_hosts, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
@@ -181,6 +182,16 @@ def test_the_old_cluster_returns_and_saves_under_the_same_name(hosts: Hosts) -> 
     assert problems(new) == []
     new.sh("faering offsite set /root/offsite.env; faering offsite run; faering offsite run")
     assert snapshots(new, "backup")[0]["writer"] == own["writer"]
+
+
+@pytest.mark.full
+def test_the_last_release_reads_the_snapshots_of_several_writers(hosts: Hosts) -> None:
+    host = hosts[2]
+    shutil.copy(build_release(LAST_RELEASE) / "src/cli/faering", host.path("/root/faering"))
+    now, before = (json.loads(host.ok(program, "offsite", "list", "-o", "json")) for program in ("faering", "/root/faering"))
+    assert len({one["writer"] for one in now}) == 2 and [one["id"] for one in before] == [one["id"] for one in now]
+    host.sh("/root/faering offsite fetch /root/earlier.backup --env-file /root/offsite.env; /root/faering offsite run")
+    assert snapshots(host, "backup")[0]["writer"] == now[0]["writer"]
 
 
 def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts) -> None:
