@@ -94,6 +94,12 @@ function holderOf({machine, hostname}) {
   return machineOf(machine) || view.names?.[machine] || !hostname ? machineLink(machine) : hostname;
 }
 
+/** @param {Copy} copy */
+function purposeOf({id, reason}) {
+  if (reason === 'set-aside' && id.endsWith('-aside')) return 'data that a lost machine came back with; it lacks all writes since the recovery';
+  return REASONS.get(reason) ?? reason;
+}
+
 /** @param {Copy[]} copies */
 function copyTable(copies) {
   if (copies.length === 0) return empty('This volume has no copies.');
@@ -101,7 +107,7 @@ function copyTable(copies) {
     Time: copy => h('time', null, clock(copy.at)),
     Machine: copy => [holderOf(copy), !copy.present && [' ', badge('away')]],
     Size: copy => copy.bytes !== undefined && bytes(copy.bytes),
-    'Made for': copy => REASONS.get(copy.reason) ?? copy.reason,
+    'Made for': purposeOf,
     ID: copy => h('code', null, copy.id),
   }));
 }

@@ -148,11 +148,19 @@ void volume_name_units(json_t *all, const json_t *names, const char *what, Buffe
 }
 
 void volume_name_copy(const json_t *copy, Buffer *to) {
+        if (copies_is_of_lost_home(copy)) {
+                (void)buffer_printf(to, "the data that %s came back with after the recovery of %s",
+                                    fleet_place_label(copy).text, copies_recovery_time(copy).text);
+                return;
+        }
         (void)buffer_printf(to, "the copy of %s on %s, which is %s old", copies_time(copy).text,
                             fleet_place_label(copy).text, copies_age(copy).text);
 }
 
 void volume_warn_of_copy(const json_t *copy, Buffer *to) {
+        if (copies_is_of_lost_home(copy))
+                (void)buffer_printf(to, "\nThe data from %s lacks all that was written since that recovery.",
+                                    fleet_place_label(copy).text);
         if (*json_text(copy, "warning"))
                 (void)buffer_printf(to, "\nThat copy was made with a warning: %s.", json_text(copy, "warning"));
 }

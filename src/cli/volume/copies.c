@@ -78,6 +78,12 @@ static void print_copies(const json_t *copies, bool legend) {
         json_array_foreach (copies, i, copy) {
                 if (*json_text(copy, "warning"))
                         (void)fprintf(stderr, "copy %s: %s\n", json_text(copy, "id"), json_text(copy, "warning"));
+                if (copies_is_of_lost_home(copy))
+                        (void)fprintf(stderr,
+                                      "copy %s: %s came back with this data, which is older than TIME and AGE say. It "
+                                      "lacks all that was written since the recovery of %s\n",
+                                      json_text(copy, "id"), fleet_place_label(copy).text,
+                                      copies_recovery_time(copy).text);
                 if (json_flag(copy, "present") || string_list_contains(&away, json_text(copy, "machine")))
                         continue;
                 (void)string_list_add(&away, json_text(copy, "machine"));
@@ -147,7 +153,10 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
         (void)buffer_printf(facts, ". It has %s of ", copies_size((uint64_t)json_int(copy, "bytes")).text);
         copies_join(json_object_get(copy, "volumes"), facts);
         (void)buffer_append_byte(facts, '.');
-        if (copies_is_leftover(copy))
+        if (copies_is_of_lost_home(copy))
+                (void)buffer_append_string(facts, "\nThat data lacks all that was written since the recovery, but may "
+                                                  "have changes that exist nowhere else.");
+        else if (copies_is_leftover(copy))
                 (void)buffer_printf(facts, "\nThat data was %s, and may have changes that exist nowhere else.",
                                     str_equals(json_text(copy, "reason"), "replaced") ? "replaced" : "set aside");
         json_object_foreach (json_object_get(copy, "volumes"), name, generation) {

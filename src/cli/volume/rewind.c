@@ -29,7 +29,11 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
         if (!json_flag(order, "only"))
                 volume_name_lacking(command->volume, copy, "That stays as it is.", &shown.facts);
         volume_name_units(command->all, names, "stop meanwhile", volume_plan_downtime(&shown));
-        if (!command->lone)
+        if (!command->lone && copies_is_of_lost_home(copy))
+                (void)buffer_printf(volume_plan_loss(&shown),
+                                    "\nAll that was written since the recovery of %s is undone.",
+                                    copies_recovery_time(copy).text);
+        else if (!command->lone)
                 (void)buffer_append_string(volume_plan_loss(&shown),
                                            "\nAll that was written after that copy is undone.");
         return volume_plan_ask(group, &shown, "Go on?", command->yes)
@@ -44,7 +48,12 @@ static int conclude(FleetGroup *group, const char *name, const json_t *copy, con
         int code = fleet_get_volumes(group, &all);
 
         volume_name_several(json_object_get(transfer, "volumes"), &text);
-        printf("Rewound %s to %s\n", buffer_string(&text) ?: "", copies_time(copy).text);
+        (void)buffer_append_string(&text, " to ");
+        if (copies_is_of_lost_home(copy))
+                volume_name_copy(copy, &text);
+        else
+                (void)buffer_append_string(&text, copies_time(copy).text);
+        printf("Rewound %s\n", buffer_string(&text) ?: "");
         if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
                 printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
         return code;

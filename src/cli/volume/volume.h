@@ -76,11 +76,12 @@ int volume_order_check(FleetGroup *group, const json_t *order, json_t **ret_tran
 /* copies_choose() at the present time. */
 int volume_choose_copy(FleetGroup *group, const json_t *volume, const char *when, json_t **ret_copy);
 
-/* Append "volumes a, b" for an array of names, and "the copy of TIME on m3, which is 12 min old". */
+/* Append "volumes a, b" for an array of names, and "the copy of TIME on m3, which is 12 min old". What a lost home came
+ * back with gets the time of its recovery instead, and no age. */
 void volume_name_several(const json_t *names, Buffer *to);
 void volume_name_copy(const json_t *copy, Buffer *to);
 
-/* Each appends a line, if there is something to say: the units of those volumes, the copy's warning, and the volumes of the
+/* Each appends a line, if there is something to say: the units of those volumes, the copy's warnings, and the volumes of the
  * group that the copy lacks. `what` says what becomes of them. */
 void volume_name_units(json_t *all, const json_t *names, const char *what, Buffer *to);
 void volume_warn_of_copy(const json_t *copy, Buffer *to);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <time.h>
 
 #include "base/json.h"
 #include "base/moment.h"
@@ -83,6 +84,20 @@ void copies_join(const json_t *names, Buffer *to) {
 
 bool copies_is_leftover(const json_t *copy) {
         return str_equals(json_text(copy, "reason"), "replaced") || str_equals(json_text(copy, "reason"), "set-aside");
+}
+
+/* A copy that was restored from off-site has that reason, too, but another ID and a true time. */
+bool copies_is_of_lost_home(const json_t *copy) {
+        return str_equals(json_text(copy, "reason"), "set-aside") && str_ends_with(json_text(copy, "id"), "-aside");
+}
+
+/* The copy is named after the recovery, whose ID begins with its time. */
+CopiesText copies_recovery_time(const json_t *copy) {
+        struct tm utc = {0};
+
+        if (!strptime(json_text(copy, "id"), "%Y%m%dT%H%M%SZ", &utc))
+                return (CopiesText){"?"};
+        return format_time(timegm(&utc));
 }
 
 bool copies_is_regular(const json_t *copy) {

@@ -34,7 +34,13 @@ void copies_join(const json_t *names, Buffer *to);
 /* Whether it holds data that was replaced or set aside, and so is no part of the volume's history. */
 bool copies_is_leftover(const json_t *copy);
 
-/* Whether it is neither that, nor the temporary copy of an export or an import. */
+/* Whether it holds what a lost home came back with. Its "at" and "ageSec" then tell of that return, and not of the data. */
+bool copies_is_of_lost_home(const json_t *copy);
+
+/* For such a copy: the local time at which the recovery was ordered, as copies_time() writes it. */
+CopiesText copies_recovery_time(const json_t *copy);
+
+/* Whether it is neither a leftover, nor the temporary copy of an export or an import. */
 bool copies_is_regular(const json_t *copy);
 
 /* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */

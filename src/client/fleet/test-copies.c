@@ -111,9 +111,20 @@ static void test_spans(void **state) {
         assert_string_equal(copies_span(172800).text, "2 days");
 }
 
+static void test_data_of_a_lost_home_is_dated_by_its_recovery(void **state) {
+        json_auto_t *aside = copy_at("20261226T092708Z-00054e-aside", "set-aside", 12 * HOUR);
+        json_auto_t *restored = copy_at("20261226T092708Z-00054e-offsite", "set-aside", 0);
+
+        (void)state;
+        assert_true(copies_is_of_lost_home(aside));
+        assert_string_equal(copies_recovery_time(aside).text, "2026-12-26 10:27:08");
+        assert_false(copies_is_of_lost_home(restored));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {cmocka_unit_test(test_times), cmocka_unit_test(test_refused_times),
-                                           cmocka_unit_test(test_choice), cmocka_unit_test(test_spans)};
+                                           cmocka_unit_test(test_choice), cmocka_unit_test(test_spans),
+                                           cmocka_unit_test(test_data_of_a_lost_home_is_dated_by_its_recovery)};
 
         (void)setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
         tzset();

@@ -266,7 +266,13 @@ def test_recovery_after_a_pulled_plug_sets_the_old_data_aside(shop: Shop) -> Non
     shop.machines.up("m2")
     (aside,) = wait_for("the old data is set aside", lambda: [copy for copy in shop.volume()["copies"] if copy["reason"] == "set-aside"])
     assert aside["hostname"] == "m2" and shop.note() == copied and "shop.db" not in shop.machines.sh("m2", "docker ps")
-    shop.faering(f"volume rewind shop_rows --to {aside['id']} --yes")
+    assert "lacks all that was written since the recovery of" in shop.faering("volume copies shop_rows")
+    for words, code in [(f"discard {aside['id']}", 1), (f"export shop_rows --from {aside['id']} -o /tmp/aside.tar", 0),
+                        (f"rewind shop_rows --to {aside['id']} --yes", 0)]:
+        said = shop.faering(f"volume {words}", code)
+        assert "the data that m2 came back with after the recovery of 2" in said and "lacks all that was written since" in said, said
+        assert not re.search(r"\d+ \w+ old", said), said
+    assert re.search(r"All that was written since the recovery of [-\d :]+ is undone", said), said
     assert shop.note() == latest
 
 
