@@ -70,8 +70,8 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
         return 0;
 }
 
-static int write_recovered(JsonWriter *json, const Transfer *transfer) {
-        _cleanup_free_ char *story = recovery_describe(transfer);
+static int write_recovered(JsonWriter *json, const Registry *registry, const Transfer *transfer) {
+        _cleanup_free_ char *story = recovery_describe(registry, transfer);
 
         if (!story)
                 return -ENOMEM;
@@ -93,7 +93,7 @@ int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Pictu
                 const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
 
                 if (transfer_is_automatic(transfer) && recovery_has_switched(transfer) &&
-                    json_object_get(transfer->volumes, name) && write_recovered(json, transfer) < 0)
+                    json_object_get(transfer->volumes, name) && write_recovered(json, registry, transfer) < 0)
                         return -ENOMEM;
         }
         json_end_array(json);

@@ -111,7 +111,9 @@ def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) ->
             book.await_successor()
             told = max(book.volume()["recovered"], key=lambda one: one["lostUntilMsec"])
             wait_until("the message comes", messages, SECONDS)
+            book.await_status(f"which keeps it as the copy {told['id']}-aside once it is back")
         book.settle()
+        book.await_status(f"which has set it aside as the copy {told['id']}-aside[.]")
         book.home.ok("faering", "notify", "remove", "phone")
         assert len(messages()) == 1 and not receiver.about("over", "recovered", "book_data")
         story = rf"{old} was lost\. What was written from [-\d :]+ to [-\d :]+ UTC is missing\. The old data stays on {old}, .* {told['id']}-aside"
