@@ -16,6 +16,10 @@
 /* Below machines/ID of a prefix: a directory with the manifest of each copy that the machine holds. */
 #define FLEET_COPIES_KEY "copies"
 
+/* Below machines/ID of a prefix: a directory with the machine's report on each volume. The home's has the member "fence" if
+ * the volume recovers by itself. */
+#define FLEET_REPORTS_KEY "volumes"
+
 /* Below a prefix: "faering restore" and "faering cluster recover" set it to a new random text before any fleet sees the
  * store. The store may then lack changes that machines have acted on. */
 #define FLEET_REWOUND_KEY "rewound"

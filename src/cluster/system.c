@@ -114,3 +114,9 @@ int system_confirm(System *system, const char *facts, Error *error) {
                 return error_set(error, -ECANCELED, "%s", facts);
         return system->config.confirm(system->config.userdata, facts, error);
 }
+
+int system_propose(System *system, const SystemPlan *plan, Error *error) {
+        if (!system->config.propose)
+                return SYSTEM_NO_PERSON;
+        return system->config.propose(system->config.userdata, plan, error);
+}

@@ -18,6 +18,8 @@ typedef struct SystemConfig {
         bool logs;           /* system_say() writes to the log, not to standard output */
         /* Does the work of system_confirm(). NULL: the answer is always no. */
         int (*confirm)(void *userdata, const char *facts, Error *error);
+        /* The same for system_propose(). NULL: there is never a person. */
+        int (*propose)(void *userdata, const SystemPlan *plan, Error *error);
         void *userdata;
 } SystemConfig;
 

@@ -255,6 +255,14 @@ void system_say(System *system, const char *format, ...) {
                 system->order->outcome.said = text("%s%s\n", system->order->outcome.said, line);
 }
 
+/* The administrator is a script, whose answers the checks take as consent to a loss. */
+int system_propose(System *system, const SystemPlan *plan, Error *error) {
+        (void)system;
+        (void)plan;
+        (void)error;
+        return SYSTEM_NO_PERSON;
+}
+
 int system_confirm(System *system, const char *facts, Error *error) {
         if (call_fails(system, error))
                 return -ECANCELED;

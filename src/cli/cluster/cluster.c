@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cli/confirm.h"
 #include "cli/fleet-group.h"
 #include "cli/refuse-context.h"
+#include "cli/volume/plan.h"
 #include "cluster/absence.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system.h"
@@ -76,6 +78,27 @@ static int confirm(void *userdata, const char *facts, Error *error) {
         return cli_confirm(facts, ((const ClusterGroup *)userdata)->yes, error);
 }
 
+static void add_note(Notes *notes, const Ui *ui, NoteKind kind, const char *text) {
+        if (*text)
+                notes_add(notes, ui, NOTE(.kind = kind), "%s", text);
+}
+
+static int propose(void *userdata, const SystemPlan *plan, Error *error) {
+        const ClusterGroup *group = userdata;
+        const Ui ui = cli_ui(group->program);
+        Notes *notes = isatty(STDIN_FILENO) ? plan_notes_new() : NULL;
+
+        if (!notes)
+                return SYSTEM_NO_PERSON;
+        add_note(notes, &ui, NOTE_ADVICE, plan->facts);
+        add_note(notes, &ui, NOTE_RISK, plan->risk);
+        add_note(notes, &ui, NOTE_INTERRUPTION, plan->downtime);
+        add_note(notes, &ui, NOTE_LOSS, plan->loss);
+        notes_show_all(notes, &ui);
+        notes_free(notes);
+        return cli_ask("Go on?", group->yes || plan->is_agreed, error);
+}
+
 /* ---- contexts ---- */
 
 int cluster_follow_context(ClusterGroup *group, Error *error) {
@@ -141,7 +164,7 @@ int cluster_group_main_of(const Verb *verbs, const char *about, const char *prog
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
         group.http = http_client_new(&group.loop, NULL);
-        group.system = system_new(&(SystemConfig){.confirm = confirm, .userdata = &group});
+        group.system = system_new(&(SystemConfig){.confirm = confirm, .propose = propose, .userdata = &group});
         code = group.http && group.system ? verb_run(verb_call(group.verb, program, argc - 1, argv + 1), &group)
                                           : CLI_FAILED;
         (void)system_free(group.system);

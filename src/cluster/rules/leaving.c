@@ -124,18 +124,22 @@ static int decide(Leave *leave, Error *error) {
 }
 
 /* --force and --end-cluster count as yes. Without the cluster, this machine's store may still know the volumes. */
-static int confirm_volumes(Leave *leave, Error *error) {
-        const bool is_answered = leave->options->force || (!leave->own && leave->options->end_cluster);
-        _cleanup_free_ char *facts = NULL;
-        int r = departure_describe_volumes(leave->system, leave->own ? READ_QUORUM : READ_LOCAL, &leave->self.own,
-                                           &facts, error);
+static int confirm_leave(Leave *leave, Error *error) {
+        const bool is_agreed = leave->options->force || !leave->own;
+        _cleanup_departure_ Departure departure = {0};
+        int r;
 
-        if (r < 0 || !facts)
+        departure_add_line(&departure.facts, "This takes %s out of the cluster.", leave->self.own.name);
+        if (leave->own)
+                r = departure_describe(leave->system, &leave->census, leave->own, &departure, error);
+        else
+                r = departure_describe(leave->system, NULL, &leave->self.own, &departure, error);
+        if (r < 0)
                 return leave->own ? r : 0;
-        if (!is_answered && leave->own)
-                return system_confirm(leave->system, facts, error);
-        system_say(leave->system, "%s", facts);
-        return 0;
+        r = departure_confirm(leave->system, &departure, is_agreed, error);
+        if (r < 0 || is_agreed || !leave->has_turn)
+                return r;
+        return turn_take(leave->system, leave->self.own.name, error); /* the question may have taken long */
 }
 
 /* ---- telling the cluster ---- */
@@ -240,7 +244,7 @@ int command_leave(System *system, const Leaving *leaving, Error *error) {
         r = decide(&leave, error);
         if (r < 0 && is_again && leave.census.presence)
                 return call_off(system, error);
-        if (r < 0 || confirm_volumes(&leave, error) < 0)
+        if (r < 0 || confirm_leave(&leave, error) < 0)
                 return COMMAND_REFUSED;
         r = leave.own ? tell(&leave, error) : 0;
         if (r < 0)

@@ -93,10 +93,34 @@ static int find_machine(Removal *removal, const char *given, const char *words, 
                          given);
 }
 
+static int confirm_removal(Removal *removal, Error *error) {
+        const Machine *listed = removal->listed;
+        const char *label = machine_label(listed);
+        _cleanup_departure_ Departure departure = {0};
+        int r;
+
+        departure_add_line(&departure.facts, "This removes %s from the cluster.", label);
+        if (census_of(&removal->census, listed)->answers)
+                departure_add_line(
+                        &departure.risk,
+                        "%s is running. This command is for a machine that is gone. One that runs should leave "
+                        "with \"faering cluster leave\".",
+                        label);
+        r = departure_describe(removal->system, &removal->census, listed, &departure, error);
+        if (r < 0)
+                return r;
+        if (listed->role == MACHINE_VOTER)
+                departure_add_line(
+                        &departure.facts,
+                        "All certificates are renewed, because %s has the key of the cluster's CA. Earlier ones "
+                        "are refused, also those of clients.",
+                        label);
+        return departure_confirm(removal->system, &departure, false, error);
+}
+
 static int check(Removal *removal, Error *error) {
         System *system = removal->system;
         const Machine *listed = removal->listed;
-        _cleanup_free_ char *volumes = NULL;
         int r;
 
         if (listed && listed == census_find_self(&removal->census, &removal->self))
@@ -109,10 +133,7 @@ static int check(Removal *removal, Error *error) {
                 if (r < 0)
                         return r;
         }
-        r = listed ? departure_describe_volumes(system, READ_QUORUM, listed, &volumes, error) : 0;
-        if (r < 0 || !volumes)
-                return r;
-        return system_confirm(system, volumes, error);
+        return listed ? confirm_removal(removal, error) : 0;
 }
 
 /* A machine that has left may have joined again under another name. */

@@ -93,6 +93,18 @@ void system_say(System *system, const char *format, ...) _printf_(2, 3);
 /* Shows `facts` and asks whether to go on. -ECANCELED with `error`: no. */
 int system_confirm(System *system, const char *facts, Error *error);
 
+/* What a command would do. Each part is whole sentences, with a line end between its lines, or "". */
+typedef struct SystemPlan {
+        const char *facts, *risk, *downtime, *loss;
+        bool is_agreed; /* an option has answered the question */
+} SystemPlan;
+
+enum { SYSTEM_NO_PERSON = 1 };
+
+/* Shows the plan to a person at a terminal, with the gravest part last, and asks whether to go on. -ECANCELED with `error`:
+ * no. SYSTEM_NO_PERSON: a script runs the command, and nothing was shown. */
+int system_propose(System *system, const SystemPlan *plan, Error *error);
+
 /* ---- the store ---- */
 
 /*
