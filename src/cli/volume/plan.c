@@ -33,11 +33,12 @@ Buffer *volume_plan_loss(VolumePlan *plan) {
         return is_terminal() ? &plan->loss : &plan->facts;
 }
 
-/* Reads the applications whose names occur in the plan. The units of one that cannot be read keep their names. */
-static void collect_services(FleetGroup *group, VolumePlan *plan) {
+void volume_learn_services(FleetGroup *group, const char *text) {
         _cleanup_heads_ Heads heads = {0};
         Error ignored = ERROR_NONE;
 
+        if (!is_terminal())
+                return;
         group->client.services = &group->services;
         if (app_load_heads(&group->client, &heads, &ignored) < 0)
                 return;
@@ -45,8 +46,7 @@ static void collect_services(FleetGroup *group, VolumePlan *plan) {
                 _cleanup_version_ Version *version = NULL;
                 const char *name = heads.names.items[i];
 
-                if (strstr(text_of(&plan->facts), name) || strstr(text_of(&plan->downtime), name) ||
-                    strstr(text_of(&plan->loss), name))
+                if (strstr(text, name))
                         (void)app_load_version(&group->client, name, heads.items[i].current, &version, &ignored);
         }
 }
@@ -60,9 +60,11 @@ static void add_part(FleetGroup *group, Notes *notes, NoteKind kind, Buffer *par
 }
 
 static void show_on_terminal(FleetGroup *group, VolumePlan *plan) {
+        _cleanup_free_ char *all =
+                str_printf("%s %s %s", text_of(&plan->facts), text_of(&plan->downtime), text_of(&plan->loss));
         Notes *notes = plan_notes_new();
 
-        collect_services(group, plan);
+        volume_learn_services(group, all ?: "");
         add_part(group, notes, NOTE_ADVICE, &plan->facts);
         add_part(group, notes, NOTE_INTERRUPTION, &plan->downtime);
         add_part(group, notes, NOTE_LOSS, &plan->loss);

@@ -18,5 +18,9 @@ Buffer *volume_plan_loss(VolumePlan *plan);
 /* Shows the plan, and asks. 0 or the exit code. */
 int volume_plan_ask(FleetGroup *group, VolumePlan *plan, const char *question, bool yes);
 
+/* On a terminal, adds the services of the applications whose names occur in `text` to group->services. The units of one that
+ * cannot be read keep their names. */
+void volume_learn_services(FleetGroup *group, const char *text);
+
 /* Empty notes in the terminal's style. NULL: no person reads the output. */
 Notes *plan_notes_new(void);

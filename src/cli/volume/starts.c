@@ -3,6 +3,7 @@
 
 #include "app/model/instance.h"
 #include "base/json.h"
+#include "base/service-names.h"
 #include "base/text.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/volume/volume.h"
@@ -125,6 +126,13 @@ static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Use
         return verdict_watch(&start->watch, &own, &verdict, now, why);
 }
 
+static void tell(Starts *starts, const Start *start, const char *news) {
+        _cleanup_free_ char *line = str_printf("%s: %s", start->unit, news);
+        _cleanup_free_ char *named = line ? service_names_apply(&starts->group->services, line) : NULL;
+
+        ui_remark(fleet_ui(starts->group), "  %s\n", named ?: news);
+}
+
 static void follow(Starts *starts, Start *start, const Instance *instance, Usec now) {
         const UnitVerdict verdict = instance_verdict(instance, start->kind);
         _cleanup_buffer_ Buffer why = BUFFER_INIT, news = BUFFER_INIT;
@@ -132,7 +140,7 @@ static void follow(Starts *starts, Start *start, const Instance *instance, Usec 
         start->outcome = instance->desired == UNIT_LAUNCHED ? judge(starts, start, verdict, now, &why) : WATCH_PASSED;
         verdict_describe(&verdict, &news);
         if (start->outcome == WATCH_PASSED && start->told != REASON_NOT_STARTED) /* its last line was about a wait */
-                ui_remark(fleet_ui(starts->group), "  %s: %s\n", start->unit, text_of(&news));
+                tell(starts, start, text_of(&news));
         if (start->outcome == WATCH_PASSED)
                 return;
         if (start->outcome != WATCH_OPEN) {
@@ -146,7 +154,7 @@ static void follow(Starts *starts, Start *start, const Instance *instance, Usec 
             buffer_length(&news) == 0)
                 return;
         start->told = verdict.reason;
-        ui_remark(fleet_ui(starts->group), "  %s: %s\n", start->unit, text_of(&news));
+        tell(starts, start, text_of(&news));
 }
 
 static int look(Starts *starts) {
@@ -180,6 +188,16 @@ static size_t count_with(const Starts *starts, WatchOutcome outcome) {
         return count;
 }
 
+/* A command that has joined an earlier transfer has shown no plan, and so knows no services yet. */
+static void learn_services(Starts *starts) {
+        _cleanup_buffer_ Buffer units = BUFFER_INIT;
+
+        for (size_t i = 0; i < starts->length; i++)
+                if (starts->items[i].outcome == WATCH_OPEN)
+                        text_list(&units, starts->items[i].unit);
+        volume_learn_services(starts->group, text_of(&units));
+}
+
 int volume_wait_started(FleetGroup *group, const json_t *names) {
         const Usec now = clock_monotonic();
         _cleanup_(starts_deinit) Starts starts = {.group = group, .begun = now, .last_progress = now};
@@ -188,6 +206,7 @@ int volume_wait_started(FleetGroup *group, const json_t *names) {
         if (read_units(&starts) != 0)
                 return CLI_FAILED;
         choose_units(&starts, names);
+        learn_services(&starts);
         while (count_with(&starts, WATCH_OPEN) > 0) {
                 (void)usleep(LOOK_MSEC * 1000);
                 if (look(&starts) != 0)

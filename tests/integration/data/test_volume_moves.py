@@ -261,7 +261,16 @@ def test_recovery_after_a_pulled_plug_sets_the_old_data_aside(shop: Shop) -> Non
     assert "Recovered volumes shop_files, shop_rows on m1" in shop.faering("volume recover shop_rows --to m1 --yes")
     assert shop.note() == copied and "Recovered" in shop.faering("volume recover shop_rows")
     shop.wait_writing("m1")
-    assert set(shop.problems()) <= {"machine-down", "no-margin"}
+    shop.machines.sh("m1", "touch /srv/gate/sick")
+    wait_for("it is unhealthy", lambda: "unhealthy" in shop.faering("app status shop"))
+    on_terminal = shop.machines.command("exec", "m1", "--", "script", "-qec", "faering volume recover shop_rows", "/dev/null")
+    with subprocess.Popen(on_terminal, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as again:
+        try:
+            read_until(again, "db of shop")
+        finally:
+            shop.machines.sh("m1", "rm /srv/gate/sick")
+        assert "shop-db@" not in again.communicate(timeout=RUN_SECONDS)[0]
+    wait_for("it is healthy", shop.problems, lambda problems: set(problems) <= {"machine-down", "no-margin"})
 
     shop.machines.up("m2")
     (aside,) = wait_for("the old data is set aside", lambda: [copy for copy in shop.volume()["copies"] if copy["reason"] == "set-aside"])
