@@ -262,7 +262,7 @@ def test_recovery_after_a_pulled_plug_sets_the_old_data_aside(shop: Shop) -> Non
     assert shop.note() == copied and "Recovered" in shop.faering("volume recover shop_rows")
     shop.wait_writing("m1")
     shop.machines.sh("m1", "touch /srv/gate/sick")
-    wait_for("it is unhealthy", lambda: "unhealthy" in shop.faering("app status shop"))
+    wait_for("it is unhealthy", lambda: "unhealthy" in shop.faering("app ps shop"))
     on_terminal = shop.machines.command("exec", "m1", "--", "script", "-qec", "faering volume recover shop_rows", "/dev/null")
     with subprocess.Popen(on_terminal, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as again:
         try:
