@@ -202,8 +202,7 @@ static void record_transfer(Engine *engine, const Transfer *transfer, TransferSt
                                         ? transfer->step == STEP_DONE
                                         : before == STEP_SWITCHING && !transfer_is_under_way(transfer) &&
                                                   transfer->step != STEP_SWEEPING;
-        _cleanup_free_ char *story =
-                transfer_is_automatic(transfer) ? recovery_describe(engine->registry, transfer) : NULL;
+        _cleanup_free_ char *story = transfer_is_automatic(transfer) ? recovery_describe(NULL, transfer) : NULL;
         const char *volume;
         json_t *record;
 

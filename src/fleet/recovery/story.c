@@ -43,7 +43,7 @@ static void describe_named_volumes(const Registry *registry, const Transfer *tra
 
 char *recovery_describe(const Registry *registry, const Transfer *transfer) {
         const char *former = transfer_former_home(transfer), *name;
-        const RegistryMachine *machine = registry_machine(registry, former);
+        const RegistryMachine *machine = registry ? registry_machine(registry, former) : NULL;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         bool has_named = false, has_paths = false;
         json_t *record;
@@ -54,14 +54,18 @@ char *recovery_describe(const Registry *registry, const Transfer *transfer) {
         }
         (void)buffer_printf(&text, "%s was lost. What was written from %s to %s UTC is missing. ", former,
                             format_moment(transfer->lost_from).text, format_moment(transfer->lost_until + 999).text);
-        if (!machine || !machine->listed) {
+        if (registry && (!machine || !machine->listed)) {
                 (void)buffer_printf(&text, "The cluster no longer has the old data, because %s was removed", former);
                 return buffer_steal_string(&text, NULL);
         }
-        if (has_named)
+        if (!has_named)
+                (void)buffer_printf(&text, "The old data stays on %s", former);
+        else if (registry)
                 describe_named_volumes(registry, transfer, machine, &text);
         else
-                (void)buffer_printf(&text, "The old data stays on %s", former);
+                (void)buffer_printf(&text,
+                                    "The old data was left on %s, to be set aside as the copy %s" COPY_ASIDE_SUFFIX,
+                                    former, transfer->id);
         if (has_paths)
                 (void)buffer_append_string(&text, ". Directories of the host stay at their paths");
         return buffer_steal_string(&text, NULL);

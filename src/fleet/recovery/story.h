@@ -13,6 +13,6 @@ static inline bool recovery_has_switched(const Transfer *transfer) {
         return transfer->step == STEP_SETTING_ASIDE || transfer->step == STEP_DONE;
 }
 
-/* Says what happened, which span of time was lost, and where the old data is now, without a last full stop. Machines stand
- * as their IDs. A heap string; NULL without memory. */
+/* Says what happened, which span of time was lost, and where the old data is now, without a last full stop. `registry` is NULL
+ * for an event, whose text must stay true later. Machines stand as their IDs. A heap string; NULL without memory. */
 char *recovery_describe(const Registry *registry, const Transfer *transfer);

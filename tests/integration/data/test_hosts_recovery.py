@@ -116,7 +116,7 @@ def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) ->
         book.await_status(f"which has set it aside as the copy {told['id']}-aside[.]")
         book.home.ok("faering", "notify", "remove", "phone")
         assert len(messages()) == 1 and not receiver.about("over", "recovered", "book_data")
-        story = rf"{old} was lost\. What was written from [-\d :]+ to [-\d :]+ UTC is missing\. The old data stays on {old}, .* {told['id']}-aside"
+        story = rf"{old} was lost\. What was written from [-\d :]+ to [-\d :]+ UTC is missing\. The old data .* on {old}, .* {told['id']}-aside"
         for text in (receiver.messages()[-1]["text"], book.status(), " ".join(book.home.ok("faering", "events", "book").split())):
             assert re.search(story, text), text
 
