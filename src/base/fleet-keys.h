@@ -20,6 +20,9 @@
  * the volume recovers by itself. */
 #define FLEET_REPORTS_KEY "volumes"
 
+/* Below a prefix: a directory with the record of each transfer (docs/formats/copies.md). */
+#define FLEET_TRANSFERS_KEY "transfer"
+
 /* Below a prefix: "faering restore" and "faering cluster recover" set it to a new random text before any fleet sees the
  * store. The store may then lack changes that machines have acted on. */
 #define FLEET_REWOUND_KEY "rewound"

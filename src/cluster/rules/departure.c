@@ -14,6 +14,7 @@ enum { MEMBERS_FOR_FAILOVER = 3 }; /* of fewer, only one votes */
 /* What fleet's keys say about a machine. */
 typedef struct Holdings {
         Buffer volumes;   /* whose home it is */
+        Buffer former;    /* the volumes that were recovered elsewhere, and whose old data it has not set aside yet */
         Buffer leftovers; /* IDs of its copies with data that was replaced or set aside */
         Buffer copies;    /* the volumes of its other copies, each with their number */
         Buffer images;    /* the applications of which only it has an image */
@@ -23,6 +24,7 @@ typedef struct Holdings {
 
 static void holdings_deinit(Holdings *holdings) {
         buffer_deinit(&holdings->volumes);
+        buffer_deinit(&holdings->former);
         buffer_deinit(&holdings->leftovers);
         buffer_deinit(&holdings->copies);
         buffer_deinit(&holdings->images);
@@ -49,6 +51,29 @@ static int list_volumes(System *system, Freshness freshness, const char *prefix,
 
                 if (str_equals(json_text(volume, "machine"), id))
                         text_list(names, json_text(volume, "name"));
+        }
+        return buffer_failed(names);
+}
+
+static int list_former_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Buffer *names,
+                               Error *error) {
+        _cleanup_keys_ Keys transfers = {0};
+        const int r =
+                system_get(system, STORE_HERE, key_in(prefix, FLEET_TRANSFERS_KEY).text, freshness, &transfers, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < transfers.values.length; i++) {
+                json_auto_t *transfer = json_loads(transfers.values.items[i], 0, NULL);
+                const char *name;
+                json_t *before;
+
+                if (!str_equals(json_text(transfer, "step"), "setting-aside") ||
+                    str_equals(json_text(transfer, "to"), id))
+                        continue;
+                json_object_foreach (json_object_get(transfer, "volumes"), name, before)
+                        if (str_equals(json_text(before, "machine"), id))
+                                text_list(names, name);
         }
         return buffer_failed(names);
 }
@@ -179,6 +204,9 @@ static int read_holdings(System *system, Freshness freshness, const char *id, bo
                 r = list_volumes(system, freshness, prefixes.items[i], id, &holdings->volumes, error);
                 if (r < 0)
                         return r;
+                r = list_former_volumes(system, freshness, prefixes.items[i], id, &holdings->former, error);
+                if (r < 0)
+                        return r;
                 r = read_machines(system, freshness, prefixes.items[i], id, seeks_recovery, holdings, error);
                 if (r < 0)
                         return r;
@@ -250,6 +278,11 @@ int departure_describe(System *system, const Census *census, const Machine *mach
                                    "Its services without data start again on other machines, if they can run there.");
         if (buffer_length(&holdings.volumes) > 0)
                 describe_volumes(label, text_of(&holdings.volumes), is_running, departure);
+        if (buffer_length(&holdings.former) > 0)
+                departure_add_line(&departure->loss,
+                                   "The cluster would lose the data that %s had before the recovery of %s. It may have "
+                                   "writes that exist nowhere else.",
+                                   label, text_of(&holdings.former));
         describe_copies_and_images(label, &holdings, departure);
         if (leaves_one_voter)
                 departure_add_line(&departure->risk,

@@ -36,6 +36,7 @@ def test_the_plan_of_a_removal_marks_its_costs_and_the_status_then_promises_no_o
 
         cut_power(old)
         book.await_status("once it is back")
-        assert "is running" not in marks(idle, f"machine remove {home}", "y")
+        plan = marks(idle, f"machine remove {home}", "y")
+        assert f"!! LOSS The cluster would lose the data that {home} had before the recovery of book_data." in plan and "is running" not in plan, plan
         book.await_status(f"The cluster no longer has the old data, because {home} was removed")
         assert "once it is back" not in book.status()
