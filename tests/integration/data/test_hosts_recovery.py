@@ -105,6 +105,7 @@ def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) ->
         return {message["id"] for message in receiver.messages() if f"{told['id']}-aside" in message["text"]}
 
     old = name_of(book.home)
+    book.home.sh("touch /var/lib/faering/containers/volumes/book_data/_data/rows; sync")  # an empty volume leaves no copy
     with receiving(book.hosts.network, SWITCH_ADDRESS) as receiver:
         book.home.ok("faering", "notify", "add", "--name", "phone", "--after", "1h", receiver.url())
         with power_cut(book):
