@@ -302,7 +302,7 @@ int departure_confirm(System *system, Departure *departure, bool is_agreed, Erro
                                  .risk = text_of(&departure->risk),
                                  .downtime = text_of(&departure->downtime),
                                  .loss = text_of(&departure->loss),
-                                 .is_agreed = is_agreed};
+                                 .is_agreed = is_agreed || !departure->strands_data};
         _cleanup_buffer_ Buffer all = BUFFER_INIT;
         int r;
 

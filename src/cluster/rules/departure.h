@@ -19,8 +19,8 @@ void departure_add_line(Buffer *part, const char *format, ...) _printf_(2, 3);
 int departure_describe(System *system, const Census *census, const Machine *machine, Departure *departure,
                        Error *error);
 
-/* Asks a person in any case. A script hears of the plan, and must agree, only if it strands data. With `is_agreed` nobody is
- * asked. -ECANCELED with `error`: no. */
+/* A person always sees the plan, and a script only if it strands data. Only then must either agree, as in all releases, because
+ * a script may have a terminal, too. With `is_agreed` nobody is asked. -ECANCELED with `error`: no. */
 int departure_confirm(System *system, Departure *departure, bool is_agreed, Error *error);
 
 /* Deletes fleet's keys about the machine with that ID. Its volumes keep their home, so that their units wait. */

@@ -137,7 +137,7 @@ static int confirm_leave(Leave *leave, Error *error) {
         if (r < 0)
                 return leave->own ? r : 0;
         r = departure_confirm(leave->system, &departure, is_agreed, error);
-        if (r < 0 || is_agreed || !leave->has_turn)
+        if (r < 0 || is_agreed || !departure.strands_data || !leave->has_turn)
                 return r;
         return turn_take(leave->system, leave->self.own.name, error); /* the question may have taken long */
 }

@@ -96,7 +96,7 @@ int system_confirm(System *system, const char *facts, Error *error);
 /* What a command would do. Each part is whole sentences, with a line end between its lines, or "". */
 typedef struct SystemPlan {
         const char *facts, *risk, *downtime, *loss;
-        bool is_agreed; /* an option has answered the question */
+        bool is_agreed; /* an option has answered the question, or there is none */
 } SystemPlan;
 
 enum { SYSTEM_NO_PERSON = 1 };

@@ -9,12 +9,13 @@ from shared_address import cut_power
 
 pytestmark = needs_hosts
 
+
 def test_the_plan_of_a_removal_marks_its_costs_and_the_status_then_promises_no_old_data(tmp_path: Path) -> None:
-    def marks(host: Host, command: str, answer: str = "n") -> str:
-        """The marked lines, which must stand right above the question."""
-        screen = host.run("sh", "-c", f"echo {answer} | NO_COLOR=1 script -qc 'faering {command}' /dev/null").stdout
-        found = re.search(r"\n\n((?:!.*\n)+)\nGo on\? \[y/N\]", screen)
-        assert found and ("nothing was changed" in screen) == (answer == "n"), screen
+    def marks(host: Host, command: str, asks: bool = True) -> str:
+        """The marked lines, which must stand right above the question. The answer is no."""
+        screen = host.run("sh", "-c", f"echo n | NO_COLOR=1 script -qc 'faering {command}' /dev/null").stdout
+        found = re.search(r"\n\n((?:!.*\n)+)\n(Go on\? \[y/N\])?", screen)
+        assert found and bool(found[2]) == ("nothing was changed" in screen) == asks, screen
         return re.sub(" +", " ", found[1])
 
     with Hosts(tmp_path, 3) as hosts:
@@ -26,17 +27,19 @@ def test_the_plan_of_a_removal_marks_its_costs_and_the_status_then_promises_no_o
         for plan in (marks(idle, f"machine remove {home}"), marks(old, "cluster leave")):
             assert "!! DOWNTIME The services that use book_data would be down" in plan, plan
             assert f"!! LOSS The data of these volumes would stay behind on {home}: book_data." in plan, plan
+        for copy in book.volume()["copies"]:  # only the last copy brings a question
+            if copy["hostname"] != name_of(holder):
+                holder.ok("faering", "volume", "discard", copy["id"], "--yes")
         plan = marks(old, f"machine remove {name_of(holder)}")
-        assert re.search(r"!! LOSS .* has of these volumes: book_data \(\d+ of \d+, (so none is left|including the newest)\)", plan), plan
-        plan = marks(old, f"machine remove {name_of(idle)}")
-        assert f"! RISK {name_of(idle)} is running" in plan and "only one votes" in plan and "! RISK Automatic recovery stops" in plan, plan
+        assert re.search(r"!! LOSS .* has of these volumes: book_data \(\d+ of \d+, so none is left\)", plan), plan
+        assert f"! RISK {name_of(holder)} is running" in plan and "only one votes" in plan and "! RISK Automatic recovery stops" in plan, plan
         assert "DOWNTIME" not in plan, plan
         refused = idle.run("faering", "machine", "remove", home, stdin=subprocess.DEVNULL)
         assert refused.returncode == 1 and "add --yes" in refused.stderr and "!" not in refused.stdout + refused.stderr, refused
 
         cut_power(old)
         book.await_status("once it is back")
-        plan = marks(idle, f"machine remove {home}", "y")
+        plan = marks(idle, f"machine remove {home}", asks=False)
         assert f"!! LOSS The cluster would lose the data that {home} had before the recovery of book_data." in plan and "is running" not in plan, plan
         book.await_status(f"The cluster no longer has the old data, because {home} was removed")
         assert "once it is back" not in book.status()
