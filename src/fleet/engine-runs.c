@@ -19,7 +19,7 @@ static int record_done(Engine *engine, const RegistryState *state) {
         if (engine->writing >= WRITES_AT_ONCE)
                 return 0;
         return engine_count_write(
-                engine, registry_add_done(engine->registry, unit->name, state->record.hash, engine_step_done, engine));
+                engine, registry_add_done(engine->registry, unit->name, &state->record, engine_step_done, engine));
 }
 
 /* Only the unit's own machine counts. Another may have a container from long ago. */

@@ -4,6 +4,7 @@ app_model_sources = files(
   'deploy-key.c',
   'head.c',
   'instance.c',
+  'lost-jobs.c',
   'names.c',
   'origin.c',
   'pairs.c',
@@ -16,3 +17,5 @@ app_model_sources = files(
 app_model_dependencies = [fleet_unit_dep]
 libapp_model = static_library('app-model', app_model_sources, include_directories: source_root, dependencies: app_model_dependencies)
 app_model_dep = declare_dependency(link_with: libapp_model, dependencies: app_model_dependencies)
+
+unit_tests += [{'folder': 'app/model', 'dependencies': [app_model_dep], 'names': ['lost-jobs']}]

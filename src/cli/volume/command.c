@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "app/model/lost-jobs.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"
@@ -163,6 +164,17 @@ void volume_warn_of_copy(const json_t *copy, Buffer *to) {
                                     fleet_place_label(copy).text);
         if (*json_text(copy, "warning"))
                 (void)buffer_printf(to, "\nThat copy was made with a warning: %s.", json_text(copy, "warning"));
+}
+
+void volume_name_lost_jobs(const json_t *plan, const json_t *copy, Buffer *to) {
+        _cleanup_lost_jobs_ LostJobs lost = {0};
+
+        lost_jobs_find(json_object_get(plan, "jobs"), json_amount(copy, "at"), UINT64_MAX, &lost);
+        if (lost.count > 0)
+                (void)buffer_printf(to,
+                                    "\nThat copy is older than the last run of %s. If the application needs a "
+                                    "migration from that run, repeat it afterwards with \"%s\".",
+                                    text_of(&lost.names), text_of(&lost.command));
 }
 
 void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to) {

@@ -57,6 +57,7 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         (void)buffer_append_byte(facts, '.');
         (void)buffer_printf(volume_plan_loss(shown), "\nAll that was written after that %s is lost.",
                             copies_is_of_lost_home(copy) ? "recovery" : "time");
+        volume_name_lost_jobs(plan, copy, volume_plan_loss(shown));
         volume_warn_of_copy(copy, facts);
         name_newer_copy(volume, copy, facts);
         volume_name_lacking(volume, copy, "Units that need it go on waiting, until you recover or abandon that, too.",

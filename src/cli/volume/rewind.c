@@ -36,6 +36,7 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
         else if (!command->lone)
                 (void)buffer_append_string(volume_plan_loss(&shown),
                                            "\nAll that was written after that copy is undone.");
+        volume_name_lost_jobs(plan, copy, volume_plan_loss(&shown));
         return volume_plan_ask(group, &shown, "Go on?", command->yes)
                        ?: fleet_transfer_order(group, order, ret_transfer);
 }

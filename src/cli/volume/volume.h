@@ -87,6 +87,9 @@ void volume_name_units(json_t *all, const json_t *names, const char *what, Buffe
 void volume_warn_of_copy(const json_t *copy, Buffer *to);
 void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to);
 
+/* Appends a line if the plan of a transfer has jobs that have run since the copy. */
+void volume_name_lost_jobs(const json_t *plan, const json_t *copy, Buffer *to);
+
 /* After a transfer: waits until the home has marked those volumes. */
 int volume_wait_ready(FleetGroup *group, const json_t *names);
 

@@ -6,6 +6,7 @@
 #include "fleet/api/volume-waits.h"
 #include "fleet/recovery/choice.h"
 #include "fleet/recovery/story.h"
+#include "fleet/registry/recorder.h"
 
 int fleet_admit_guarded(const Registry *registry, const char *unit, Error *error) {
         const char *older = fleet_name_below(registry, APPLICATIONS_RECOVER);
@@ -70,7 +71,27 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
         return 0;
 }
 
-static int write_recovered(JsonWriter *json, const Registry *registry, const Transfer *transfer) {
+void fleet_write_jobs(JsonWriter *json, const Registry *registry, const Picture *picture, const char *volume) {
+        const ApplicationName application = recorder_application_of_volume(registry, picture, volume);
+
+        json_field_array(json, "jobs");
+        map_foreach (registry_all_runs(registry), entry) {
+                const RegistryUnit *unit = registry_unit(registry, ((const RegistryRuns *)entry->value)->unit);
+                const uint64_t end = unit && *application.text ? registry_done_at(registry, unit) : 0;
+
+                if (end == 0 || !str_equals(recorder_application_of(unit->text).text, application.text))
+                        continue;
+                json_begin_object(json);
+                json_field_string(json, "application", application.text);
+                json_field_string(json, "unit", unit->name);
+                json_field_u64(json, "finishedAt", end);
+                json_end_object(json);
+        }
+        json_end_array(json);
+}
+
+static int write_recovered(JsonWriter *json, const Registry *registry, const Picture *picture, const char *volume,
+                           const Transfer *transfer) {
         _cleanup_free_ char *story = recovery_describe(registry, transfer);
 
         if (!story)
@@ -82,6 +103,7 @@ static int write_recovered(JsonWriter *json, const Registry *registry, const Tra
         json_field_u64(json, "lostFromMsec", transfer->lost_from);
         json_field_u64(json, "lostUntilMsec", transfer->lost_until);
         json_field_string(json, "text", story);
+        fleet_write_jobs(json, registry, picture, volume);
         json_end_object(json);
         return 0;
 }
@@ -93,7 +115,8 @@ int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Pictu
                 const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
 
                 if (transfer_is_automatic(transfer) && recovery_has_switched(transfer) &&
-                    json_object_get(transfer->volumes, name) && write_recovered(json, registry, transfer) < 0)
+                    json_object_get(transfer->volumes, name) &&
+                    write_recovered(json, registry, picture, name, transfer) < 0)
                         return -ENOMEM;
         }
         json_end_array(json);

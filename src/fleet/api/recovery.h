@@ -7,6 +7,9 @@
 int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                          const char *name);
 
+/* Writes the member "jobs": when each job of the volume's application has finished. */
+void fleet_write_jobs(JsonWriter *json, const Registry *registry, const Picture *picture, const char *volume);
+
 /* Writes the member "applications" of a loss, if it hits any. Changes the forecast as costs_find() does. -ENOMEM. */
 int fleet_write_costs(JsonWriter *json, const Loss *loss, Forecast *forecast);
 

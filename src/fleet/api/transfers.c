@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/random.h"
 #include "fleet/api/copies.h"
+#include "fleet/api/recovery.h"
 #include "fleet/api/write.h"
 
 enum { STATUS_TOO_EARLY = 425 };
@@ -198,7 +199,8 @@ static int find_misfit(const Picture *picture, const char *name, const Transfer 
         return copy_group_find_misfit(picture, &group, transfer->to, why);
 }
 
-static void respond_with_plan(HttpRequest *request, const Transfer *transfer, Buffer *misfit) {
+static void respond_with_plan(FleetApi *api, HttpRequest *request, const char *volume, const Transfer *transfer,
+                              Buffer *misfit) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
@@ -206,6 +208,7 @@ static void respond_with_plan(HttpRequest *request, const Transfer *transfer, Bu
         write_fields(&json, transfer);
         if (buffer_length(misfit) > 0)
                 json_field_slice(&json, "cannotRun", buffer_slice(misfit));
+        fleet_write_jobs(&json, api->registry, api->picture(api->userdata), volume);
         json_end_object(&json);
         fleet_respond_json(request, &body);
 }
@@ -251,7 +254,7 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
         else if (is_refused_for_misfit(&order, fit, &misfit))
                 fleet_fail(request, 409, buffer_string(&misfit));
         else if (check)
-                respond_with_plan(request, &transfer, &misfit);
+                respond_with_plan(api, request, order.name, &transfer, &misfit);
         else
                 put_transfer(api, request, &transfer, 200);
 }

@@ -41,7 +41,7 @@ static uint64_t number_of(const json_t *object, const char *key) {
 int done_record_read(const char *json, DoneRecord *ret) {
         json_auto_t *object = json_loads(json, 0, NULL);
         const json_t *hashes = json_object_get(object, "hashes"), *hash;
-        DoneRecord record = {.round = number_of(object, "round")};
+        DoneRecord record = {.round = number_of(object, "round"), .last_end = json_amount(object, "finishedAt")};
         size_t i;
 
         record.unreadable = number_of(object, "format") != RUNS_FORMAT || !json_is_array(hashes);
@@ -192,6 +192,14 @@ bool registry_is_done(const Registry *registry, const RegistryUnit *unit) {
         return unit->hash && string_list_contains(&registry_done(registry, unit->name)->hashes, unit->hash);
 }
 
+uint64_t registry_done_at(const Registry *registry, const RegistryUnit *unit) {
+        const DoneRecord *record = registry_done(registry, unit->name);
+
+        if (!unit->hash || record->hashes.length == 0)
+                return 0;
+        return str_equals(record->hashes.items[record->hashes.length - 1], unit->hash) ? record->last_end : 0;
+}
+
 const TrialRecord *registry_trial(const Registry *registry, const char *unit) {
         const RegistryRuns *runs = runs_find(registry, unit);
 
@@ -247,7 +255,7 @@ static int swap(Registry *registry, const char *kind, const char *unit, Buffer *
                                   userdata);
 }
 
-static int put_done(Registry *registry, const char *unit, const char *hash, bool adds, RegistryDone done,
+static int put_done(Registry *registry, const char *unit, const char *hash, bool adds, uint64_t end, RegistryDone done,
                     void *userdata) {
         const RegistryRuns *runs = runs_find(registry, unit);
         const DoneRecord *record = registry_done(registry, unit);
@@ -265,16 +273,19 @@ static int put_done(Registry *registry, const char *unit, const char *hash, bool
         if (adds)
                 json_write_string(&json, slice_from(hash));
         json_end_array(&json);
+        if (end > 0)
+                json_field_u64(&json, "finishedAt", end);
         json_end_object(&json);
         return swap(registry, "done", unit, &value, runs ? runs->done_index : 0, done, userdata);
 }
 
-int registry_add_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata) {
-        return put_done(registry, unit, hash, true, done, userdata);
+int registry_add_done(Registry *registry, const char *unit, const StateRecord *finished, RegistryDone done,
+                      void *userdata) {
+        return put_done(registry, unit, finished->hash, true, finished->since, done, userdata);
 }
 
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata) {
-        return put_done(registry, unit, hash, false, done, userdata);
+        return put_done(registry, unit, hash, false, 0, done, userdata);
 }
 
 int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,

@@ -14,6 +14,7 @@
 typedef struct DoneRecord {
         StringList hashes; /* the oldest first */
         uint64_t round;    /* how often people have asked for another run */
+        uint64_t last_end; /* when the last of the hashes finished, in seconds since 1970; 0: not known */
         bool unreadable;   /* a later release wrote it: the unit must not run */
 } DoneRecord;
 
@@ -69,6 +70,8 @@ uint64_t registry_loads(const Registry *registry);
 const DoneRecord *registry_done(const Registry *registry, const char *unit);
 /* Whether the unit's present text has finished. */
 bool registry_is_done(const Registry *registry, const RegistryUnit *unit);
+/* When the unit's present text finished, if no other has since. Otherwise 0. */
+uint64_t registry_done_at(const Registry *registry, const RegistryUnit *unit);
 /* NULL: it has had none. */
 const TrialRecord *registry_trial(const Registry *registry, const char *unit);
 /* Whether the unit's text has a key of application-keys.h. */
@@ -83,7 +86,9 @@ UnitVerdict registry_verdict(const RegistryUnit *unit, const StateRecord *state)
 
 /* ---- writes, as in registry.h. Each succeeds only if its key still is as the mirror has it ---- */
 
-int registry_add_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
+/* `finished` is the state of a run that has finished. */
+int registry_add_done(Registry *registry, const char *unit, const StateRecord *finished, RegistryDone done,
+                      void *userdata);
 /* Takes the hash out, and begins the next round. */
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
 int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,

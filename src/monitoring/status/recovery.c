@@ -1,6 +1,8 @@
 /* What the report says of recovery by itself: what it waits for, why it is held back, and that one has happened. */
+#include "app/model/lost-jobs.h"
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "base/text.h"
 #include "client/fleet/copies.h"
 #include "monitoring/status/judge.h"
 
@@ -24,6 +26,21 @@ char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume) {
                 *why ? ": " : "", why, shell_word(name).text);
 }
 
+/* The services may well run, and fail each request for lack of a column. */
+static void judge_lost_jobs(Judge *judge, const json_t *volume, const char *group, const json_t *recovered) {
+        _cleanup_lost_jobs_ LostJobs lost = {0};
+
+        lost_jobs_find(json_object_get(recovered, "jobs"), json_amount(recovered, "lostFromMsec"),
+                       json_amount(recovered, "lostUntilMsec"), &lost);
+        if (lost.count == 0)
+                return;
+        judge_add_problem(judge, PROBLEM_RECOVERY, json_text(volume, "name"),
+                          str_printf("The data of %s has recovered from a copy that is older than the last run of %s, "
+                                     "so a migration may be missing.",
+                                     group, text_of(&lost.names)),
+                          str_printf("\"%s\" repeats that run, and ends this problem.", text_of(&lost.command)));
+}
+
 static void note_recovered(Judge *judge, const json_t *volume, const char *group, const json_t *recovered) {
         _cleanup_free_ char *text = str_printf("The data of %s has recovered by itself on %s, because %s.", group,
                                                json_text(recovered, "to"), json_text(recovered, "text"));
@@ -31,6 +48,7 @@ static void note_recovered(Judge *judge, const json_t *volume, const char *group
 
         if (json_find(judge->recoveries, "id", json_text(recovered, "id")))
                 return;
+        judge_lost_jobs(judge, volume, group, recovered);
         judge_add_note(judge, "%s", named ?: "");
         judge->lacks_memory |= json_array_append_new(judge->recoveries,
                                                      json_pack("{s:s, s:s, s:s}", "id", json_text(recovered, "id"),

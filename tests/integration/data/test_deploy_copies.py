@@ -57,10 +57,12 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         (rewind,) = re.findall(r"faering volume rewind .*", app.deploy())
         assert [rewind] == [f"faering volume rewind shop_rows --to {one}" for one in made_for_deploys(app)]
         assert app.sh("db", "ls /rows") == ""
-        three.sh("m1", f"{rewind} --yes")
+        said = three.sh("m1", f"{rewind} --yes 2>&1")
+        assert "older than the last run of the job migrate of shop" in said and '"faering app restart shop migrate"' in said
         wait_for("the row is back", lambda: three.run("m1", "faering", "app", "exec", "shop", "db", "--", "cat", "/rows/log").stdout == "migrate\n")
 
         assert "faering volume rewind" in app.app("rollback", "1", "--yes")
+        assert "the job migrate" not in three.sh("m1", f"{rewind} --yes 2>&1"), "the version that runs now does not need that run"
         assert rows(app)["copyEverySec"] == 3600 and len(made_for_deploys(app)) == 2
         assert "The data is no longer copied" in app.deploy("--copy-every", "never", "--no-copy")
         assert rows(app)["copyEverySec"] == 0 and len(made_for_deploys(app)) == 2

@@ -122,6 +122,24 @@ def test_one_message_says_what_was_lost_and_where_the_old_data_is(book: Book) ->
             assert re.search(story, text), text
 
 
+def test_a_recovery_from_before_a_migration_is_a_problem_until_that_is_repeated(book: Book) -> None:
+    data = {"volumes": ["rows:/rows"]}
+    with Application(book.machines, "late", {"db": service(restart="always", **data)}, volumes={"rows": {}}) as app:
+        app.deploy("--copy-every", "1h", "--recover-after", "20s")
+        app.services["migrate"] = {"image": "bb", "command": ["sh", "-c", "echo column >/rows/schema"], "x-faering": {"once": True}, **data}
+        app.deploy()
+        book.settle()
+        home = book.machines.hosts[app.home("db")]
+        book.others = [host for host in book.hosts if host is not home]
+        cut_power(home)
+        advice = book.await_status('late_rows has recovered from a copy that is older than the last run of the job migrate of late.*? "(.*?)"')[1]
+        restore_power(home)
+        wait_until("the service runs", lambda: home.run("faering", "app", "exec", "late", "db", "--", "test", "!", "-e", "/rows/schema").returncode == 0)
+        home.sh(advice)
+        assert app.sh("db", "cat /rows/schema") == "column"
+        book.await_status("is all right")
+
+
 def test_a_stopped_engine_and_a_restart_of_fleet_silence_nothing(book: Book) -> None:
     own = Visitor(book.hosts, NAME, book.home.address, SECONDS)
     book.home.ok("systemctl", "stop", "faering-containers.service")
