@@ -22,6 +22,14 @@ def query(sql: str, *values: object) -> list[tuple]:
             return cursor.fetchall() if cursor.description else []
 
 
+def sync(*paths: Path) -> None:
+    """Without this, a power cut loses the uploads of the last half minute, although their orders were confirmed."""
+    for path in paths:
+        descriptor = os.open(path, os.O_RDONLY)
+        os.fsync(descriptor)
+        os.close(descriptor)
+
+
 @app.get("/")
 def list_orders() -> Response:
     rows = query("SELECT item, state FROM orders ORDER BY id")
@@ -34,6 +42,7 @@ def take_order() -> str:
     if "file" in request.files:
         upload = uuid.uuid4().hex
         request.files["file"].save(UPLOADS / upload)
+        sync(UPLOADS / upload, UPLOADS)
     query("INSERT INTO orders (item, upload) VALUES (%s, %s)", item, upload)
     return "Thank you\n"
 
@@ -44,10 +53,12 @@ def migrate() -> None:
 
 
 def work() -> None:
+    """The database and the uploads are copied at different moments, so after a restore an order can lack its file."""
     while True:
         for number, upload in query("SELECT id, upload FROM orders WHERE state = 'ordered' AND upload IS NOT NULL"):
-            print(f"Printing {(UPLOADS / upload).stat().st_size} bytes for order {number}.", flush=True)
-            query("UPDATE orders SET state = 'printed' WHERE id = %s", number)
+            state = "printed" if (UPLOADS / upload).exists() else "file missing"
+            print(f"Order {number}: {state}.", flush=True)
+            query("UPDATE orders SET state = %s WHERE id = %s", state, number)
         time.sleep(2)
 
 
