@@ -5,22 +5,30 @@
 #include "base/json-write.h"
 #include "base/random.h"
 
+static size_t count_reached(const Membership *membership, const RaftIds *members, uint64_t except) {
+        size_t reached = 0;
+
+        for (size_t i = 0; i < members->length; i++)
+                if (members->items[i] != except)
+                        reached += members->items[i] == replica_id(membership->replica) ||
+                                   peers_connected(membership->peers, members->items[i]);
+        return reached;
+}
+
 /* A member that answers is not given up when those that remain and can be reached are no majority of what is left: the cluster
  * would stand still (etcd's --strict-reconfig-check). NULL, or the reason. */
 static const char *removal_is_unsafe(const Membership *membership, uint64_t id) {
-        const RaftIds *voters = &raft_configuration(replica_raft(membership->replica))->voters;
-        size_t reached = 0;
+        const RaftConfState *state = raft_configuration(replica_raft(membership->replica));
+        const RaftIds *voters = &state->voters;
 
         if (!membership->strict || !raft_ids_contain(voters, id))
                 return NULL;
-        for (size_t i = 0; i < voters->length; i++)
-                if (voters->items[i] != id)
-                        reached += voters->items[i] == replica_id(membership->replica) ||
-                                   peers_connected(membership->peers, voters->items[i]);
+        if (voters->length == 1 && count_reached(membership, &state->learners, id) > 0)
+                return NULL; /* the leader makes that one a voter first */
         if (voters->length == 1)
                 return "etcdserver: re-configuration failed due to not enough started members: the last voting member "
                        "cannot be removed";
-        if (reached < (voters->length - 1) / 2 + 1)
+        if (count_reached(membership, voters, id) < (voters->length - 1) / 2 + 1)
                 return "etcdserver: unhealthy cluster: too few of the members that would remain can be reached, and "
                        "the cluster would stop working; bring them back first";
         return NULL;
