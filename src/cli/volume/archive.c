@@ -343,7 +343,8 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
         printf("Imported %s on %s\n", name, fleet_machine_label(machine).text);
         if (replaced)
                 printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
-        return 0;
+        /* A new volume's services may still wait for other volumes. */
+        return *json_text(command->volume, "machine") ? volume_wait_started(group, names) : 0;
 }
 
 int volume_verb_import(void *group, VerbCall *call) {

@@ -89,7 +89,11 @@ int volume_verb_rewind(void *group, VerbCall *call) {
                 transfer = fleet_transfer_rejoin(earlier);
         else
                 code = begin(group, &command, copy, order, &transfer);
-        return code ?: fleet_transfer_follow(group, transfer, NULL)
+        code = code ?: fleet_transfer_follow(group, transfer, NULL)
                        ?: volume_wait_ready(group, json_object_get(transfer, "volumes"))
                        ?: conclude(group, json_text(command.volume, "name"), copy, transfer);
+        /* Without a home before, the services may still wait for other volumes. */
+        if (code != 0 || !*json_text(command.volume, "machine"))
+                return code;
+        return volume_wait_started(group, json_object_get(transfer, "volumes"));
 }
