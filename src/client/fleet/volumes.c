@@ -26,6 +26,23 @@ int fleet_client_get_volumes(FleetClient *client, json_t **ret, Error *error) {
         return 0;
 }
 
+json_t *fleet_sort_volumes(const json_t *all) {
+        json_auto_t *ordered = json_array();
+        json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                size_t at = json_array_size(ordered);
+
+                while (at > 0 &&
+                       json_int(json_array_get(ordered, at - 1), "fewestNeeds") > json_int(volume, "fewestNeeds"))
+                        at--;
+                if (json_array_insert(ordered, at, volume) < 0)
+                        return NULL;
+        }
+        return take_ptr(ordered);
+}
+
 json_t *fleet_find_volume(json_t *all, const char *name) {
         return json_find(json_object_get(all, "volumes"), "name", name);
 }

@@ -11,6 +11,10 @@ int fleet_client_get_volumes(FleetClient *client, json_t **ret, Error *error);
 /* Borrowed from that answer; NULL: there is none. */
 json_t *fleet_find_volume(json_t *all, const char *name);
 
+/* A new array of that answer's volumes, in the order in which lost ones are to be recovered: a database comes before the
+ * data of its clients, which cannot start without it. NULL without memory. */
+json_t *fleet_sort_volumes(const json_t *all);
+
 /* Whether the volume waits for lost data, and no machine that runs has a copy of it. `volume` may be NULL. */
 bool fleet_volume_lacks_data(const json_t *volume);
 

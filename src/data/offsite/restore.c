@@ -141,10 +141,13 @@ static int choose(const OffsiteReading *reading, const char *volume, json_t *cho
 
 /* Without names, it takes the volumes whose data the cluster lacks. */
 static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
+        json_auto_t *volumes = fleet_sort_volumes(all);
         const json_t *volume;
         bool found;
         size_t i;
 
+        if (!volumes)
+                return -ENOMEM;
         for (i = 0; i < reading->arguments.length; i++) {
                 if (choose(reading, reading->arguments.items[i], chosen, &found) < 0)
                         return -ENOMEM;
@@ -154,7 +157,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                                 "the repository has no %scopy of %s; \"faering offsite list\" shows what it has",
                                 reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
-        json_array_foreach (reading->arguments.length > 0 ? NULL : json_object_get(all, "volumes"), i, volume) {
+        json_array_foreach (reading->arguments.length > 0 ? NULL : volumes, i, volume) {
                 if (str_equals(json_text(volume, "state"), "ready"))
                         continue;
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)

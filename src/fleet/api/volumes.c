@@ -12,7 +12,42 @@ static void write_text(JsonWriter *json, const char *key, Buffer *text) {
         buffer_clear(text);
 }
 
-static int write_users(JsonWriter *json, const Picture *picture, const char *volume) {
+/* How many units this one needs, directly or through others. */
+static int count_needs(const Picture *picture, const char *name, size_t *ret) {
+        _cleanup_string_list_ StringList found = {0};
+
+        if (string_list_add(&found, name) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < found.length; i++) {
+                const PictureUnit *unit = picture_unit(picture, found.items[i]);
+
+                for (size_t k = 0; unit && k < unit->requirements->n_needs; k++) {
+                        const char *needed = unit->requirements->needs[k].unit;
+
+                        if (!string_list_contains(&found, needed) && string_list_add(&found, needed) < 0)
+                                return -ENOMEM;
+                }
+        }
+        *ret = found.length - 1;
+        return 0;
+}
+
+/* A service has more needs than each service that it needs, so this orders the recoveries. */
+static int write_fewest_needs(JsonWriter *json, const Picture *picture, const StringList *users) {
+        size_t fewest = users->length > 0 ? SIZE_MAX : 0;
+
+        for (size_t i = 0; i < users->length; i++) {
+                size_t count;
+
+                if (count_needs(picture, users->items[i], &count) < 0)
+                        return -ENOMEM;
+                fewest = min_of(fewest, count);
+        }
+        json_field_u64(json, "fewestNeeds", fewest);
+        return 0;
+}
+
+static int write_users(JsonWriter *json, const Picture *picture, const char *volume, VolumeVerdictKind kind) {
         _cleanup_string_list_ StringList users = {0};
 
         for (size_t i = 0; i < picture->with_volumes.length; i++) {
@@ -25,7 +60,7 @@ static int write_users(JsonWriter *json, const Picture *picture, const char *vol
         }
         string_list_sort(&users);
         json_field_strings(json, "users", &users);
-        return 0;
+        return kind == VERDICT_READY ? 0 : write_fewest_needs(json, picture, &users);
 }
 
 static void write_data_on(JsonWriter *json, const VolumeCase *volume) {
@@ -79,7 +114,7 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
         write_text(json, "unasked", &text);
         write_data_on(json, &volume);
         write_empty_on(json, &volume);
-        if (write_users(json, picture, name) < 0 || fleet_write_copies(json, registry, picture, name) < 0)
+        if (write_users(json, picture, name, kind) < 0 || fleet_write_copies(json, registry, picture, name) < 0)
                 return -ENOMEM;
         json_end_object(json);
         return 0;

@@ -216,10 +216,12 @@ static void note_costs(Judge *judge, const json_t *rows) {
 
 void judge_data(Judge *judge) {
         json_auto_t *told = json_object(), *spoken = json_object(), *rows = judge_list_volumes(judge);
+        json_auto_t *volumes = fleet_sort_volumes(json_object_get(judge->facts, "volumes"));
         const json_t *volume;
         size_t i;
 
-        json_array_foreach (volumes_of(judge->facts), i, volume)
+        judge->lacks_memory |= !volumes;
+        json_array_foreach (volumes, i, volume)
                 judge_volume(judge, volume, told, spoken);
         note_costs(judge, rows);
         judge_next_backup(judge);

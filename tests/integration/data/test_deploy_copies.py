@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import Application, prepare, service
+from applications import QUICK_CHECK, Application, prepare, service
 from fleets import wait_for
 from machines import Machines, needs_root
 from sealed_files import SECRET, grep_for
@@ -59,7 +59,7 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         assert app.sh("db", "ls /rows") == ""
         said = three.sh("m1", f"{rewind} --yes 2>&1")
         assert "older than the last run of the job migrate of shop" in said and '"faering app restart shop migrate"' in said
-        wait_for("the row is back", lambda: three.run("m1", "faering", "app", "exec", "shop", "db", "--", "cat", "/rows/log").stdout == "migrate\n")
+        assert app.sh("db", "cat /rows/log") == "migrate", "the service runs when the rewind ends"
 
         assert "faering volume rewind" in app.app("rollback", "1", "--yes")
         assert "the job migrate" not in three.sh("m1", f"{rewind} --yes 2>&1"), "the version that runs now does not need that run"
@@ -135,3 +135,25 @@ def test_a_container_that_was_stopped_by_hand_is_copied_and_moves(three: Machine
         target = next(machine for machine in ("m1", "m2", "m3") if machine != home)
         three.sh("m1", f"faering volume move halted_rows {target} --yes")
         wait_for("it runs there", lambda: app.states()["db.1"] == "running" and app.home("db") == target)
+
+
+@needs_root
+def test_the_advised_recoveries_work_in_their_order(three: Machines) -> None:
+    """By its name, the volume of the client would come first."""
+    def status() -> str:
+        return three.run("m1", "faering", "status", "--all").stdout
+
+    services = {"db": service(volumes=["rows:/rows"], healthcheck=QUICK_CHECK),
+                "web": service(volumes=["photos:/photos"], depends_on={"db": {"condition": "service_healthy"}})}
+    with Application(three, "album", services, volumes={"rows": {}, "photos": {}}) as app:
+        app.deploy("--copy-every", "1h")
+        for name, volume in (("db", "album_rows"), ("web", "album_photos")):
+            if app.home(name) != "m3":
+                three.sh("m1", f"faering volume move {volume} m3 --yes")
+            three.sh("m1", f"faering volume copy {volume}")
+        three.pull_plug("m3")
+        advice = wait_for("both are advised", lambda: re.findall('good, "(faering volume recover album_.*?)"', status()), lambda found: len(found) >= 2)[:2]
+        for command in advice:
+            three.sh("m1", f"{command} --yes")
+        assert app.states() == {"db.1": "running", "web.1": "running"}
+        three.up("m3")
