@@ -11,15 +11,8 @@ TIMERS = ["apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", 
 
 class DebianHost(Host):
     def make(self) -> None:
-        """The root takes the place of this machine's files."""
         super().make()
-        debian = self.hosts.debian.path
-        run(*self.hosts.inside("sh", "-ec", f"""
-            cd {self.disk}
-            umount -R root
-            mount -t overlay overlay -o lowerdir={self.hosts.base}:{debian},upperdir=upper,workdir=work root
-            cp -a {debian}/var/. var
-            mount --bind var root/var"""))
+        run(*self.hosts.inside("cp", "-a", f"{self.hosts.system}/var/.", f"{self.disk}/var"))
 
     def apt(self, words: str) -> str:
         done = self.run("sh", "-c", f"DEBIAN_FRONTEND=noninteractive apt-get --yes {words}", input="", timeout=APT_SECONDS)
@@ -30,7 +23,7 @@ class DebianHost(Host):
 class DebianHosts(Hosts):
     def __init__(self, folder: Path, count: int, debian: Root, binds: dict[str, Path]):
         super().__init__(folder, count, binds=binds)
-        self.debian = debian
+        self.system = debian.path
 
     def __enter__(self) -> "DebianHosts":
         try:

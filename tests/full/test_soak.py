@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import growth
 import pytest
 from agreement import crashing_until, disagreements, may_be_crashing
-from clients import Flush, Verdict, Visit
+from clients import Flush
 from cluster_kinds import KINDS
 from clusters import NotYet
 from driver import Soak
@@ -16,6 +16,7 @@ from journal import Promise
 from records import Announcement, Receipt, Records
 from soak_runs import passes
 from steps import CHANGES, CHECK, FAULTS, TRANSFERS, Dice, parse_script, step_text
+from timelines import Verdict, Visit
 from waiting import wait_until
 
 BOTH_KINDS = ["local", pytest.param("hosts", marks=needs_hosts)]

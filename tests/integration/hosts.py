@@ -256,7 +256,7 @@ class Host:
         self.write("/etc/hostname", self.name + "\n")
 
     def mount_root(self) -> None:
-        options = f"lowerdir={self.hosts.base}:/,upperdir={self.disk}/upper,workdir={self.disk}/work"
+        options = f"lowerdir={self.hosts.base}:{self.hosts.system},upperdir={self.disk}/upper,workdir={self.disk}/work"
         run(*self.hosts.inside("mount", "-t", "overlay", "overlay", "-o", options, f"{self.disk}/root"))
         run(*self.hosts.inside("mount", "--bind", f"{self.disk}/var", f"{self.disk}/root/var"))
 
@@ -460,6 +460,7 @@ class Hosts:
     `ipv6`: no host has an address of IPv4 but 127.0.0.1."""
 
     running: ClassVar[list["Hosts"]] = []
+    system = Path("/")  # whose files the hosts have under their own
 
     def __init__(self, folder: Path, count: int = 0, *, binds: dict[str, Path] | None = None, unified: bool = False, ipv6: bool = False):
         self.ipv6, self.prefix = ipv6, "/64 nodad" if ipv6 else "/24"

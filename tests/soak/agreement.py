@@ -4,8 +4,8 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from clients import Verdict, Visit
 from journal import Promise, clock
+from timelines import Verdict, Visit
 
 # How long the two may disagree. A health check needs three failures, 3 s apart, and fleet notices a lost machine after 8 s.
 LAG_SECONDS = 20

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from clusters import Cluster, copy_files, memory_folder
-from disks import Disk
+from disks import MEGABYTES, Disk
 from host_machines import form_cluster
 from hosts import Hosts, group_folders, run
 from machines import Machines
@@ -79,12 +79,15 @@ class HostCluster(Cluster):
     def read_logs(self, name: str) -> str:
         return run("journalctl", "--directory", str(self.logs / name), "--output", "short-precise", errors="replace").stdout
 
+    def wake_stopped_commands(self, name: str) -> None:
+        """systemd's last step stops all processes for a moment. nsenter then stops itself, and would never reap its command."""
+        for process in self.processes(name):
+            if process.program == "nsenter":
+                process.signal(signal.SIGCONT)
+
     def end(self, name: str, orderly: bool) -> None:
         def has_ended() -> bool:
-            # systemd's last step stops all processes for a moment. nsenter then stops itself, and would never reap its command.
-            for process in self.processes(name):
-                if process.program == "nsenter":
-                    process.signal(signal.SIGCONT)
+            self.wake_stopped_commands(name)
             return host.process.poll() is not None
 
         host = self.machines.hosts[name]
@@ -129,15 +132,21 @@ def local_cluster(work: Path, count: int) -> Iterator[Cluster]:
                 yield cluster
 
 
+def add_hosts(hosts: Hosts, count: int, logs: Path, megabytes: int = MEGABYTES) -> dict[str, Disk]:
+    """Each has a disk of its own, and its journal in `logs`."""
+    disks = {}
+    for number in range(1, count + 1):
+        name, folder = f"m{number}", hosts.folder / f"h{number}"
+        disks[name] = Disk(hosts.folder.parent / f"{name}.ext4", folder, hosts.inside, hosts.outside(folder), megabytes=megabytes)
+        (logs / name).mkdir(parents=True)
+        hosts.add({"/run/log/journal": logs / name}).write("/etc/systemd/journald.conf", "[Journal]\nStorage=volatile\n")
+    return disks
+
+
 @contextlib.contextmanager
 def host_cluster(work: Path, count: int) -> Iterator[Cluster]:
     with memory_folder(work / "memory") as memory, Hosts(memory) as hosts:
-        disks = {}
-        for number in range(1, count + 1):
-            name, folder = f"m{number}", hosts.folder / f"h{number}"
-            disks[name] = Disk(memory / f"{name}.ext4", folder, hosts.inside, hosts.outside(folder))
-            (work / "logs" / name).mkdir(parents=True)
-            hosts.add({"/run/log/journal": work / "logs" / name})
+        disks = add_hosts(hosts, count, work / "logs")
         with ready(HostCluster(form_cluster(hosts), disks, f"/proc/{hosts.keeper_id}/ns/net", work / "logs")) as cluster:
             yield cluster
 

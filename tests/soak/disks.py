@@ -18,10 +18,11 @@ class Disk:
     """The file `image`, mounted at `folder`. If that is in another mount namespace, `inside` makes a command run there, and `seen` is
     the folder's path from here."""
 
-    def __init__(self, image: Path, folder: Path, inside: Callable[..., list[str]] = lambda *words: list(words), seen: Path | None = None):
+    def __init__(self, image: Path, folder: Path, inside: Callable[..., list[str]] = lambda *words: list(words), seen: Path | None = None,
+                 *, megabytes: int = MEGABYTES):
         self.image, self.folder, self.inside, self.seen = image, folder, inside, seen or folder
         self.seen.mkdir(parents=True)
-        run("mkfs.ext4", "-q", "-m", "0", str(image), f"{MEGABYTES}M")
+        run("mkfs.ext4", "-q", "-m", "0", str(image), f"{megabytes}M")
         self.mount()
 
     def mount(self) -> None:
@@ -52,7 +53,7 @@ class Disk:
     def fill(self) -> None:
         with open(self.seen / "filler", "wb") as file:
             try:
-                os.posix_fallocate(file.fileno(), 0, MEGABYTES << 20)
+                os.posix_fallocate(file.fileno(), 0, self.image.stat().st_size)
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise

@@ -49,7 +49,7 @@ class Soak:
         if self.cluster.is_guarded:
             self.add_address()
         # A fenced machine may write what it likes. The check judges who has confirmed.
-        with self.clients.running({} if self.cluster.is_guarded else {self.writers.look: 0.5}):
+        with self.clients.running(self.clients.intervals() | ({} if self.cluster.is_guarded else {self.writers.look: 0.5})):
             yield
 
     def add_address(self) -> None:

@@ -23,6 +23,10 @@ class Promise(Enum):
     RED = "status is red during a fault"
     SERVED = "status is red while visitors are not served"
     NOT_SICK = "status calls no service sick that serves"
+    WORKS = "an ordinary command works"
+    EXIT_CODE = "exit code 0 means that visitors are served"
+    ADVICE = "printed advice works as typed"
+    UNDISTURBED = "an upgrade restarts nothing"
 
 
 @dataclass(frozen=True)

@@ -2,21 +2,18 @@
 import json
 import re
 import time
-from collections.abc import Callable
 
-from agreement import disagreements, may_be_crashing
+from agreement import may_be_crashing
 from clients import Clients, get
 from clusters import Cluster, NotYet
 from commands import Commands
 from faults import Faults
 from journal import Journal, Promise, clock
+from judge import SETTLE_SECONDS, Judge
 from projects import APPLICATIONS, JOB_SECONDS, VOLUME, instances
-from records import Announcement
 from watchers import Writers
 
-# These limits only end a wait that would never end. They are far above what a busy machine needs.
-SETTLE_SECONDS = 150
-TIDY_SECONDS = 60
+TIDY_SECONDS = 60  # only ends a wait that would never end
 REPEATS = 3
 STORE = "/run/faering/store/client.sock"
 # A listing leaves out the directories whose names begin with "_", and one of these may be missing.
@@ -31,29 +28,10 @@ def store_keys(cluster: Cluster) -> list[str]:
     return keys
 
 
-class Promises:
+class Promises(Judge):
     def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, commands: Commands, writers: Writers, faults: Faults):
-        self.cluster, self.journal, self.clients, self.commands = cluster, journal, clients, commands
-        self.writers, self.daemons, self.kills = writers, faults.daemons, faults.kills
-        self.first = cluster.names[0]
-        self.compared = 0  # so many verdicts have been held against the visits
-        self.recoveries: set[str] = set()  # those by themselves whose losses have been judged
-        self.patience = 1.0  # scales the limits, for tests in which a promise is to fail
-
-    def holds(self, promise: Promise, seconds: float, look: Callable[[], object]) -> bool:
-        """Waits until `look` is content. Its last complaint is a violation."""
-        end = time.monotonic() + seconds * self.patience
-        while True:
-            try:
-                look()
-                return True
-            except NotYet as trouble:
-                self.journal.note(f"not yet: {trouble}")
-                if time.monotonic() > end:
-                    self.journal.violate(promise, str(trouble))
-                    self.journal.note(self.cluster.run(self.first, "faering status --all; faering fleet list-units; faering events | tail -n 40", 60).text)
-                    return False
-            time.sleep(2)  # a look starts many programs, which compete with what it waits for
+        super().__init__(cluster, journal, clients)
+        self.commands, self.writers, self.daemons, self.kills = commands, writers, faults.daemons, faults.kills
 
     def check(self) -> bool:
         """Returns whether the cluster has converged. If it has not, no further step can be judged."""
@@ -65,7 +43,7 @@ class Promises:
         self.holds(Promise.GREEN, SETTLE_SECONDS, self.look_at_status)
         self.holds(Promise.RECORDS, SETTLE_SECONDS, self.look_at_records)
         self.holds(Promise.NO_LEFTOVERS, TIDY_SECONDS, self.look_for_leftovers)
-        self.compare_with_visits()
+        self.compare_with_visits(self.commands.changes)
         self.writers.look()
         self.daemons.look()
         self.journal.note(f"checked in {time.monotonic() - begun:.0f} s")
@@ -135,25 +113,11 @@ class Promises:
             if problems := [one for one in verdict.problems if not (one in verdict.crashing and may_be_crashing(one, self.kills, soon))]:
                 raise NotYet(f"status on {name} has the problems {', '.join(problems)}")
 
-    def compare_with_visits(self) -> None:
-        """Each verdict is judged once. Of several that break a promise, the first is enough."""
-        verdicts = self.clients.verdicts[self.compared:]
-        self.compared += len(verdicts)
-        self.journal.counts["verdicts compared with visits"]["all"] += len(verdicts)
-        found = list(disagreements(verdicts, list(self.clients.visits), self.commands.changes))
-        for promise, text in dict(reversed(found)).items():
-            self.journal.violate(promise, text)
-
     def look_at_recoveries(self) -> None:
         """Each announces its loss. The address must lead to `book` again."""
         records = self.clients.records
         get(self.cluster, "shared", "book")
-        for volume in json.loads(self.cluster.ask(self.first, "faering volume list -o json 2>/dev/null")):
-            for told in volume["recovered"]:
-                if told["id"] not in self.recoveries:
-                    self.recoveries.add(told["id"])
-                    self.journal.count("recoveries", "by themselves")
-                    records.announcements.append(Announcement(told["lostFromMsec"] / 1000, told["lostUntilMsec"] / 1000))
+        records.announcements += [announcement for _, announcement in self.new_recoveries()]
         if late := records.overtaken():
             self.journal.violate(Promise.ONE_CONFIRMS, f"an earlier container has confirmed record {late[0]} at {clock(records.receipts[late[0]].time)}")
 
@@ -164,12 +128,7 @@ class Promises:
         file = get(self.cluster, self.first, "book", "/cgi-bin/records")
         if not receipts or not file.endswith("end\n"):
             raise NotYet("book has no records, or cannot read them")
-        announced, lost = self.clients.records.judge(receipts, file)
-        for _ in announced:
-            self.journal.count("records lost", "as announced")
-        if lost:
-            self.journal.violate(Promise.RECORDS, f"{len(lost)} records from {lost[0]} to {lost[-1]} are missing, which were acknowledged from "
-                                                  f"{clock(receipts[lost[0]].time)} to {clock(receipts[lost[-1]].time)}")
+        self.judge_records(VOLUME, self.clients.records, receipts, file)
 
     def rules_without_owner(self, name: str) -> set[str]:
         """The addresses in a machine's firewall that its plan of the cluster network does not have."""

@@ -35,9 +35,8 @@ def step_text(step: Step) -> str:
     return "+".join(map(str, step))
 
 
-def parse_action(text: str) -> Action:
+def parse_action(text: str, known: tuple[str, ...] = CHANGES + TRANSFERS + FAULTS + OTHERS) -> Action:
     kind, _, options = text.partition(":")
-    known = CHANGES + TRANSFERS + FAULTS + OTHERS
     if kind not in known:
         raise ValueError(f'"{kind}" is not an action; the actions are {", ".join(known)}')
     pairs = [option.partition("=") for option in options.split(",") if option]
