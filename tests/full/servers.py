@@ -9,9 +9,14 @@ from debian_hosts import DebianHosts
 from debs import release
 from hostimage.common import ROOT, run
 from hostimage.kept import keep
+from hosts import Host
 from roots import KEPT, Root, debian_root
 
 PREINSTALLED = ["systemd", "systemd-sysv", "dbus", "iproute2", "openssh-server", "sudo"]
+
+
+# What the manual's guides install, and what the rehearsals run on the reader's computer.
+FOR_GUIDES = ["ufw", "restic", "keepalived", "pebble", "rclone", "perl"]
 
 
 def all_that_faering_needs() -> str:
@@ -22,7 +27,7 @@ def all_that_faering_needs() -> str:
 
 
 def mirror_for(server: Root) -> Path:
-    needs = all_that_faering_needs()
+    needs = ", ".join([all_that_faering_needs(), *FOR_GUIDES])
 
     def make(folder: Path) -> None:
         with server.copy(folder / "root") as copy:
@@ -35,13 +40,21 @@ def mirror_for(server: Root) -> Path:
     return keep(KEPT / f"mirror-{release()}", f"{server.path}\n{needs}", make)
 
 
+def provider_hosts(folder: Path, count: int, binds: dict[str, Path] | None = None) -> DebianHosts:
+    server = debian_root(release(), PREINSTALLED)
+    return DebianHosts(folder, count, server, {"/mirror": mirror_for(server), **(binds or {})})
+
+
+def hand_over(host: Host) -> None:
+    host.write("/etc/hostname", f"m{host.number}\n")
+    host.path("/etc/systemd/system/systemd-user-sessions.service").unlink()  # or each login is told that the system is still booting
+    host.write("/etc/apt/sources.list", "deb [trusted=yes] copy:/mirror ./\n")
+
+
 @contextlib.contextmanager
 def new_servers(folder: Path, count: int, binds: dict[str, Path] | None = None) -> Iterator[DebianHosts]:
     """They are off, and are called m1, m2 and so on. They have no lists of packages yet."""
-    server = debian_root(release(), PREINSTALLED)
-    with DebianHosts(folder, count, server, {"/mirror": mirror_for(server), **(binds or {})}) as hosts:
+    with provider_hosts(folder, count, binds) as hosts:
         for host in hosts:
-            host.write("/etc/hostname", f"m{host.number}\n")
-            host.path("/etc/systemd/system/systemd-user-sessions.service").unlink()  # or each login is told that the system is still booting
-            host.write("/etc/apt/sources.list", "deb [trusted=yes] copy:/mirror ./\n")
+            hand_over(host)
         yield hosts

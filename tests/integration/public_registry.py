@@ -9,6 +9,7 @@ import subprocess
 import tarfile
 from types import SimpleNamespace
 
+from certificates import Pair
 from hosts import SWITCH_ADDRESS, Hosts
 from scripted_registry import ARCHITECTURE, Answer, Request, ScriptedRegistry, refusal
 
@@ -45,17 +46,19 @@ def files_layer(files: dict[str, bytes]) -> bytes:
 class PublicRegistry(ScriptedRegistry):
     """A context. While `is_limited` is set, it answers 429 as after too many pulls."""
 
-    def __init__(self, hosts: Hosts):
-        super().__init__(SimpleNamespace(holder=hosts.keeper))
-        self.host, self.is_limited, self.script = f"{SWITCH_ADDRESS}:{self.port}", False, self.guard
-        for host in hosts:
+    def __init__(self, hosts: Hosts, name: str = "", pair: Pair | None = None):
+        """With a `name`, for which the hosts need a line in /etc/hosts, it speaks HTTPS at port 443."""
+        super().__init__(SimpleNamespace(holder=hosts.keeper), 443 if name else 0, pair)
+        self.host, self.is_limited, self.script = name or f"{SWITCH_ADDRESS}:{self.port}", False, self.guard
+        self.url = f"{'https' if name else 'http'}://{self.host}"
+        for host in [] if name else hosts:
             host.write("/etc/docker/daemon.json", json.dumps({"insecure-registries": [self.host]}))
 
     def guard(self, request: Request) -> Answer | None:
         if request.path == "/token":
             return Answer(200, b'{"token": "guest"}')
         if request.authorization != "Bearer guest":
-            return Answer(401, headers={"WWW-Authenticate": f'Bearer realm="http://{self.host}/token"'})
+            return Answer(401, headers={"WWW-Authenticate": f'Bearer realm="{self.url}/token"'})
         return refusal(429, "TOOMANYREQUESTS", "too many pulls") if self.is_limited else None
 
     def publish(self, name: str, edition: str = "first", *, programs: tuple[str, ...] = (), files: dict[str, bytes] | None = None,
@@ -66,6 +69,9 @@ class PublicRegistry(ScriptedRegistry):
             own = {"edition": edition.encode(), "architecture": architecture.encode(), "name": name.encode(), **(files or {})}
             layers = [self.add("", layer)["digest"] for layer in (programs_layer(*programs), files_layer(own))]
             images.append(self.add_image(*layers, architecture=architecture))
-        self.blobs.pop(self.tags.get(name), None)
-        self.tags[name] = self.add_list(*images)
+        self.retag(name, *images)
         return f"{self.host}/{name}:{name}"
+
+    def retag(self, tag: str, *images: dict) -> None:
+        self.blobs.pop(self.tags.get(tag), None)
+        self.tags[tag] = self.add_list(*images)

@@ -95,6 +95,7 @@ class Terminal:
             for question, answer in self.answers.items():
                 if re.search(question, text):
                     self.send(answer + "\n")
+                    break
 
     def begin(self, command: str) -> None:
         self.transcript += "pc# "
