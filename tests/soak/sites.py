@@ -1,0 +1,191 @@
+"""The applications of a rehearsal: how their visitors use them, and how their owner changes and deploys them."""
+import abc
+import base64
+import re
+import secrets
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import guide_images
+import yaml
+from person import Done, Person
+from records import Records
+from setups import HOME
+
+
+@dataclass(frozen=True)
+class Request:
+    path: str
+    body: bytes | None = None
+    headers: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Version:
+    """What must be true while a version runs."""
+    host: str
+    service: str = "web"
+    edition: str = ""  # counts the changes
+    password: str = ""  # empty for the first one
+    images: tuple[tuple[str, str], ...] = ()  # what /edition says in "web" and "db", once it was updated
+
+
+class Site(abc.ABC):
+    """Its project lies in a folder of the computer. `files` and `compose` are what the next deploy sends, and `wanted` is what that then runs."""
+
+    images = {"db": guide_images.POSTGRES}  # those that a registry has, for "web" and "db"
+    port = 8000
+    page = Request("/")
+
+    def __init__(self, person: Person, name: str, host: str):
+        self.person, self.name = person, name
+        self.folder = person.reader.computer.path(f"{HOME}/{name}")
+        self.files: dict[str, str] = {}
+        self.compose: dict = {}
+        self.wanted = Version(host)
+        self.history = [self.wanted]  # the last one runs
+        self.records: dict[str, Records] = {}  # for each place in which a record is stored
+
+    @property
+    def running(self) -> Version:
+        return self.history[-1]
+
+    @property
+    def web(self) -> dict:
+        return self.compose["services"][self.wanted.service]
+
+    def read_project(self, folder: Path) -> "Site":
+        self.files = {file.name: file.read_text() for file in folder.iterdir() if file.is_file()}
+        self.compose = yaml.safe_load(self.files.pop("compose.yaml"))
+        return self
+
+    def write_project(self) -> None:
+        """A "compose.yaml" among the files takes the place of the real one."""
+        self.folder.mkdir(exist_ok=True)
+        for name, text in {"compose.yaml": yaml.safe_dump(self.compose, sort_keys=False), **self.files}.items():
+            (self.folder / name).write_text(text)
+
+    def send(self, folder: str) -> str:
+        """Returns the command that deploys it."""
+        self.write_project()
+        seat = self.person.seat
+        self.person.must_at_home(f"tar -C ~/{self.name} -c --exclude=.git . | ssh root@{seat} 'rm -rf {folder}; mkdir {folder}; tar -x -C {folder}'")
+        return f"cd {folder}; faering deploy"
+
+    def deploy(self) -> Done:
+        return self.person.on_server(self.send(self.name))
+
+    def exec(self, service: str, script: str) -> str:
+        return self.person.cluster.ask(self.person.cluster.names[0], f"faering app exec -T {self.name} {service} -- sh -c '{script}' </dev/null")
+
+    def set_edition(self, edition: str) -> None:
+        self.web["environment"]["EDITION"] = edition
+
+    def edition_of(self, page: str) -> str:
+        return "".join(re.findall(r"\bv\d+", page.partition("\n")[0]))
+
+    def new_password(self) -> str:
+        """Changes it in the database, and for the next deploy."""
+        password = secrets.token_hex(16)
+        self.person.must(f"faering app exec {self.name} db -- {self.password_command(password)}")
+        self.keep_password(password)
+        return password
+
+    def password_command(self, password: str) -> str:
+        return f'''psql -c "ALTER USER postgres PASSWORD '{password}'"'''
+
+    def keep_password(self, password: str) -> None:
+        if ".env" in self.files:
+            self.files[".env"] = re.sub("DB_PASSWORD=.*", f"DB_PASSWORD={password}", self.files[".env"])
+        else:
+            self.person.must_at_home(f"echo {password} | ssh root@{self.person.seat} faering app env set {self.name} DB_PASSWORD")
+
+    @abc.abstractmethod
+    def record(self, number: int) -> Request:
+        """Stores "[NUMBER]"."""
+
+    @abc.abstractmethod
+    def places(self) -> dict[str, Request | str]:
+        """For each volume, the request or the script in the web service that prints its records. "./" stands for a relative bind."""
+
+
+class Feeds(Site):
+    """Miniflux. A record is a category."""
+
+    images = {**Site.images, "web": guide_images.MINIFLUX}
+    port = 8080
+    page = Request("/healthcheck")
+
+    def login(self) -> dict[str, str]:
+        password = self.files[".env"].split("ADMIN_PASSWORD=")[1].split()[0]
+        return {"Authorization": f"Basic {base64.b64encode(f'admin:{password}'.encode()).decode()}"}
+
+    def edition_of(self, page: str) -> str:
+        return self.exec(self.running.service, 'echo "$EDITION"').strip()
+
+    def record(self, number: int) -> Request:
+        return Request("/v1/categories", f'{{"title": "[{number}]"}}'.encode(), self.login())
+
+    def places(self) -> dict[str, Request | str]:
+        return {"db": Request("/v1/categories", None, self.login())}
+
+
+class Shop(Site):
+    """The manual's print shop. A record is an order."""
+
+    def set_edition(self, edition: str) -> None:
+        """Each change brings a column, without which its code fails."""
+        self.files["schema.sql"] += f"ALTER TABLE orders ADD IF NOT EXISTS {edition} text;\n"
+        code = re.sub(r'Response\("[^"]*\\n"', rf'Response("Orders {edition}\\n"', self.files["shop.py"])
+        self.files["shop.py"] = re.sub(r'ORDER BY id[^"]*', f"ORDER BY id, {edition}", code)
+
+    def record(self, number: int) -> Request:
+        return Request("/", f"item=[{number}]".encode(), {"Content-Type": "application/x-www-form-urlencoded"})
+
+    def places(self) -> dict[str, Request | str]:
+        return {"db": self.page}
+
+
+class TeamShop(Shop):
+    """A push deploys it, and each order has an upload."""
+
+    def commit(self) -> None:
+        self.write_project()
+        self.person.must_at_home("git -C ~/shop add . && git -C ~/shop commit -q --allow-empty -m 'Change the shop'")
+
+    def send(self, folder: str) -> str:
+        self.commit()
+        self.person.must_at_home(f"git -C ~/shop archive HEAD | ssh root@{self.person.seat} 'rm -rf {folder}; mkdir {folder}; tar -x -C {folder}'")
+        return f"faering deploy {folder}/compose.yaml"
+
+    def deploy(self) -> Done:
+        machine = self.person.seat
+        self.files["deploy.sh"] = re.sub(r"for machine in \w+", f"for machine in {machine}", self.files["deploy.sh"])
+        self.files["known_hosts"] = self.person.reader.computer.read(f"{HOME}/.ssh/known_hosts")
+        self.commit()
+        self.person.must_at_home("git -C ~/shop push -q origin HEAD:main")
+        done = self.person.reader.run_job("main")
+        self.person.look_as_advised(done.stdout)
+        return done
+
+    def record(self, number: int) -> Request:
+        parts = (f'--part\r\nContent-Disposition: form-data; name={name}\r\n\r\n[{number}]\r\n' for name in ('"item"', '"file"; filename="poster"'))
+        return Request("/", f"{''.join(parts)}--part--\r\n".encode(), {"Content-Type": "multipart/form-data; boundary=part"})
+
+    def places(self) -> dict[str, Request | str]:
+        return {"db": self.page, "uploads": "find /uploads -type f -exec cat {} +"}
+
+
+class Guestbook(Site):
+    """The project in guestbook/. A record is an entry."""
+
+    images = {"db": guide_images.MARIADB, "web": guide_images.PYTHON}
+
+    def password_command(self, password: str) -> str:
+        return f'''mariadb -S /tmp/mariadb.sock -u root -e "ALTER USER root@'%' IDENTIFIED BY '{password}'"'''
+
+    def record(self, number: int) -> Request:
+        return Request(f"/entries/{number}", f"[{number}]".encode(), {"Content-Type": "text/plain"})
+
+    def places(self) -> dict[str, Request | str]:
+        return {"db": Request("/entries/mariadb"), "./data": Request("/entries/sqlite"), "uploads": Request("/entries/uploads")}
