@@ -1,6 +1,7 @@
 """A bare repository stands in for a forge. No CI system runs here: a test runs the steps of the manual's workflow in a fresh clone."""
 import re
 import shlex
+import subprocess
 
 import yaml
 from setups import HOME, Terminal
@@ -13,7 +14,7 @@ def make_forge(terminal: Terminal) -> None:
     terminal.ok(f"git config --global user.name Reader; git config --global user.email reader@example.org; git init -q --bare {FORGE}")
 
 
-def run_workflow(terminal: Terminal, branch: str, code: int = 0) -> str:
+def run_workflow(terminal: Terminal, branch: str) -> subprocess.CompletedProcess:
     """The job has neither the reader's keys nor its known hosts, but for those in the repository."""
     clone = terminal.ok("mktemp -d").strip()
     terminal.ok(f"git clone -q --depth 1 -b {branch} file://{FORGE} {clone}")
@@ -24,4 +25,4 @@ def run_workflow(terminal: Terminal, branch: str, code: int = 0) -> str:
     assert checkout["uses"].startswith("actions/checkout@")
     ((variable, value),) = step["env"].items()
     secret = SECRETS[re.fullmatch(r"\$\{\{ secrets\.(\w+) }}", value)[1]]
-    return terminal.ends_with(code, f'env -C {clone} {variable}="$(cat {secret})" sh -ec {shlex.quote(step["run"])} </dev/null')
+    return terminal.run(f'env -C {clone} {variable}="$(cat {secret})" sh -ec {shlex.quote(step["run"])} </dev/null')
