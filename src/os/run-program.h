@@ -4,6 +4,10 @@
 #include "base/error.h"
 #include "base/str.h"
 
+/* What a user's script needs that runs as root: providers' tools are installed in /usr/local, and keep their settings in HOME. */
+#define SCRIPT_PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define SCRIPT_HOME_VARIABLE "HOME=/root"
+
 #define RUN_PROGRAM_SECONDS 60
 #define RUN_PROGRAM_OUTPUT_MAX ((size_t)4096)
 

@@ -10,6 +10,7 @@
 #include "data/copier/shelf.h"
 #include "data/copier/view.h"
 #include "fleet/unit/volume-name.h"
+#include "os/run-program.h"
 
 #define WHY_DRIVER "it has driver options, so its files do not lie on this machine's own disk"
 
@@ -30,11 +31,11 @@ void sender_run_hooks(const Job *job, Buffer *warning) {
                 int r;
 
                 job_tell(json_pack("{ss+}", "doing", "runs the command before the copy for ", unit));
-                r = copier_child_run(
-                        &(ChildSpec){.argv = (const char *const[]){"/bin/sh", "-c", json_string_value(command), NULL},
-                                     .input = nothing,
-                                     .deadline = clock_monotonic() + HOOK_SEC * USEC_PER_SEC},
-                        &said);
+                r = copier_child_run(&(ChildSpec){.argv = (const char *const[]){"env", SCRIPT_HOME_VARIABLE, "/bin/sh",
+                                                                                "-c", json_string_value(command), NULL},
+                                                  .input = nothing,
+                                                  .deadline = clock_monotonic() + HOOK_SEC * USEC_PER_SEC},
+                                     &said);
                 if (r > 0)
                         log_warning("the command before the copy for %s has ended with status %d: %s", unit, r,
                                     *said.text ? said.text : "it has printed nothing");

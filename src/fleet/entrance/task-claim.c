@@ -11,10 +11,12 @@
 #define COMMAND "exec timeout --verbose --kill-after 2 30 /dev/fd/3 \"$0\" 3<&0 </dev/null"
 
 int entrance_task_claim(const json_t *input, Error *error) {
+        static const char *const environment[] = {SCRIPT_PATH_VARIABLE, SCRIPT_HOME_VARIABLE, "LC_ALL=C", NULL};
         const char *address = json_text(input, "address");
         const int r = run_program_with(
                 &(RunProgram){.path = "/bin/sh",
                               .argv = (const char *const[]){"the script", "-c", COMMAND, address, NULL},
+                              .environment = environment,
                               .input = slice_from(json_text(input, "script")),
                               .out = -1,
                               .seconds = RUN_PROGRAM_SECONDS,

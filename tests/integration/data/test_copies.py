@@ -106,7 +106,8 @@ def test_a_group_of_two_units_with_a_file_and_nested_paths_shows_one_moment(site
 
 def test_the_command_before_a_copy_runs_first_and_its_failure_is_a_warning(site: Site) -> None:
     top = site.seed("m1", "/srv/dumped")
-    with site.unit("dumped", "Volume=/srv/dumped", "CopyEvery=1h", "CopyBefore=cat /srv/dumped/seed >>/srv/dumped/dump && echo %n >/srv/dumped/name"):
+    with site.unit("dumped", "Volume=/srv/dumped", "CopyEvery=1h",
+                   "CopyBefore=test $HOME = /root && cat /srv/dumped/seed >>/srv/dumped/dump && echo %n >/srv/dumped/name"):
         (first,) = wait_for("the first copy", lambda: site.copies("/srv/dumped"))
         assert (site.stored(first, "/srv/dumped") / "dump").read_text() == "seed\n" and not first["warning"]
         assert (site.stored(first, "/srv/dumped") / "name").read_text() == "dumped.service\n"

@@ -109,7 +109,7 @@ def test_refused_text_changes_nothing(one, tmp_path):
 
 def test_health_check_decides(one, tmp_path):
     names = start_instances(one, tmp_path, 2)
-    check = f"HealthCheck=exec:test -e {tmp_path}/well\nHealthInterval=100ms"
+    check = f"HealthCheck=exec:test $HOME = /root -a -e {tmp_path}/well\nHealthInterval=100ms"
     new = unit(tmp_path, "new.service", "new", fleet=check)
     begun = time.monotonic()
     done = one.fleet("update", *names, "--file", new, "--timeout", "2")

@@ -8,6 +8,7 @@
 #include "fleet/agent/local/local-containers.h"
 #include "net/http-client.h"
 #include "os/process.h"
+#include "os/run-program.h"
 
 struct HealthProber {
         uv_loop_t *loop;
@@ -245,7 +246,7 @@ static const ProcessEvents process_events = {.exited = on_exited, .closed = on_p
 
 static int start_command(HealthProbe *probe) {
         const char *argv[] = {"/bin/sh", "-c", probe->check->what, NULL};
-        const char *environment[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
+        const char *environment[] = {SCRIPT_PATH_VARIABLE, SCRIPT_HOME_VARIABLE, NULL};
         const ProcessOptions options = {
                 .path = argv[0],
                 .argv = argv,
