@@ -86,7 +86,8 @@ int docker_pull_kept(DockerClient *client, const DockerKeptImage *image, bool qu
 }
 
 int docker_look_up(DockerClient *client, const char *name, char **ret_digest, Error *error) {
-        _cleanup_free_ char *target = docker_target("distribution", name, "/json"), *headers = credentials_header(name);
+        _cleanup_free_ char *target = docker_target("distribution", name, "/json?only=digest"),
+                            *headers = credentials_header(name);
         const HttpCallSpec spec = {.url = &client->endpoint,
                                    .method = "GET",
                                    .target = target,

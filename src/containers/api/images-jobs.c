@@ -482,8 +482,13 @@ void images_api_distribution(ImagesApi *api, HttpRequest *request, const char *n
         const RegistryOptions options = login_credentials(credentials);
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;
-        int r = one ? image_describe_start(api->store, name, &options, &question_events, one, &one->job, &error) : 0;
+        _cleanup_free_ char *only = images_query(request, "only");
+        const ImageQuestion question = only && str_equals(only, "digest") ? IMAGE_ASK_DIGEST : IMAGE_ASK_ALL;
+        int r;
 
+        if (!one)
+                return;
+        r = image_describe_start(api->store, name, question, &options, &question_events, one, &one->job, &error);
         if (r < 0)
                 one_fail(one, r, &error);
 }

@@ -16,6 +16,7 @@ typedef struct Push {
         Reference reference;
         char host[LOGIN_HOST_MAX];   /* of a log-in */
         StringList names, manifests; /* pair by pair */
+        ImageQuestion question;
         RegistryOptions credentials;
         StringList secrets; /* its strings */
 } Push;
@@ -237,24 +238,43 @@ static int describe(Registry *registry, void *userdata, Error *error) {
                                                  (json_int_t)buffer_length(&text), "Platforms", platforms));
 }
 
+/* A registry that answers no HEAD, or names no digest in that answer, is asked for the manifest. */
+static int resolve(Registry *registry, void *userdata, Error *error) {
+        const Upload *upload = userdata;
+        const Reference *reference = &upload->push->reference;
+        char digest[DIGEST_TEXT_MAX];
+        const int r = registry_resolve_tag(registry, reference->path, reference->tag, digest, error);
+
+        if (r < 0)
+                return r;
+        if (!digest[0])
+                return describe(registry, userdata, error);
+        return say_answer(upload->job, json_pack("{s:{s:s}}", "Descriptor", "digest", digest));
+}
+
 static int describe_run(ImageJob *job, void *input, Error *error) {
         Upload upload = {.job = job, .push = input, .content = image_store_content(image_job_store(job))};
+        const bool resolves = upload.push->question == IMAGE_ASK_DIGEST && !upload.push->reference.digest[0];
         RegistryOptions options = registry_options(job, upload.push);
 
         options.only_reads = true;
-        return registry_reach_mirrored(upload.push->reference.host, &options, describe, &upload, error);
+        return registry_reach_mirrored(upload.push->reference.host, &options, resolves ? resolve : describe, &upload,
+                                       error);
 }
 
-int image_describe_start(ImageStore *store, const char *name, const RegistryOptions *credentials,
-                         const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
+int image_describe_start(ImageStore *store, const char *name, ImageQuestion question,
+                         const RegistryOptions *credentials, const ImageJobEvents *events, void *userdata,
+                         ImageJob **ret, Error *error) {
         _cleanup_(push_freep) Push *push = calloc(1, sizeof(*push));
         int r = push ? reference_parse(name, &push->reference, error) : -ENOMEM;
 
-        if (r >= 0)
-                r = login_copy_credentials(credentials, &push->credentials, &push->secrets);
-        return r < 0 ? r
-                     : image_job_start_remote(store, describe_run, take_ptr(push), push_free, events, userdata, ret,
-                                              error);
+        if (r < 0)
+                return r;
+        r = login_copy_credentials(credentials, &push->credentials, &push->secrets);
+        if (r < 0)
+                return r;
+        push->question = question;
+        return image_job_start_remote(store, describe_run, take_ptr(push), push_free, events, userdata, ret, error);
 }
 
 static int check(Registry *registry, void *job, Error *error) {

@@ -15,9 +15,15 @@ int image_push_start(ImageStore *store, const PushOptions *options, const ImageJ
 
 /* The two below give their answer as the status of one `progress` event: Docker's JSON. */
 
+typedef enum ImageQuestion {
+        IMAGE_ASK_ALL,
+        IMAGE_ASK_DIGEST, /* the answer for a tag may have nothing else, and then costs no pull at Docker Hub */
+} ImageQuestion;
+
 /* What a registry has under a name: its descriptor and platforms. */
-int image_describe_start(ImageStore *store, const char *name, const RegistryOptions *credentials,
-                         const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error);
+int image_describe_start(ImageStore *store, const char *name, ImageQuestion question,
+                         const RegistryOptions *credentials, const ImageJobEvents *events, void *userdata,
+                         ImageJob **ret, Error *error);
 
 /* Asks a registry whether it knows the user: docker login. `server`: a host, or an address such as "https://index.docker.io/v1/". */
 int image_login_start(ImageStore *store, const char *server, const RegistryOptions *credentials,

@@ -171,7 +171,9 @@ def test_update_rolls_out_newer_images_and_data_only_if_named(three: Machines, r
         starts, images = app.starts(), [three.sh(name, "docker images -qa | sort") for name in three.names]
         assert check(three) == (0, {"pin.web": "digest", "up.made": "built", "up.beside": "loaded", "up.nightly": "current",
                                     **{f"up.{name}": "newer" for name in ("web", "migrate", "db", "dump", "off")}})
+        three.write("m1", "/tmp/log", "")
         assert check(three, "up", "db") == (0, {"up.db": "newer"})
+        assert three.sh("m1", "grep /manifests/ /tmp/log").startswith("HEAD ")  # this registry's answer has no digest, so a GET follows
         assert [three.sh(name, "docker images -qa | sort") for name in three.names] == images
         for words, why in ((["up"], "add --yes"), (["up", "made"], "is built"), (["pin", "web"], "digest"), (["up", "nope"], "no service")):
             done = three.run("m2", "faering", "app", "update", *words)

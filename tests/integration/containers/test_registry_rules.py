@@ -359,6 +359,21 @@ def test_a_mirror_keeps_its_path_and_resumes(engine: Engine) -> None:
         assert mirror.asked("GET", "/below/v2/library/mirrored/manifests/")
 
 
+@pytest.mark.parametrize("engine", [Engine], indirect=True)
+def test_the_digest_of_a_tag_costs_no_pull(engine: Engine) -> None:
+    with ScriptedRegistry(engine) as registry:
+        def digest_of(tag: str) -> str:
+            return engine.json("GET", f"/distribution/{registry.host}/app:{tag}/json?only=digest")["Descriptor"]["digest"]
+
+        wanted = registry.tags["latest"]
+        assert digest_of("latest") == wanted and not registry.asked("GET", "/app/")
+        for answer in (Answer(200), Answer(405), Answer(200, headers={"Docker-Content-Digest": "nonsense"})):
+            registry.script = lambda request, answer=answer: answer if request.method == "HEAD" else None
+            assert digest_of("latest") == wanted
+        registry.script = lambda request: None
+        assert "not found" in str(engine.request("GET", f"/distribution/{registry.host}/app:gone/json?only=digest")[1])
+
+
 def test_a_mirror_says_what_a_tag_means_now(engine: Engine) -> None:
     with ScriptedRegistry(engine, MIRROR) as mirror:
         assert mirror.tags["latest"] in str(engine.request("GET", "/distribution/mirrored/json")[1])
