@@ -35,6 +35,14 @@ static void check_forms(const json_t *message) {
                 assert(str_starts_with(line + strcspn(line, "\r\n"), "\r\n"));
 }
 
+static void check_greeting(const char *text) {
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+        notify_mail_write_own_name("m1", slice_from(text), "a@example.org", &name);
+        notify_mail_write_own_name(text, slice_from(""), "a@example.org", &name);
+        assert(str_starts_with(buffer_string(&name), "m1.") && !strpbrk(buffer_string(&name), " /?%\r\n"));
+}
+
 static void check_ledger(json_t *ledger, const char *text) {
         json_auto_t *selection = json_pack("{s:{s:{s:o}}}", "problems", "unit/a", "text", notify_clean_text(text));
 
@@ -73,6 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         assert(records && notify_records_judge(records, problems) == 0);
         assert(notify_records_note(records, NOW, problems) == 0);
         assert(!notify_mail_addresses_are_valid(text, 2) || !strpbrk(text, " <>\r\n"));
+        check_greeting(text);
         check_ledger(json_object_get(json_object_get(records, "ledgers"), "a"), text);
         return 0;
 }

@@ -45,6 +45,55 @@ void notify_mail_tidy_addresses(char *text) {
         *text = '\0';
 }
 
+/* Installers write the domains "localdomain" and "local" where they know none. */
+static bool is_full_name(const char *name) {
+        return strchr(name, '.') && !name[strspn(name, LETTERS_AND_DIGITS ".-")] && name[0] != '.' &&
+               !strstr(name, "..") && !str_ends_with(name, ".") && !str_ends_with(name, ".localdomain") &&
+               !str_ends_with(name, ".local");
+}
+
+/* The first full name that begins with the label. DNS is not asked, since a message may be about its failure. */
+static bool write_long_form(Slice label, Slice hosts, Buffer *to) {
+        Slice line;
+
+        while (slice_split(&hosts, '\n', &line)) {
+                _cleanup_free_ char *text = slice_dup(line);
+                char *all = text, *rest = strsep(&all, "#");
+
+                (void)strsep(&rest, " \t"); /* the address */
+                while (rest) {
+                        const char *name = strsep(&rest, " \t\r");
+
+                        if (!slice_equals((Slice){name, strcspn(name, ".")}, label) || !is_full_name(name))
+                                continue;
+                        (void)buffer_append_string(to, name);
+                        return true;
+                }
+        }
+        return false;
+}
+
+void notify_mail_write_own_name(const char *host_name, Slice hosts, const char *from, Buffer *to) {
+        const Slice label = {host_name, strcspn(host_name, ".")};
+        const bool is_usable = label.length > 0 && strspn(host_name, LETTERS_AND_DIGITS "-") == label.length;
+
+        if (is_full_name(host_name))
+                (void)buffer_append_string(to, host_name);
+        else if (!write_long_form(label, hosts, to))
+                (void)buffer_printf(to, "%.*s.%s", is_usable ? (int)label.length : (int)strlen("faering"),
+                                    is_usable ? host_name : "faering", strchr(from, '@') + 1);
+}
+
+void notify_mail_write_url(const char *url, const char *own_name, Buffer *to) {
+        const char *host = strstr(url, "://") + strlen("://"), *path = host + strcspn(host, "/?");
+        const char *query = strchrnul(path, '?');
+
+        if (query - path > 1)
+                (void)buffer_append_string(to, url);
+        else
+                (void)buffer_printf(to, "%.*s/%s%s", (int)(path - url), url, own_name, query);
+}
+
 /* A title that looks encoded must be encoded, too. Each encoded word has whole characters (RFC 2047, section 5). */
 static void write_subject(const char *title, Buffer *to) {
         bool is_plain = strlen("Subject: ") + strlen(title) <= LINE_COLUMNS && !strstr(title, "=?");

@@ -186,6 +186,40 @@ static void test_recipients_may_be_typed_with_blanks(void **state) {
         }
 }
 
+static void test_mail_greets_with_a_full_name(void **state) {
+        static const char *const cases[][3] = {
+                {"m1.example.net", "", "m1.example.net"},
+                {"m1", "127.0.0.1 localhost\n# 10.0.0.1 m1.old.net\n127.0.1.1\tm10.a.net m1 m1.b.net\r\n", "m1.b.net"},
+                {"m1", "127.0.1.1 m1.localdomain m1", "m1.example.org"},
+                {"m1.local", "", "m1.example.org"},
+                {"my_box", "", "faering.example.org"},
+                {"", "", "faering.example.org"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                notify_mail_write_own_name(cases[i][0], slice_from(cases[i][1]), "a@example.org", &name);
+                assert_string_equal(buffer_string(&name), cases[i][2]);
+        }
+}
+
+static void test_a_path_of_the_url_stays_the_greeting(void **state) {
+        static const char *const cases[][2] = {{"smtps://a:%2F@x", "smtps://a:%2F@x/m.n"},
+                                               {"smtp://x:587/", "smtp://x:587/m.n"},
+                                               {"smtp://x?a/b", "smtp://x/m.n?a/b"},
+                                               {"smtp://x/own.name", "smtp://x/own.name"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_buffer_ Buffer url = BUFFER_INIT;
+
+                notify_mail_write_url(cases[i][0], "m.n", &url);
+                assert_string_equal(buffer_string(&url), cases[i][1]);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_discord_has_its_limit_also_for_the_form_of_slack),
@@ -198,6 +232,8 @@ int main(void) {
                 cmocka_unit_test(test_telegram_gets_no_tags),
                 cmocka_unit_test(test_mail_has_short_lines_and_only_our_headers),
                 cmocka_unit_test(test_only_plain_addresses_are_valid),
+                cmocka_unit_test(test_mail_greets_with_a_full_name),
+                cmocka_unit_test(test_a_path_of_the_url_stays_the_greeting),
                 cmocka_unit_test(test_form_is_guessed_from_the_url),
                 cmocka_unit_test(test_recipients_may_be_typed_with_blanks),
         };

@@ -52,7 +52,7 @@ def receiver_fixture(hosts: Hosts) -> Iterator[Receiver]:
 
 
 class Mailbox:
-    """It takes mail from who has logged in. `refuses` are words that make a message spam."""
+    """It takes mail from who has greeted with a full name, and has logged in. `refuses` are words that make a message spam."""
 
     def __init__(self) -> None:
         self.mails: list[tuple[list[str], EmailMessage]] = []
@@ -64,7 +64,7 @@ class Mailbox:
         return AuthResult(success=(given.login, given.password) == (USER.encode(), PASSWORD.encode()), handled=False)
 
     async def handle_DATA(self, _server, session, envelope) -> str:  # pylint: disable=invalid-name
-        if not session.authenticated or self.refuses in envelope.content:
+        if not session.authenticated or "." not in session.host_name or self.refuses in envelope.content:
             return f"554 no, {SECRET}"
         self.mails.append((envelope.rcpt_tos, email.message_from_bytes(envelope.content, policy=email.policy.strict)))
         return "250 OK"

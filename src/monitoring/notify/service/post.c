@@ -2,18 +2,23 @@
 #include "monitoring/notify/service/post.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <openssl/x509.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "monitoring/notify/answer.h"
 #include "monitoring/notify/fields.h"
 #include "monitoring/notify/mail.h"
 #include "monitoring/notify/service/wake.h"
+#include "os/file.h"
 #include "os/libcurl.h"
+
+enum { HOSTS_BYTES_MAX = 1 << 20 };
 
 struct Post {
         CURL *curl;
@@ -204,6 +209,21 @@ static int set_http_options(Post *post) {
         return 0;
 }
 
+/* By itself, libcurl greets with the first label of the host name. */
+static int set_greeting(Post *post, const NotifyTarget *target) {
+        _cleanup_buffer_ Buffer hosts = BUFFER_INIT, name = BUFFER_INIT;
+        _cleanup_secret_ Buffer url = BUFFER_INIT;
+        char host_name[HOST_NAME_MAX + 1] = "";
+
+        (void)gethostname(host_name, sizeof(host_name));
+        (void)file_read("/etc/hosts", HOSTS_BYTES_MAX, &hosts, NULL);
+        notify_mail_write_own_name(host_name, buffer_text(&hosts), target->from, &name);
+        notify_mail_write_url(post->request.url, text_of(&name), &url);
+        if (!buffer_string(&url) || libcurl.easy_setopt(post->curl, CURLOPT_URL, buffer_string(&url)) != CURLE_OK)
+                return -ENOMEM;
+        return 0;
+}
+
 static int set_smtp_options(Post *post, const NotifyTarget *target) {
         Slice rest = slice_from(target->to), address;
 
@@ -222,7 +242,7 @@ static int set_smtp_options(Post *post, const NotifyTarget *target) {
         (void)libcurl.easy_setopt(post->curl, CURLOPT_UPLOAD, 1L);
         (void)libcurl.easy_setopt(post->curl, CURLOPT_READFUNCTION, on_room);
         (void)libcurl.easy_setopt(post->curl, CURLOPT_READDATA, post);
-        return 0;
+        return set_greeting(post, target);
 }
 
 static int set_options(Post *post, const NotifyTarget *target) {
