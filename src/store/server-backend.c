@@ -119,7 +119,8 @@ static size_t peer_metrics(Server *server, StorePeerMetrics *peers, size_t room)
                         .sent_bytes = counts.sent_bytes,
                         .received_bytes = counts.received_bytes,
                         .sent_failures = counts.failures,
-                        .round_trips = replica_follower(server->replica, id).round_trips,
+                        /* Of a member that answers no echo, only a leader knows the time from an append to its answer. */
+                        .round_trips = counts.round_trips.buckets > 0 ? counts.round_trips : replica_follower(server->replica, id).round_trips,
                 };
         }
         return count;

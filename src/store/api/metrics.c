@@ -117,7 +117,7 @@ static void write_peers(Buffer *text, const StoreStatus *status, const StoreMetr
                      "The total number of send failures from peers.");
         write_peer_figure(text, metrics, status, PEER_FAILED);
         metrics_head(text, "etcd_network_peer_round_trip_time_seconds", "histogram",
-                     "Time from an append to its answer, as this leader measures it.");
+                     "Round-trip time to each other member.");
         for (size_t i = 0; i < metrics->peer_count; i++) {
                 char label[32];
 

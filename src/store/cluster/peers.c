@@ -20,6 +20,7 @@ enum {
         REDIAL_MSEC_MAX = 1000,
         UNACKNOWLEDGED_MSEC = 5000, /* a connection whose bytes nobody acknowledges for so long is given up */
         PROBE_IDLE_SEC = 2,         /* an idle connection is probed after so long, and then each second */
+        ECHO_MSEC = 5000,           /* between two measurements of the round trip, as in etcd */
         INCOMING_MAX = 256,
         PEERS_STATUS_NO_KEY = 401,
         PEERS_STATUS_REMOVED = 410,
@@ -39,7 +40,8 @@ typedef struct Link {
         PeerSeal *seal; /* of frames on `stream`; NULL: none */
         PeerConnection connection;
         uint64_t founding; /* as the other member was told */
-        uv_timer_t timer;
+        uv_timer_t timer; /* for the next attempt to dial, or while connected for the next echo */
+        Usec echo_sent;   /* 0: none is awaited */
         unsigned backoff_msec;
         size_t next_url;
         bool waiting;   /* for the timer */
@@ -124,10 +126,29 @@ static void link_dial_later(Link *link) {
         (void)uv_timer_start(&link->timer, on_redial, link->backoff_msec, 0);
 }
 
+/* Followers send each other nothing else, so their round trips cannot be taken from raft's messages. */
+static void on_echo_due(uv_timer_t *timer) {
+        Link *link = timer->data;
+
+        if (link->stream && frame_write(link->stream, link->seal, slice_from(FRAME_ECHO)) >= 0)
+                link->echo_sent = clock_monotonic();
+}
+
+/* Only the answers to echoes come back on this connection. */
 static void on_link_input(Stream *stream, const char *bytes, size_t length) {
-        (void)stream; /* nothing is sent back on this connection */
+        Link *link = stream->owner;
+        Histogram *round_trips;
+
         (void)bytes;
         (void)length;
+        if (!link || link->echo_sent == 0)
+                return;
+        round_trips = &link->peer->counts.round_trips;
+        if (round_trips->buckets == 0)
+                *round_trips = HISTOGRAM_INIT(100, 16);
+        histogram_add(round_trips, clock_monotonic() - link->echo_sent);
+        link->echo_sent = 0;
+        (void)uv_timer_start(&link->timer, on_echo_due, ECHO_MSEC, 0);
 }
 
 static void link_lost(Link *link) {
@@ -136,6 +157,7 @@ static void link_lost(Link *link) {
         if (!stream)
                 return;
         link->stream = NULL;
+        link->echo_sent = 0;
         link->seal = peer_seal_free(link->seal);
         stream->owner = NULL;
         stream_close(stream);
@@ -209,6 +231,8 @@ static void on_upgraded(HttpCall *call, Stream *stream, Slice early) {
         stream_set_user_timeout(stream);
         if (r < 0 || stream_start_reading(stream) < 0)
                 link_lost(link);
+        else if (!link->bulk && slice_equals(http_call_header(call, "X-Faering-Echo"), slice_from("1")))
+                (void)uv_timer_start(&link->timer, on_echo_due, 0, 0);
 }
 
 static void peer_log_trouble(Peer *peer, const char *how, const char *why) {
@@ -533,6 +557,8 @@ static int incoming_frame(Incoming *incoming, RaftPayload *frame) {
                 incoming_note_proof(incoming);
         if (peer)
                 peer->counts.received_bytes += frame->length;
+        if (frame->length == strlen(FRAME_ECHO) && memcmp(frame->data, FRAME_ECHO, frame->length) == 0)
+                return stream_queued(incoming->stream) > 0 ? -EPROTO : stream_write(incoming->stream, FRAME_ECHO, frame->length);
         replica_note_time(replica, clock_monotonic());
         r = replica_receive(replica, incoming->from, frame);
         if (r < 0 && r != -EPERM)
@@ -613,7 +639,7 @@ static void peers_accept(Peers *peers, HttpRequest *request, PeerConnection *con
         _cleanup_buffer_ Buffer early = BUFFER_INIT, headers = BUFFER_INIT;
         Incoming *incoming = incoming_new(peers, connection);
 
-        (void)buffer_append_string(&headers, "Connection: Upgrade\r\nUpgrade: faering-peer\r\nX-Faering-Frames: 2\r\n");
+        (void)buffer_append_string(&headers, "Connection: Upgrade\r\nUpgrade: faering-peer\r\nX-Faering-Frames: 2\r\nX-Faering-Echo: 1\r\n");
         if (peers->key.length > 0)
                 put_nonce(&headers, connection->listener_nonce);
         if (!incoming || !buffer_string(&headers) || http_request_upgrade(request, 101, buffer_string(&headers), &incoming->stream, &early) < 0) {

@@ -6,6 +6,7 @@
  */
 #include <uv.h>
 
+#include "base/histogram.h"
 #include "net/http-client.h"
 #include "net/http-server.h"
 #include "store/replica/replica.h"
@@ -55,6 +56,7 @@ bool peers_connected(const Peers *peers, uint64_t id);
 typedef struct PeerCounts {
         uint64_t sent_bytes, received_bytes;
         uint64_t failures; /* spells of frames that could not be sent */
+        Histogram round_trips; /* without buckets until the member has answered an echo, as 0.4.0 never does */
 } PeerCounts;
 
 /* Zeroed for who is no member. */

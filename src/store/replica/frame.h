@@ -12,6 +12,9 @@ typedef enum FrameKind {
         FRAME_TIME = 4, /* only for members that say they take it */
 } FrameKind;
 
+/* All of a frame that asks for one byte back. The connection answers it, and no replica sees it. */
+#define FRAME_ECHO "\5"
+
 typedef enum SnapshotAnswer {
         SNAPSHOT_ANSWER_MORE = 0,   /* `offset` is the next that is wanted */
         SNAPSHOT_ANSWER_DONE = 1,   /* whole, sound and safe */

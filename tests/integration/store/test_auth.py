@@ -133,6 +133,9 @@ def test_metrics_count_what_happens(cluster):
         assert metric(leader, f'etcd_network_active_peers{{Local="{leader.id()}",Remote="{store.id()}"}}') == 1
         assert metric(leader, f'etcd_network_peer_sent_bytes_total{{To="{store.id()}"}}') > 0
         assert metric(leader, f'etcd_network_peer_round_trip_time_seconds_count{{To="{store.id()}"}}') > 0
+        for peer in (one for one in cluster.stores if one is not store):
+            counted = f'etcd_network_peer_round_trip_time_seconds_count{{To="{peer.id()}"}}'
+            wait_until("a follower has a round trip", lambda store=store, counted=counted: counted in ask(store, "GET", "/metrics")[1])
     followers = json.loads(ask(leader, "GET", "/v2/stats/leader")[1])["followers"]
     assert len(followers) == 2
     for follower in followers.values():  # an answer takes time, here far below a second
