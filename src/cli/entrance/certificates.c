@@ -143,6 +143,9 @@ int entrance_verb_add_cert(void *group, VerbCall *call) {
                 text_list(&names, json_as_text(name));
         entrance_format_day(json_object_get(answer.json, "expires"), &day);
         printf("The entrance has a certificate for %s until %s. Nothing renews it.\n", text_of(&names), text_of(&day));
+        cli_flush();
+        if (*json_text(answer.json, "warning"))
+                fleet_complain(group, "warning: %s", json_text(answer.json, "warning"));
         return CLI_OK;
 }
 

@@ -184,11 +184,12 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
 static int run_add(SecretStore *secrets, SecretJob *job) {
         json_auto_t *body = read_body(job), *certificate = NULL, *state = NULL;
         const char *chain, *key, *name;
+        Error warning = ERROR_NONE;
         int forces = false, r;
 
         if (json_unpack(body, "{ss,ss,s?b!}", "chain", &chain, "key", &key, "replaceTrusted", &forces) < 0)
                 return error_set(&job->error, -EINVAL, "a certificate is an object with \"chain\" and \"key\"");
-        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error)
+        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &warning, &job->error)
                     ?: secret_store_read_entrance(secrets, &state, &job->error);
         if (r < 0)
                 return r;
@@ -200,8 +201,8 @@ static int run_add(SecretStore *secrets, SecretJob *job) {
                         "Add the issuers that it lacks, or give --replace-trusted",
                         name);
         name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
-        job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
-                              json_object_get(certificate, "until"));
+        job->json = json_pack("{sO,sO,ss*}", "names", json_object_get(certificate, "names"), "expires",
+                              json_object_get(certificate, "until"), "warning", *warning.text ? warning.text : NULL);
         return job->json ? change_record(secrets, job, "own", name, replace_own, certificate) : -ENOMEM;
 }
 

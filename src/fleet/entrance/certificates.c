@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "base/secret.h"
 #include "cluster/pem.h"
+#include "fleet/entrance/certificate-use.h"
 #include "fleet/entrance/rules/host.h"
 
 CLEANUP_DEFINE(BIGNUM, BN_free)
@@ -128,12 +129,34 @@ static int read_chain(Slice text, int64_t now, Buffer *to, X509 **ret_first, Err
         }
 }
 
-static int import(Slice chain, Slice key, int64_t now, json_t **ret, Error *error) {
+/* The caller releases it with sk_X509_pop_free(). NULL without memory. */
+static STACK_OF(X509) * list_certificates(Slice text) {
+        _cleanup_(BIO_free_allp) BIO *input = pem_open(text);
+        STACK_OF(X509) *chain = input ? sk_X509_new_null() : NULL;
+
+        for (X509 *next; chain && (next = pem_next_certificate(input));)
+                if (sk_X509_push(chain, next) <= 0) {
+                        X509_free(next);
+                        sk_X509_pop_free(chain, X509_free);
+                        return NULL;
+                }
+        return chain;
+}
+
+static int check_use(Slice text, const json_t *names, Error *warning, Error *error) {
+        STACK_OF(X509) *chain = list_certificates(text);
+        const int r = chain ? certificate_check_use(chain, names, warning, error) : -ENOMEM;
+
+        sk_X509_pop_free(chain, X509_free);
+        return r;
+}
+
+static int import(Slice chain, Slice key, int64_t now, json_t **ret, Error *warning, Error *error) {
         _cleanup_(EVP_PKEY_freep) EVP_PKEY *secret = pem_read_key(key, NULL);
         _cleanup_buffer_ Buffer clean = BUFFER_INIT;
         _cleanup_(X509_freep) X509 *first = NULL;
         json_auto_t *names = NULL;
-        const int r = read_chain(chain, now, &clean, &first, error);
+        int r = read_chain(chain, now, &clean, &first, error);
 
         if (r < 0)
                 return r;
@@ -147,19 +170,19 @@ static int import(Slice chain, Slice key, int64_t now, json_t **ret, Error *erro
         if (json_array_size(names) == 0)
                 return error_set(error, -EINVAL,
                                  "the certificate has no host in its subjectAltName, so browsers would refuse it");
+        r = check_use(buffer_text(&clean), names, warning, error);
+        if (r < 0)
+                return r;
         return describe(first, &clean, secret, ret);
 }
 
 int certificate_judge(json_t *certificate) {
-        _cleanup_(BIO_free_allp) BIO *input = pem_open(slice_from(json_text(certificate, "chain")));
         _cleanup_(X509_STORE_freep) X509_STORE *roots = X509_STORE_new();
         _cleanup_(X509_STORE_CTX_freep) X509_STORE_CTX *context = X509_STORE_CTX_new();
-        STACK_OF(X509) *chain = sk_X509_new_null();
-        bool is_ready = input && roots && context && chain && X509_STORE_set_default_paths(roots) == 1,
-             is_trusted = false;
+        STACK_OF(X509) *chain = list_certificates(slice_from(json_text(certificate, "chain")));
+        const bool is_ready = roots && context && chain && X509_STORE_set_default_paths(roots) == 1;
+        bool is_trusted = false;
 
-        for (X509 *next; is_ready && (next = pem_next_certificate(input));)
-                is_ready = sk_X509_push(chain, next) > 0;
         if (is_ready && X509_STORE_CTX_init(context, roots, sk_X509_value(chain, 0), chain) == 1) {
                 X509_STORE_CTX_set_flags(context, X509_V_FLAG_NO_CHECK_TIME); /* the plan looks after the dates */
                 is_trusted = X509_verify_cert(context) == 1;
@@ -169,9 +192,9 @@ int certificate_judge(json_t *certificate) {
         return is_ready && json_object_set_new(certificate, "trusted", json_boolean(is_trusted)) == 0 ? 0 : -ENOMEM;
 }
 
-int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *error) {
+int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *warning, Error *error) {
         json_auto_t *certificate = NULL;
-        const int r = import(chain, key, now, &certificate, error);
+        const int r = import(chain, key, now, &certificate, warning, error);
 
         ERR_clear_error();
         if (r < 0)

@@ -8,8 +8,9 @@
 #include "base/buffer.h"
 #include "base/error.h"
 
-/* Reads PEM text, and checks that HAProxy and browsers can use it. Each text may also hold the other's part. -EINVAL. */
-int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *error);
+/* Reads PEM text, and checks that HAProxy and clients can use it. Each text may also hold the other's part. `warning`, which may
+ * be NULL, gets a text if only some clients can. -EINVAL. */
+int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *warning, Error *error);
 
 /* Sets "trusted": whether its chain leads to one of this machine's roots, which stand for those of browsers. -ENOMEM. */
 int certificate_judge(json_t *certificate);

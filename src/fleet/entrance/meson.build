@@ -2,6 +2,7 @@ fleet_entrance_sources = files(
   'address-probes.c',
   'address-site.c',
   'address.c',
+  'certificate-use.c',
   'certificates.c',
   'entrance.c',
   'lead-unit.c',

@@ -120,7 +120,7 @@ static int order(const json_t *input, Buffer *log, json_t **ret, Error *error) {
         r = (json_object_get(input, "dns") ? lego_order : order_by_http)(input, &environment, &chain, log, error);
         if (r < 0)
                 return r;
-        r = certificate_import(buffer_text(&chain), buffer_text(&key), time(NULL), ret, error);
+        r = certificate_import(buffer_text(&chain), buffer_text(&key), time(NULL), ret, NULL, error);
         if (r < 0)
                 return error_prefix(error, r, "the CA's answer cannot be used");
         /* Otherwise the same order would be due again at once. */

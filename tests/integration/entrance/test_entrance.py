@@ -209,6 +209,30 @@ def test_own_certificates_are_checked_and_cover_wildcards(entrance: Entrance, tm
     entrance.sh("faering fleet destroy own api")
 
 
+def test_a_certificate_is_refused_if_no_client_could_use_it(entrance: Entrance) -> None:
+    """The verdicts are those of curl with OpenSSL 3.0 and of Chromium 156, through HAProxy."""
+    entrance.machines.write("m1", "/root/odd.sh", """cd /root; new="openssl req -nodes -newkey ec -pkeyopt ec_paramgen_curve"
+        $new:P-256 -x509 -subj /CN=ca -keyout odd-ca.key -out odd-ca.pem $4
+        printf 'subjectAltName=DNS:odd.test\\n%s\\n' "$2" >odd.ext
+        $new:$1 -subj /CN=odd -keyout odd.key | openssl x509 -req -CA odd-ca.pem -CAkey odd-ca.key -extfile odd.ext $3 | cat - odd-ca.pem >odd.pem""")
+    for words, code, said in ((["P-384", ""], 0, ""), (["P-256", "basicConstraints=CA:TRUE"], 0, ""),
+                              (["P-521", ""], 0, "Chrome refuses"), (["P-256", "keyUsage=keyAgreement"], 0, "lacks digitalSignature"),
+                              (["P-256", "", "-sha224"], 0, "Chrome refuses"), (["P-256", "nsCertType=client"], 0, "curl and other"),
+                              (["P-256", "extendedKeyUsage=anyExtendedKeyUsage"], 0, "curl and other"),
+                              (["secp256k1", ""], 1, "the curve secp256k1"), (["P-224", ""], 1, "the curve secp224r1"),
+                              (["P-256 -pkeyopt ec_param_enc:explicit", ""], 1, "explicit parameters"),
+                              (["P-256", "extendedKeyUsage=clientAuth"], 1, "lacks serverAuth"), (["P-256", "keyUsage=keyCertSign"], 1, "digitalSignature"),
+                              (["P-256", "1.2.3.4=critical,ASN1:NULL"], 1, "critical extension"), (["P-256", "", "-sha1"], 1, "too weak"),
+                              (["P-256", "subjectAltName=DNS:*.test"], 1, "wildcard"), (["P-256", "subjectAltName=IP:192.0.2.1"], 1, "no host"),
+                              (["P-256", "", "", "-addext extendedKeyUsage=clientAuth"], 1, "lacks serverAuth"),
+                              (["P-256", "", "", "-addext keyUsage=digitalSignature"], 1, "certificate 2"),
+                              (["P-256", "", "", "-addext nameConstraints=critical,permitted;DNS:other.test"], 1, "subtree")):
+        assert entrance.machines.run("m1", "sh", "-e", "/root/odd.sh", *words).returncode == 0
+        done = entrance.machines.run("m1", "faering", "entrance", "add-cert", "/root/odd.pem", "/root/odd.key")
+        assert done.returncode == code and said in done.stderr and bool(said) == bool(done.stderr), (words, done)
+    entrance.sh("faering entrance remove-cert odd.test")
+
+
 def test_one_machine_orders_for_all_and_a_renewal_loses_no_request(entrance: Entrance, pebble: Pebble) -> None:
     assert "nothing is ordered" in entrance.refused("faering entrance renew shop.test")
     assert "add --yes" in entrance.refused(f"faering entrance acme {pebble.url}")
