@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/deploy-key/listing.h"
+#include "app/draft/engine-socket.h"
 #include "base/array.h"
 #include "base/json.h"
 #include "containers/dockerfile/path.h"
@@ -100,7 +101,7 @@ static int add_mount(const MountWalk *walk, const json_t *request) {
         const bool is_tmpfs = str_equals(json_text(request, "Type"), "tmpfs");
         const bool is_inherited = json_object_size(walk->visited) > 1;
         _cleanup_(mount_deinit)
-                KeyMount mount = {.source = strdup(is_tmpfs ? "" : json_text(request, "Source")),
+                KeyMount mount = {.source = strdup(is_tmpfs ? "" : app_unify_socket(json_text(request, "Source"))),
                                   .part = clean_part(json_text(json_object_get(request, "VolumeOptions"), "Subpath")),
                                   .target = clean_path(json_text(request, "Target")),
                                   .access = json_flag(request, "ReadOnly") ? MOUNT_READS : walk->most};

@@ -1,5 +1,6 @@
 /* Lists the paths and volumes that a service takes from outside of its application. */
 #include "app/deploy-key/listing.h"
+#include "app/draft/engine-socket.h"
 #include "base/json.h"
 #include "containers/dockerfile/path.h"
 #include "fleet/unit/volume-name.h"
@@ -24,7 +25,9 @@ static void add_access(const UseListing *listing, UseFinding finding, const char
                 uses_add(listing, finding, "%s %s", kind, finding.entry);
 }
 
-static void add_path(const UseListing *listing, const char *path, bool is_read_only) {
+/* Each engine's socket makes a service root on its machine, and a first draft cannot know which of them it will get. */
+static void add_path(const UseListing *listing, const char *source, bool is_read_only) {
+        const char *path = app_unify_socket(source);
         const bool is_clock = is_read_only && is_listed(CLOCK_PATHS, slice_from(path));
         const UseFinding finding = {is_clock ? USE_GRANTED | USE_COPIABLE : USE_ROOT, .key = "volumes", .entry = path};
 

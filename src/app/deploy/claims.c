@@ -6,6 +6,8 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/paths.h"
+#include "app/draft/diff.h"
+#include "app/draft/engine-socket.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "base/shell-word.h"
@@ -116,8 +118,32 @@ static int check_external(App *app, const char *name) {
         return UI_FAILED;
 }
 
+/*
+ * A service may have been meant to watch Docker, so it keeps that socket also when it changes. Only its sealed settings say
+ * what it has: a command of 0.4.0 would drop a mark in the version. Those that cannot be read count as old.
+ */
+static int list_host_sockets(App *app, const ComposeProject *project, StringList *names) {
+        const json_t *model;
+        const char *name;
+
+        json_object_foreach (json_object_get(project->model, "services"), name, model) {
+                const Service *old = application_service(&app->state, name);
+                json_auto_t *files = NULL, *container = NULL;
+
+                if (!old || !app_model_has_docker_socket(model))
+                        continue;
+                if (app_read_bundle(app, old->bundle, &files) != 0)
+                        return UI_FAILED;
+                container = app_container_of(files);
+                if ((!container || app_container_has_host_socket(container)) && string_list_add(names, name) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
 int app_settle_claims(App *app, Project *project) {
         json_auto_t *shared = json_object();
+        _cleanup_string_list_ StringList host_sockets = {0};
         _cleanup_heads_ Heads heads = {0};
         const char *name;
         json_t *value;
@@ -136,7 +162,7 @@ int app_settle_claims(App *app, Project *project) {
         code = neighbours_read(app, &heads) ?: neighbours_add_project(app, &project->compose);
         if (code != 0)
                 return code;
-        if (app_ask_paths(app, &project->draft) != 0)
+        if (app_ask_paths(app, &project->draft) != 0 || list_host_sockets(app, &project->compose, &host_sockets) != 0)
                 return UI_FAILED;
         code = project_redraft(app->ui, project,
                                &(AppKnown){.renamed = &app->state.head.renamed,
@@ -145,6 +171,7 @@ int app_settle_claims(App *app, Project *project) {
                                            .off_bridge = app->off_bridge,
                                            .publish = &app->state.head.options.publish,
                                            .current = app->state.current,
+                                           .host_sockets = &host_sockets,
                                            .data = &app->paths.data,
                                            .shares = &app->paths.shares,
                                            .empty = &app->paths.empty,

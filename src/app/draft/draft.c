@@ -155,6 +155,9 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_mounts(service, sources, mounts, error);
         if (r < 0)
                 return r;
+        r = app_draft_engine_socket(service, mounts, error);
+        if (r < 0)
+                return r;
         r = compose_container(service->project, service->name, mounts, service->input->disk, &body, error);
         if (r < 0)
                 return r;

@@ -34,6 +34,7 @@ typedef struct AppKnown {
         const Pairs *publish;     /* the head's options for publishing */
         const Version *current;
         const StringList *old_placement; /* the services that are to be placed as 0.3.0 did */
+        const StringList *host_sockets;  /* those that keep the machine's own docker.sock, unless the file chooses */
         const Pairs *data; /* an absolute path that is data so far → itself if it is a volume of its own, or else "" */
         const Pairs *shares;       /* an absolute path → the type of the network share that some machine has there */
         const StringList *empty;   /* absolute paths of which the machines have only empty directories */

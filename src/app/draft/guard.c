@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "app/draft/engine-socket.h"
 #include "base/app-keys.h"
 #include "base/guarded.h"
 #include "base/json.h"
@@ -119,7 +120,8 @@ static int check_source(const Guarded *guarded, Slice written, bool is_read_only
                               name);
         if (volume_is_path(source) && leads_to_sockets(source))
                 return refuse(guarded, "volumes",
-                              "through %s it can reach programs outside of the fence. Remove that mount", source);
+                              "through %s it can reach programs outside of the fence. Remove that mount",
+                              app_unify_socket(source));
         for (size_t i = 0; i < guarded->service->volumes.length; i++)
                 if (volume_contains(guarded->service->volumes.items[i], source))
                         return 0;

@@ -25,6 +25,9 @@ int app_survey_sources(const AppInput *input, json_t **ret, Error *error);
 /* mounts.c: appends the service's mounts, secrets and configs to `mounts`, with the sources that they have in the cluster. */
 int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, Error *error);
 
+/* engine-socket.c: gives those of `mounts` that are docker.sock the source that the service is to get. */
+int app_draft_engine_socket(Drafting *service, json_t *mounts, Error *error);
+
 /* mounts.c: notes a volume of each instance for that path. *ret_name has APP_INSTANCE in it, and is the caller's. */
 int app_add_unnamed_volume(const char *app, Service *service, const char *target, json_t *work, char **ret_name);
 

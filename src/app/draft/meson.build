@@ -7,6 +7,7 @@ app_sources = files(
   'database-ports.c',
   'diff.c',
   'draft.c',
+  'engine-socket.c',
   'global.c',
   'guard.c',
   'misplaced.c',

@@ -278,6 +278,28 @@ static void test_only_services_that_share_something_share_a_machine(void **state
                 expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
 }
 
+static void test_docker_sock_is_the_engine_that_runs_the_service(void **state) {
+        static const char *const cases[][3] = {
+                {"volumes: ['/var/run/docker.sock:/s:ro']", "\"Source\":\"/run/faering/containers.sock\"",
+                 "/run/docker.sock"},
+                {"volumes: [{type: bind, source: /run//docker.sock, target: /s}]", "containers.sock",
+                 "CreateMountpoint\":true"},
+                {"deploy: {mode: global}, volumes: ['/run/docker.sock:/s']", "containers.sock", "/run/docker.sock"},
+                {"volumes: ['/run/docker.sock:/s'], x-faering: {docker_socket: host}", "/run/docker.sock:/s",
+                 "containers.sock"},
+                {"volumes: ['/run/user/1000/docker.sock:/s']", "/run/user/1000/docker.sock:/s", "containers.sock"},
+                {"volumes: ['/var/run/:/host/run:ro']", "at /host/run/faering/containers.sock", NULL},
+                {"volumes: ['/run:/run', '/run/docker.sock:/s']", "containers.sock", "in this folder"},
+                {"volumes: ['/run:/run'], x-faering: {docker_socket: host}", "/run:/run", "docker.sock"},
+                {"x-faering: {docker_socket: host}", "docker_socket has no effect", NULL},
+                {"x-faering: {docker_socket: true}", "must be faering or host", NULL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], "", cases[i][1], cases[i][2]);
+}
+
 static void test_publish_becomes_a_key_of_the_unit(void **state) {
         static const char *const cases[][4] = {
                 {"x-faering: {publish: [81=B.example/api/, 'web:80=a.example']}", "",
@@ -654,6 +676,7 @@ int main(void) {
                 cmocka_unit_test(test_a_unit_on_bridges_keeps_its_text),
                 cmocka_unit_test(test_a_shared_network_is_joined_in_the_form_of_its_neighbours_too),
                 cmocka_unit_test(test_only_services_that_share_something_share_a_machine),
+                cmocka_unit_test(test_docker_sock_is_the_engine_that_runs_the_service),
                 cmocka_unit_test(test_publish_becomes_a_key_of_the_unit),
                 cmocka_unit_test(test_an_option_for_publishing_holds_until_the_file_changes_that_name),
                 cmocka_unit_test(test_a_name_is_taken_back_by_what_gave_it),

@@ -60,10 +60,11 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
 }
 
 const char *app_nearest_own_key(const char *key) {
-        static const char *const keys[] = {"copy_every", "copy_keep",   "copy_pause",    "copy_to", "machines",
-                                           "publish",    "redirect",    "recover_after", /* also at the top */
-                                           "apart",      "before_copy", "data",          "once",    "schedule",
-                                           "shared",     "dns",         "roles",         "store",   "several_writers"};
+        static const char *const keys[] = {"copy_every",   "copy_keep",   "copy_pause",    "copy_to", "machines",
+                                           "publish",      "redirect",    "recover_after", /* also at the top */
+                                           "apart",        "before_copy", "data",          "once",    "schedule",
+                                           "shared",       "dns",         "roles",         "store",   "several_writers",
+                                           "docker_socket"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -83,7 +84,8 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                                 project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                 near ? "did you mean "
                                      : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                       "data, dns, machines, once, publish, recover_after, redirect, roles, schedule, "
+                                       "data, dns, docker_socket, machines, once, publish, recover_after, redirect, "
+                                       "roles, schedule, "
                                        "several_writers, shared and store",
                                 near ?: "");
                 if (str_equals(key, "dns") && node == project->model)
