@@ -122,6 +122,8 @@ static bool lease_is_outdated(const Engine *engine) {
         if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_NEWEST || str_equals(leader, engine->config.machine) ||
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
+        if (machine->record.applications >= APPLICATIONS_ROLES)
+                return engine->cluster->picture.with_passthrough > 0;
         if (machine->record.applications >= APPLICATIONS_KEYS)
                 return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0 || engine->cluster->picture.with_guards > 0;
         return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));

@@ -36,6 +36,11 @@ static size_t count_blanks(Slice line) {
         return blanks - (memmem(line.data, line.length, " if !has-", strlen(" if !has-")) != NULL);
 }
 
+/* `start` may be NULL. */
+static bool is_within(Slice line, const char *start, const char *end) {
+        return start && line.data > start && line.data < strstr(start, end);
+}
+
 /* Users' texts appear only after the frontend. Each line there has a known beginning, and its number of words. */
 static void check_backends(const char *text) {
         static const struct {
@@ -48,7 +53,10 @@ static void check_backends(const char *text) {
                      {"  acl admitted-", 7},
                      {"  acl has-", 7},
                      {"  http-request return", 18},
+                     {"  http-request return", 19},
                      {"  http-request return", 30},
+                     {"  tcp-request content reject", 4},
+                     {"  tcp-request content set-var", 5},
                      {"  http-request track-sc2", 12},
                      {"  http-request set-var", 8},
                      {"  http-request sc-inc-gpc0", 9},
@@ -74,12 +82,13 @@ static void check_backends(const char *text) {
                      {"  server ", 17},
                      {"  server ", 11},
                      {"  server ", 22}};
-        const char *defaults = strstr(text, "\ndefaults ports\n"), *first_port = strstr(text, "\nlisten :");
+        const char *defaults = strstr(text, "\ndefaults ports\n"), *tls = strstr(text, "\nfrontend tls\n");
         Slice rest = slice_from(strchr(strstr(text, "  use_backend %"), '\n')), line;
 
         while (slice_split(&rest, '\n', &line)) {
                 const size_t blanks = count_blanks(line);
-                bool is_known = line.length == 0 || (defaults && line.data > defaults && line.data < first_port);
+                bool is_known = line.length == 0 || is_within(line, defaults, "\n\n") ||
+                                is_within(line, tls, "\nbackend closed\n");
 
                 for (size_t i = 0; i < ARRAY_SIZE(forms); i++)
                         is_known |= str_starts_with(line.data, forms[i].start) && blanks == forms[i].blanks;

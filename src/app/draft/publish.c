@@ -43,7 +43,7 @@ static int read_options(const char *name, const char *words, Buffer *to, Error *
 
         if (r < 0)
                 return r;
-        unit_publish_write_options(read.published[0].options, to);
+        unit_publish_write_options(&read.published[0], to);
         return buffer_failed(to);
 }
 

@@ -7,8 +7,10 @@
 #include "base/secret.h"
 #include "base/text.h"
 #include "cli/containers/login.h"
+#include "cli/entrance/entrance.h"
 #include "cli/entrance/verbs.h"
 #include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/route.h"
 #include "fleet/entrance/rules/settings.h"
 
 static int fail(const FleetGroup *group, const Error *error) {
@@ -84,17 +86,6 @@ int entrance_verb_set(void *group, VerbCall *call) {
 
 /* ---- redirects ---- */
 
-/* The first route of that name, or else of the wildcard that serves it. Borrowed; may be NULL. */
-static const json_t *find_route(const json_t *entrance, const char *host) {
-        const json_t *routes = json_object_get(entrance, "routes"), *own = json_find(routes, "host", host), *route;
-        size_t i;
-
-        json_array_foreach (own ? NULL : routes, i, route)
-                if (entrance_host_matches(json_text(route, "host"), host))
-                        return route;
-        return own;
-}
-
 static int remove_redirect(FleetGroup *group, const json_t *entrance, const char *host) {
         if (!json_object_get(json_object_get(json_object_get(entrance, "settings"), "redirects"), host))
                 return fleet_fail(group, "this command has not redirected %s; see \"faering entrance list\"", host);
@@ -120,7 +111,7 @@ int entrance_verb_redirect(void *group, VerbCall *call) {
         if (*json_text(route, "owner"))
                 return fleet_fail(group, "%s is published by %s. Take it back there first", host,
                                   json_text(route, "owner"));
-        next = find_route(answer.json, target);
+        next = entrance_find_route(json_object_get(answer.json, "routes"), target);
         if (next ? json_object_get(next, "redirect") != NULL : entrance_host_matches(host, target))
                 return fleet_fail(group, "%s cannot lead to %s, which is redirected itself", host, target);
         code = patch(group, json_pack("{s{ss}}", "redirects", host, target));
@@ -137,11 +128,43 @@ int entrance_verb_redirect(void *group, VerbCall *call) {
 
 /* ---- limits ---- */
 
+int entrance_check_unlimited(FleetGroup *group, const char *host) {
+        json_auto_t *entrance = entrance_read(&group->client);
+        const json_t *limit = json_object_get(json_object_get(json_object_get(entrance, "settings"), "limits"), host);
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT;
+
+        if (!limit)
+                return 0;
+        entrance_advise_opening(host, limit, &commands);
+        return fleet_fail(group,
+                          "%s has a limit or a password, which the entrance cannot apply with passthrough. Nothing was "
+                          "changed: leave that word out, or open the name to all with %s",
+                          host, text_of(&commands));
+}
+
+/* A name below a wildcard may have a limit, since that is set before the name is published itself. */
+static int check_limitable(FleetGroup *group, const char *host) {
+        json_auto_t *entrance = entrance_read(&group->client);
+
+        if (!json_flag(json_find(json_object_get(entrance, "routes"), "host", host), "passthrough"))
+                return 0;
+        return fleet_fail(group,
+                          "%s has passthrough, so the entrance sees none of its requests. Let its service check the "
+                          "visitors, or publish it without that word",
+                          host);
+}
+
 /* A misspelt name would leave the real one open. */
 static void warn_if_unpublished(FleetGroup *group, const char *host) {
         json_auto_t *entrance = entrance_read(&group->client);
+        const json_t *routes = json_object_get(entrance, "routes");
 
-        if (entrance && !find_route(entrance, host))
+        if (entrance_find_passthrough(routes, host))
+                fleet_complain(group,
+                               "the wildcard above %s has passthrough, so the entrance refuses that name until "
+                               "it is published itself",
+                               host);
+        if (entrance && !entrance_find_route(routes, host))
                 fleet_complain(group, "%s is not published; the limit applies as soon as it is", host);
         if (entrance_host_is_wildcard(host))
                 fleet_complain(group, "the limit of %s does not hold for a name below it that is published itself",
@@ -155,6 +178,8 @@ int entrance_verb_limit(void *group, VerbCall *call) {
         if (!verb_read(call, NULL))
                 return call->exit_code;
         host = entrance_normalize_host(call->arguments.items[0]);
+        if (!str_equals(call->arguments.items[1], "none") && check_limitable(group, host) != 0)
+                return CLI_FAILED;
         code = patch(group, json_pack("{s{s{so}}}", "limits", host, "ranges",
                                       list_ranges(call->arguments.items + 1, call->arguments.length - 1)));
         if (code == 0 && !str_equals(call->arguments.items[1], "none"))
@@ -194,6 +219,8 @@ int entrance_verb_password(void *userdata, VerbCall *call) {
         host = entrance_normalize_host(call->arguments.items[0]);
         if (removes)
                 return remove_user(group, host, call->arguments.items[1]);
+        if (check_limitable(group, host) != 0)
+                return CLI_FAILED;
         if (!from_stdin && !isatty(STDIN_FILENO))
                 return fail(group, &(Error){"cannot ask for a password without a terminal: give --password-stdin"});
         if (from_stdin && login_read_password(group->program, LOGIN_ANY_BYTES, &password) != 0)

@@ -13,6 +13,9 @@ int entrance_group_main(const char *program, int argc, char **argv);
 /* Changes a name in place, as Publish= does it. */
 const char *entrance_normalize_host(char *host);
 
+/* For a host that is about to get passthrough: fails, and says what to do, if it has a limit or a password. */
+int entrance_check_unlimited(FleetGroup *group, const char *host);
+
 /* ---- dns.c ---- */
 
 /* The arguments of "faering entrance dns". The last three texts may be NULL; `resolvers` has commas between them. */

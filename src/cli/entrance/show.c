@@ -54,6 +54,8 @@ static void write_limits(const Cell *cell) {
 static void write_certificate(const Cell *cell) {
         if (entrance_host_port(json_text(cell->row, "host")) > 0)
                 cell_put(cell, "-");
+        else if (json_flag(cell->row, "passthrough"))
+                cell_put(cell, "passthrough");
         else
                 entrance_describe_certificate(cell->value, cell->text);
 }

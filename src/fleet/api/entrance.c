@@ -248,8 +248,17 @@ static int run_renew(SecretStore *secrets, SecretJob *job) {
         return r;
 }
 
-void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        const bool is_published = api->entrance && json_find(entrance_routes(api->entrance), "host", path);
+static int refuse_renewal(_unused_ SecretStore *secrets, SecretJob *job) {
+        return error_set(&job->error, -EINVAL,
+                         "nothing is ordered for %s: it has passthrough, so its service looks after the certificate",
+                         job->words.items[0]);
+}
 
-        serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}, .flag = is_published});
+void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const json_t *route = api->entrance ? json_find(entrance_routes(api->entrance), "host", path) : NULL;
+
+        serve_change(api, request,
+                     &(SealedWork){.run = json_flag(route, "passthrough") ? refuse_renewal : run_renew,
+                                   .words = {path},
+                                   .flag = route != NULL});
 }

@@ -101,6 +101,15 @@ const char *fleet_name_below(const Registry *registry, unsigned level) {
         return old->record.hostname && *old->record.hostname ? old->record.hostname : old->id;
 }
 
+/* What a machine needs in order to know what unit_new_form() names. */
+static unsigned level_of_new_form(const UnitRequirements *requirements) {
+        if (unit_networking_passes_through(&requirements->networking))
+                return APPLICATIONS_PASSTHROUGH;
+        if (requirements->uses_store || requirements->networking.n_roles > 0)
+                return APPLICATIONS_ROLES;
+        return APPLICATIONS_ROUTES;
+}
+
 int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         const RegistryMachine *old;
@@ -114,10 +123,7 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
         if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
                 return -EINVAL;
         key = unit_new_form(&requirements);
-        older = key ? fleet_name_below(api->registry, requirements.uses_store || requirements.networking.n_roles > 0
-                                                              ? APPLICATIONS_ROLES
-                                                              : APPLICATIONS_ROUTES)
-                    : NULL;
+        older = key ? fleet_name_below(api->registry, level_of_new_form(&requirements)) : NULL;
         if (older)
                 return error_set(error, -EINVAL,
                                  "%s has %s, and machine %s runs a release that does not know that. Upgrade all "

@@ -331,6 +331,27 @@ bool directory_has_substitute(const Directory *directory, const char *name, cons
         return false;
 }
 
+static const UnitPublished *find_collision(const UnitNetworking *networking, const UnitPublished *claim) {
+        for (size_t i = 0; i < networking->n_published; i++)
+                if (unit_published_collide(&networking->published[i], claim))
+                        return &networking->published[i];
+        return NULL;
+}
+
+static int refuse_claim(const char *name, const UnitPublished *claim, const char *owner, const UnitPublished *held,
+                        Error *error) {
+        const char *path = claim->path[1] ? claim->path : "";
+
+        if ((claim->options | held->options) & PUBLISH_PASSTHROUGH)
+                return error_set(error, -EEXIST,
+                                 "%s cannot publish %s%s, because %s has %s%s, and a name with passthrough cannot be "
+                                 "shared. Choose another name, or take it from there first",
+                                 name, claim->host, path, owner, held->host, held->path[1] ? held->path : "");
+        return error_set(error, -EEXIST, "%s cannot publish %s%s, because %s has that %s, or take it from there first",
+                         name, claim->host, path, owner,
+                         claim->host[0] == ':' ? "port. Choose another" : "name. Choose another name or path");
+}
+
 int directory_admit(const Directory *directory, const UnitFile *file, const char *name, Error *error) {
         _cleanup_(text_deinit) DirectoryText text = {0};
 
@@ -341,16 +362,10 @@ int directory_admit(const Directory *directory, const UnitFile *file, const char
 
                 map_foreach (&directory->units, entry) {
                         const DirectoryUnit *other = entry->value;
+                        const UnitPublished *held = find_collision(&other->wanted.networking, claim);
 
-                        if (networking_find_published(&other->wanted.networking, claim) &&
-                            !str_equals(other->name, name) && !str_equals(other->wanted.owner, text.owner))
-                                return error_set(error, -EEXIST,
-                                                 "%s cannot publish %s%s, because %s has that %s, or take it from "
-                                                 "there first",
-                                                 name, claim->host, claim->path[1] ? claim->path : "",
-                                                 other->wanted.owner,
-                                                 claim->host[0] == ':' ? "port. Choose another"
-                                                                       : "name. Choose another name or path");
+                        if (held && !str_equals(other->name, name) && !str_equals(other->wanted.owner, text.owner))
+                                return refuse_claim(name, claim, other->wanted.owner, held, error);
                 }
         }
         return 0;

@@ -42,16 +42,21 @@ static json_t *true_if(const UnitPublished *published, PublishOption option) {
 
 static json_t *make_backend(const char *unit, const char *address, const UnitPublished *own) {
         const char *protocol = own->options & PUBLISH_HTTPS ? "https" : NULL;
+        json_t *http_port = NULL;
 
         if (own->options & PUBLISH_H2C)
                 protocol = "h2c";
-        return json_pack("{s:s, s:s, s:i, s:s*, s:o*}", "unit", unit, "address", address, "port", own->port, "protocol",
-                         protocol, "proxyProtocol", true_if(own, PUBLISH_PROXY_PROTOCOL));
+        if (own->options & PUBLISH_PASSTHROUGH)
+                http_port = json_integer(own->http_port ?: PUBLISH_HTTP_PORT);
+        return json_pack("{s:s, s:s, s:i, s:s*, s:o*, s:o*}", "unit", unit, "address", address, "port", own->port,
+                         "protocol", protocol, "proxyProtocol", true_if(own, PUBLISH_PROXY_PROTOCOL), "httpPort",
+                         http_port);
 }
 
 /* Replaces the backends as soon as it finds a fitter instance. An instance of an earlier text keeps that text's port and
- * protocol. */
-static int add_backends(const Directory *directory, const Claim *claim, Fitness *best, json_t *backends) {
+ * protocol, and is left out if it differs from the route's `first` claim in who has the certificate. */
+static int add_backends(const Directory *directory, const Claim *claim, const UnitPublished *first, Fitness *best,
+                        json_t *backends) {
         for (size_t i = 0; i < claim->unit->n_instances; i++) {
                 const DirectoryInstance *instance = &claim->unit->instances[i];
                 const UnitPublished *own = networking_find_published(&instance->text.networking, claim->published);
@@ -60,6 +65,8 @@ static int add_backends(const Directory *directory, const Claim *claim, Fitness 
                 const char *address = address_of(directory->registry, instance, &room);
 
                 if (!own || own->redirect || !address || fitness < *best)
+                        continue;
+                if ((own->options ^ first->options) & PUBLISH_PASSTHROUGH)
                         continue;
                 if (fitness > *best)
                         (void)json_array_clear(backends);
@@ -79,12 +86,12 @@ static json_t *make_route(const Directory *directory, const Claim *claims, size_
 
         for (size_t i = 0; !first->redirect && i < count; i++)
                 if (str_equals(claims[i].unit->wanted.owner, owner) &&
-                    add_backends(directory, &claims[i], &best, backends) < 0)
+                    add_backends(directory, &claims[i], first, &best, backends) < 0)
                         return NULL;
-        return json_pack("{s:s, s:s, s:o, s:O, s:o*, s:o*, s:s*}", "host", first->host, "path", first->path, "owner",
-                         json_string(owner) ?: json_string(""), "backends", backends, "stripPrefix",
+        return json_pack("{s:s, s:s, s:o, s:O, s:o*, s:o*, s:s*, s:o*}", "host", first->host, "path", first->path,
+                         "owner", json_string(owner) ?: json_string(""), "backends", backends, "stripPrefix",
                          true_if(first, PUBLISH_STRIP_PREFIX), "hsts", true_if(first, PUBLISH_HSTS), "redirect",
-                         first->redirect);
+                         first->redirect, "passthrough", true_if(first, PUBLISH_PASSTHROUGH));
 }
 
 json_t *routes_derive(const Directory *directory) {

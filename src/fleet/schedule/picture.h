@@ -30,7 +30,8 @@ enum {
         APPLICATIONS_ROUTES = 5,  /* Redirect=, and wildcards, TCP ports and options in Publish= */
         APPLICATIONS_RECOVER = 6, /* RecoverAfter=, drills, and addresses of the entrance */
         APPLICATIONS_ROLES = 7,   /* Role=, and an application's keys in the store */
-        APPLICATIONS_NEWEST = APPLICATIONS_ROLES,
+        APPLICATIONS_PASSTHROUGH = 8, /* that word in Publish= */
+        APPLICATIONS_NEWEST = APPLICATIONS_PASSTHROUGH,
 };
 
 typedef struct PictureMachine PictureMachine;
@@ -191,6 +192,7 @@ typedef struct Picture {
         size_t with_paths;        /* units with NeedsPath= */
         size_t with_guards;       /* units with RecoverAfter= */
         size_t with_routes;       /* units for which unit_new_form() names something */
+        size_t with_passthrough;  /* those of them that have that word in Publish= */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;

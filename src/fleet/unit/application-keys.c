@@ -304,7 +304,9 @@ const char *unit_application_key(const UnitRequirements *requirements) {
 }
 
 const char *unit_new_form(const UnitRequirements *requirements) {
-        return requirements->uses_store ? "Store=" : unit_networking_new_form(&requirements->networking);
+        if (requirements->uses_store && !unit_networking_passes_through(&requirements->networking))
+                return "Store=";
+        return unit_networking_new_form(&requirements->networking);
 }
 
 bool unit_needs_new_agent(const UnitRequirements *requirements) {

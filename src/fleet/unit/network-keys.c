@@ -13,7 +13,7 @@
 enum { LABEL_MAX = 63 };
 
 /* In the order of the bits of PublishOption. */
-static const char *const option_words[] = {"https", "h2c", "strip-prefix", "hsts", "proxy-protocol"};
+static const char *const option_words[] = {"https", "h2c", "strip-prefix", "hsts", "proxy-protocol", "passthrough"};
 
 static void published_deinit(UnitPublished *published) {
         free(published->host);
@@ -327,7 +327,23 @@ int unit_publish_parse(const char *text, char **ret_host, char **ret_path, Error
         return 0;
 }
 
-static int read_options(const char *at, unsigned *options, Error *error) {
+/* Takes the port off the word "passthrough=PORT", and leaves any other word as it is. */
+static int read_http_port(char *word, UnitPublished *published, Error *error) {
+        char *equals = strchr(word, '=');
+        uint64_t port;
+
+        if (!str_starts_with(word, "passthrough="))
+                return 0;
+        if (str_parse_u64(slice_from(equals + 1), UINT16_MAX, &port) < 0 || port == 0)
+                return error_set(error, -EINVAL, "expected the port for plain HTTP, such as passthrough=8080");
+        if (published->http_port > 0 && published->http_port != port)
+                return error_set(error, -EINVAL, "passthrough is given twice, with different ports");
+        published->http_port = (uint16_t)port;
+        *equals = '\0';
+        return 0;
+}
+
+static int read_options(const char *at, UnitPublished *published, Error *error) {
         for (;;) {
                 _cleanup_free_ char *word = next_word(&at);
                 size_t i = 0;
@@ -336,21 +352,45 @@ static int read_options(const char *at, unsigned *options, Error *error) {
                         return -ENOMEM;
                 if (!*word)
                         return 0;
+                if (read_http_port(word, published, error) < 0)
+                        return -EINVAL;
                 while (i < ARRAY_SIZE(option_words) && !str_equals(word, option_words[i]))
                         i++;
                 if (i == ARRAY_SIZE(option_words))
                         return error_set(error, -EINVAL,
-                                         "\"%.50s\" is not an option: expected https, h2c, strip-prefix or hsts, or "
-                                         "for a TCP port proxy-protocol",
+                                         "\"%.50s\" is not an option: expected https, h2c, strip-prefix, hsts or "
+                                         "passthrough, or for a TCP port proxy-protocol",
                                          word);
-                *options |= 1U << i;
+                published->options |= 1U << i;
         }
 }
 
-void unit_publish_write_options(unsigned options, Buffer *to) {
-        for (size_t i = 0; i < ARRAY_SIZE(option_words); i++)
-                if (options & (1U << i))
+void unit_publish_write_options(const UnitPublished *published, Buffer *to) {
+        for (size_t i = 0; i < ARRAY_SIZE(option_words); i++) {
+                if (published->options & (1U << i))
                         (void)buffer_printf(to, " %s", option_words[i]);
+                if (1U << i == PUBLISH_PASSTHROUGH && published->http_port > 0)
+                        (void)buffer_printf(to, "=%u", published->http_port);
+        }
+}
+
+static int check_passthrough(const UnitPublished *published, Error *error) {
+        const unsigned others = published->options & ~(unsigned)(PUBLISH_PASSTHROUGH | PUBLISH_PROXY_PROTOCOL);
+
+        if (others)
+                return error_set(error, -EINVAL,
+                                 "%s does not go with passthrough, where the entrance sees no request. Leave it out",
+                                 option_words[__builtin_ctz(others)]);
+        if (published->path[1])
+                return error_set(error, -EINVAL,
+                                 "with passthrough, the entrance sees no path. Publish all of %s instead",
+                                 published->host);
+        if (published->port == (published->http_port ?: PUBLISH_HTTP_PORT))
+                return error_set(error, -EINVAL,
+                                 "with passthrough, the port %u would get both TLS and plain HTTP. Publish the port "
+                                 "for TLS, such as 443",
+                                 published->port);
+        return 0;
 }
 
 static int check_options(const UnitPublished *published, Error *error) {
@@ -360,15 +400,22 @@ static int check_options(const UnitPublished *published, Error *error) {
         if (is_tcp && for_http)
                 return error_set(error, -EINVAL, "%s is for a host name: the entrance passes a TCP port on unchanged",
                                  option_words[__builtin_ctz(for_http)]);
+        if (options & PUBLISH_PASSTHROUGH)
+                return check_passthrough(published, error);
         if (!is_tcp && options != for_http)
                 return error_set(error, -EINVAL,
-                                 "proxy-protocol is for a TCP port. Under a host name, the service finds the "
-                                 "visitor's address in X-Forwarded-For");
+                                 "proxy-protocol is for a TCP port, or for passthrough. Under another host name, the "
+                                 "service finds the visitor's address in X-Forwarded-For");
         if ((options & PUBLISH_HTTPS) && (options & PUBLISH_H2C))
                 return error_set(error, -EINVAL, "choose either https, or h2c for HTTP/2 without TLS");
         if ((options & PUBLISH_STRIP_PREFIX) && !published->path[1])
                 return error_set(error, -EINVAL, "strip-prefix needs a path to strip, such as %s/api", published->host);
         return 0;
+}
+
+bool unit_published_collide(const UnitPublished *a, const UnitPublished *b) {
+        return str_equals(a->host, b->host) &&
+               (str_equals(a->path, b->path) || ((a->options | b->options) & PUBLISH_PASSTHROUGH));
 }
 
 static int add_claim(UnitNetworking *to, const UnitPublished *claim, Error *error) {
@@ -377,6 +424,9 @@ static int add_claim(UnitNetworking *to, const UnitPublished *claim, Error *erro
 
                 if (str_equals(other->host, claim->host) && str_equals(other->path, claim->path))
                         return error_set(error, -EINVAL, "this unit publishes that name twice");
+                if (unit_published_collide(other, claim))
+                        return error_set(error, -EINVAL, "%s has passthrough, so none of its paths can be published",
+                                         claim->host);
                 if (other->redirect && claim->redirect &&
                     (str_equals(other->redirect, claim->host) || str_equals(claim->redirect, other->host)))
                         return error_set(error, -EINVAL, "one redirect leads to another. Give both the final name");
@@ -402,7 +452,7 @@ int unit_networking_add_published(UnitNetworking *to, const char *line, Error *e
         r = unit_publish_parse(name, &claim.host, &claim.path, error);
         if (r < 0)
                 return r;
-        r = read_options(line, &claim.options, error);
+        r = read_options(line, &claim, error);
         if (r < 0)
                 return r;
         return check_options(&claim, error) < 0 ? -EINVAL : add_claim(to, &claim, error);
@@ -453,6 +503,10 @@ void unit_networking_drop_redirects(UnitNetworking *networking) {
         networking->n_published = kept;
 }
 
+static bool is_entrance_port(uint16_t port) {
+        return port == 80 || port == 443;
+}
+
 int unit_networking_check(const UnitNetworking *networking, Error *error) {
         if (networking->n_roles > 0 && networking->n_networks == 0)
                 return error_set(error, -EINVAL,
@@ -466,11 +520,26 @@ int unit_networking_check(const UnitNetworking *networking, Error *error) {
                                          "Publish=%s %u: the unit listens on its machine, where the entrance needs "
                                          "that port, too. Give one of them another port",
                                          one->host, one->port);
+                if ((one->options & PUBLISH_PASSTHROUGH) &&
+                    (is_entrance_port(one->port) || is_entrance_port(one->http_port ?: PUBLISH_HTTP_PORT)))
+                        return error_set(error, -EINVAL,
+                                         "Publish=%s %u: the unit listens on its machine, where the entrance has the "
+                                         "ports 80 and 443. Name two others, such as 8443 with passthrough=8080",
+                                         one->host, one->port);
         }
         return 0;
 }
 
+bool unit_networking_passes_through(const UnitNetworking *networking) {
+        for (size_t i = 0; i < networking->n_published; i++)
+                if (networking->published[i].options & PUBLISH_PASSTHROUGH)
+                        return true;
+        return false;
+}
+
 const char *unit_networking_new_form(const UnitNetworking *networking) {
+        if (unit_networking_passes_through(networking))
+                return "passthrough in Publish=";
         if (networking->n_roles > 0)
                 return "Role=";
         for (size_t i = 0; i < networking->n_published; i++) {

@@ -13,6 +13,7 @@ enum {
         UNIT_PUBLISHED_MAX = 1024,
         UNIT_ROLES_MAX = 16,
         ROLE_CHECK_MAX = 1024,
+        PUBLISH_HTTP_PORT = 80, /* unless passthrough names another */
 };
 
 typedef struct UnitNetwork {
@@ -28,6 +29,7 @@ typedef enum PublishOption {
         PUBLISH_STRIP_PREFIX = 1 << 2,
         PUBLISH_HSTS = 1 << 3,
         PUBLISH_PROXY_PROTOCOL = 1 << 4,
+        PUBLISH_PASSTHROUGH = 1 << 5, /* the unit has the name's certificate, and gets its TLS and its plain HTTP */
 } PublishOption;
 
 /* A line of Publish= or Redirect=. */
@@ -37,6 +39,8 @@ typedef struct UnitPublished {
         char *redirect;   /* the host name that visitors are sent to; NULL in Publish= */
         uint16_t port;    /* 0 in Redirect= */
         unsigned options; /* of PublishOption */
+
+        uint16_t http_port; /* of "passthrough=PORT"; 0: none is given */
 } UnitPublished;
 
 /* A line of Role=: a name that leads to the unit only while it passes the check. */
@@ -85,8 +89,14 @@ int unit_networking_check(const UnitNetworking *networking, Error *error);
 /* The first thing in these keys that 0.3.0 does not know, such as "Redirect="; NULL: there is none. */
 const char *unit_networking_new_form(const UnitNetworking *networking);
 
-/* Appends the words for these options in a fixed order, each after a blank. */
-void unit_publish_write_options(unsigned options, Buffer *to);
+/* Whether it has a name with passthrough, which 0.4.0 does not know. */
+bool unit_networking_passes_through(const UnitNetworking *networking);
+
+/* Whether both want one host and path. A name that is passed through has all paths of its host. */
+bool unit_published_collide(const UnitPublished *a, const UnitPublished *b);
+
+/* Appends the words for its options in a fixed order, each after a blank. */
+void unit_publish_write_options(const UnitPublished *published, Buffer *to);
 
 /* Whether that can be a unit's name in a network. -EINVAL with `error`. */
 int unit_network_name_check(const char *name, Error *error);

@@ -67,7 +67,7 @@ static void test_options_are_written_in_one_order(void **state) {
         assert_string_equal(read.networking.published[0].redirect, "shop.example");
         unit_networking_drop_redirects(&read.networking);
         assert_int_equal(read.networking.n_published, 1);
-        unit_publish_write_options(read.networking.published[0].options, &words);
+        unit_publish_write_options(&read.networking.published[0], &words);
         assert_string_equal(buffer_string(&words), " h2c strip-prefix hsts");
 }
 
@@ -128,6 +128,16 @@ static void test_refusals_say_why(void **state) {
                 {"Publish=:2222 22 proxy-protocol https", "https is for a host name"},
                 {"Publish=shop.example 80 proxy-protocol", "is for a TCP port"},
                 {"Publish=shop.example 80 h2c https", "choose either"},
+                {"Publish=:2222 22 passthrough", "passthrough is for a host name"},
+                {"Publish=shop.example 443 passthrough hsts", "hsts does not go with passthrough"},
+                {"Publish=shop.example/api 443 passthrough", "sees no path"},
+                {"Publish=shop.example 80 passthrough", "both TLS and plain HTTP"},
+                {"Publish=shop.example 8443 passthrough=8443", "both TLS and plain HTTP"},
+                {"Publish=shop.example 443 passthrough=", "such as passthrough=8080"},
+                {"Publish=shop.example 443 passthrough=65536", "such as passthrough=8080"},
+                {"Publish=shop.example 443 passthrough=81 passthrough=82", "given twice"},
+                {"Publish=shop.example 443 https=81", "is not an option"},
+                {"Publish=shop.example/api 81\nPublish=shop.example 443 passthrough", "none of its paths"},
                 {"Publish=shop.example/ 80 strip-prefix", "needs a path"},
                 {"Redirect=www.shop.example", "two host names"},
                 {"Redirect=www.shop.example shop.example hsts", "two host names"},

@@ -111,7 +111,7 @@ static void write_stripping(Buffer *to, const char *path) {
                             segments, path);
 }
 
-static int write_servers(const Writer *writer, const json_t *route, Buffer *to) {
+int haproxy_write_servers(const Writer *writer, const json_t *route, Buffer *to) {
         _cleanup_string_list_ StringList servers = {0};
 
         if (!writer->site->is_outline && haproxy_list_servers(route, &servers) < 0)
@@ -140,11 +140,15 @@ int haproxy_write_backend(Writer *writer, const json_t *route, const char *name)
                                     json_text(route, "redirect"));
         if (json_flag(route, "stripPrefix") && path[1])
                 write_stripping(to, path);
-        return write_servers(writer, route, to);
+        return haproxy_write_servers(writer, route, to);
 }
 
 /* Neither side may see an end because the other has closed only its sending half, as ssh and git do. */
-static void write_port_defaults(Buffer *to) {
+void haproxy_begin_ports(Writer *writer) {
+        Buffer *to = &writer->ports;
+
+        if (buffer_length(to) > 0)
+                return;
         (void)buffer_append_string(to, "\ndefaults ports\n"
                                        "  mode tcp\n" SHARED_DEFAULTS "  option clitcpka\n"
                                        "  clitcpka-idle 5m\n"
@@ -152,22 +156,26 @@ static void write_port_defaults(Buffer *to) {
                                        "  timeout server 24h\n");
 }
 
+void haproxy_write_binds(const Writer *writer, const char *port, Buffer *to) {
+        (void)buffer_printf(to, "  bind 0.0.0.0%s\n", port);
+        if (writer->site->has_ipv6)
+                (void)buffer_printf(to, "  bind ::%s v6only\n", port);
+        if (json_flag(writer->settings, "proxyProtocol"))
+                (void)buffer_printf(to, "  tcp-request connection expect-proxy layer4 if { src -f %s/proxies.list }\n",
+                                    writer->site->folder);
+}
+
 int haproxy_write_port(Writer *writer, const json_t *route) {
         const char *host = json_text(route, "host");
         const json_t *ranges = limit_of(writer, host, "ranges");
         Buffer *to = &writer->ports;
 
-        if (buffer_length(to) == 0)
-                write_port_defaults(to);
-        (void)buffer_printf(to, "\nlisten %s\n  bind 0.0.0.0%s\n", host, host);
-        if (writer->site->has_ipv6)
-                (void)buffer_printf(to, "  bind ::%s v6only\n", host);
-        if (json_flag(writer->settings, "proxyProtocol"))
-                (void)buffer_printf(to, "  tcp-request connection expect-proxy layer4 if { src -f %s/proxies.list }\n",
-                                    writer->site->folder);
-        haproxy_write_log(writer, false, to);
+        haproxy_begin_ports(writer);
+        (void)buffer_printf(to, "\nlisten %s\n", host);
+        haproxy_write_binds(writer, host, to);
+        haproxy_write_log(writer, TRAFFIC_PORT, to);
         write_ranges(to, ranges, host, "src");
         if (ranges)
                 write_name(to, "  tcp-request session reject if !admitted-", host, "\n");
-        return write_servers(writer, route, to);
+        return haproxy_write_servers(writer, route, to);
 }

@@ -2,10 +2,12 @@
 #include "fleet/entrance/rules/haproxy-writer.h"
 
 #define PLAIN_HOST "'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'"
+#define TLS_SETTINGS "ssl crt-list %s/certificates.list alpn h2,http/1.1\n"
 #define PAGE_NO_INSTANCE PAGE(503, "This site is published, but no instance of its service answers.")
 #define PAGE_NO_SITE PAGE(404, "No site is published under this name.")
 #define PAGE_NO_PATH PAGE(404, "Nothing is published at this path.")
 #define PAGE_BAD_PATH PAGE(400, "The path has dot segments or an invalid escape.")
+#define PAGE_MISDIRECTED PAGE(421, "This site needs a connection of its own, with its name in the TLS handshake.")
 
 /* Trusted proxies in a row whose X-Forwarded-For is followed. */
 enum { PROXY_HOPS_MAX = 4 };
@@ -67,11 +69,16 @@ static void write_listeners(Writer *writer) {
         for (int family = 0; family <= site->has_ipv6; family++) {
                 const char *address = family ? "::" : "0.0.0.0", *only = family ? " v6only" : "";
 
-                (void)buffer_printf(&writer->main,
-                                    "  bind %s:80%s\n"
-                                    "  bind %s:443%s ssl crt-list %s/certificates.list alpn h2,http/1.1\n",
-                                    address, only, address, only, site->folder);
+                (void)buffer_printf(&writer->main, "  bind %s:80%s\n", address, only);
+                if (!haproxy_passes_through(writer))
+                        (void)buffer_printf(&writer->main, "  bind %s:443%s " TLS_SETTINGS, address, only,
+                                            site->folder);
         }
+        if (haproxy_passes_through(writer))
+                (void)buffer_printf(&writer->main,
+                                    "  bind unix@%s/" HAPROXY_JAIL "/" HAPROXY_TLS_SOCKET
+                                    " accept-proxy mode 600 uid %u " TLS_SETTINGS,
+                                    site->home, site->uid, site->folder);
         (void)buffer_printf(&writer->main,
                             "  bind unix@%s/" HAPROXY_JAIL
                             "/successor.sock name successor accept-proxy mode 600 uid %u\n"
@@ -123,6 +130,9 @@ static void write_headers(Writer *writer) {
                             "  http-request add-header x-forwarded-proto https\n"
                             "  http-request add-header x-forwarded-host %%[req.fhdr(host)]\n",
                             haproxy_visitor(writer), haproxy_visitor(writer));
+        if (haproxy_passes_through(writer))
+                (void)buffer_append_string(&writer->main,
+                                           "  http-request set-header x-forwarded-proto http if passed\n");
 }
 
 /* HAProxy passes these headers of a single connection on. After an upgrade to h2c, which 2.6 allows, a visitor would talk to the service past all rules. */
@@ -169,23 +179,20 @@ static void write_second_pass(Buffer *to) {
                                        "  http-request allow if !safe secure !handed !grpc\n");
 }
 
-void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
-        const bool has_proxies = buffer_length(&writer->proxies) > 0;
-        const char *folder = writer->site->folder;
-        Buffer *to = &writer->main;
-
-        write_listeners(writer);
-        haproxy_write_log(writer, true, to);
-        if (has_proxies)
-                write_proxies(writer);
-        write_second_pass(to);
-        /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even
-         * before it has heard of the name. */
+/* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even before it
+ * has heard of the name. */
+static void write_challenge(Buffer *to, const char *thumbprint, const char *condition) {
         (void)buffer_printf(to,
                             "  http-request return status 200 content-type text/plain lf-string %%[path,field(-1,/)].%s"
                             " if { path_beg /.well-known/acme-challenge/ }"
-                            " { path_reg '^/[^/]+/[^/]+/[-_A-Za-z0-9]+$' }\n",
-                            thumbprint);
+                            " { path_reg '^/[^/]+/[^/]+/[-_A-Za-z0-9]+$' }%s\n",
+                            thumbprint, condition);
+}
+
+static void write_lookup(Writer *writer) {
+        const char *folder = writer->site->folder;
+        Buffer *to = &writer->main;
+
         /* Nearly all requests spell the name as the map does, and need no regular expression. */
         (void)buffer_printf(to,
                             "  acl known var(txn.route) -m found\n"
@@ -200,8 +207,36 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
                         "!known\n"
                         "  http-request set-var(txn.route) var(txn.wildcard),map_str(%s/wildcards.map) if !known\n",
                         folder);
-        (void)buffer_append_string(to, "  http-request return " PAGE_NO_SITE " if !known\n"
-                                       "  http-request redirect prefix https://%[var(txn.host)] code 308 if !secure\n");
+}
+
+/* A browser uses a connection for all names of its certificate. After 421 it opens another (RFC 9110, section 15.5.20). */
+static void write_passed(Buffer *to) {
+        (void)buffer_append_string(to, "  acl passed var(txn.route) -m end -- " HAPROXY_HTTP_SUFFIX "\n"
+                                       "  http-request return " PAGE_MISDIRECTED " if passed secure\n");
+}
+
+void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
+        const bool has_proxies = buffer_length(&writer->proxies) > 0;
+        const char *unless_passed = haproxy_passes_through(writer) ? " !passed" : "";
+        Buffer *to = &writer->main;
+
+        write_listeners(writer);
+        haproxy_write_log(writer, TRAFFIC_HTTP, to);
+        if (has_proxies)
+                write_proxies(writer);
+        write_second_pass(to);
+        if (haproxy_passes_through(writer)) {
+                write_lookup(writer);
+                write_passed(to);
+                write_challenge(to, thumbprint, unless_passed);
+        } else {
+                write_challenge(to, thumbprint, "");
+                write_lookup(writer);
+        }
+        (void)buffer_printf(to,
+                            "  http-request return " PAGE_NO_SITE " if !known\n"
+                            "  http-request redirect prefix https://%%[var(txn.host)] code 308 if !secure%s\n",
+                            unless_passed);
         if (buffer_length(&writer->path_map) > 0)
                 write_path_rules(writer);
         haproxy_write_probing(writer);

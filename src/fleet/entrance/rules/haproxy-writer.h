@@ -1,10 +1,13 @@
 #pragma once
-/* What haproxy.c, haproxy-frontend.c and haproxy-backend.c share. A failed Buffer is noticed when it becomes a file. */
+/* What haproxy.c and the files haproxy-*.c share. A failed Buffer is noticed when it becomes a file. */
 #include "base/buffer.h"
 #include "base/json.h"
 #include "fleet/entrance/rules/haproxy.h"
 
 #define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
+
+/* In the jail. With passthrough, the usual frontend takes TLS there. */
+#define HAPROXY_TLS_SOCKET "tls.sock"
 
 /* For HTTP and for TCP ports. The kernel ends idle connections to a dead machine, and task-steer.c the others. Cutting
  * them when a check fails would also cut requests that are about to try another instance. */
@@ -19,14 +22,25 @@
         "  timeout connect 1s\n"                                                                                       \
         "  timeout check 1s\n"
 
+/* What a section takes: requests, the connections of a TCP port, or those that it sorts by their TLS names. */
+typedef enum Traffic { TRAFFIC_HTTP, TRAFFIC_PORT, TRAFFIC_TLS } Traffic;
+
 typedef struct Writer {
         const HaproxySite *site;
         const json_t *settings;
         json_t *files;
         json_t *hosts;  /* those that are served → true if requests are routed by their paths */
+        json_t *passed; /* the hosts with passthrough, which are not among those → their routes */
         json_t *chains; /* the text of a certificate → the number of its file */
-        Buffer main, backends, ports, host_map, wildcard_map, path_map, certificates, proxies;
+        Buffer main, backends, ports, host_map, wildcard_map, path_map, tls_map, certificates, proxies;
 } Writer;
+
+static inline bool haproxy_passes_through(const Writer *writer) {
+        return json_object_size(writer->passed) > 0;
+}
+
+/* The map in which the usual frontend finds that host. */
+Buffer *haproxy_map_of(Writer *writer, const char *host);
 
 /* The expression for the visitor's address. */
 const char *haproxy_visitor(const Writer *writer);
@@ -37,7 +51,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint);
 
 /* The first appends a section to `main`, and the second some lines of a frontend or of a TCP port to `to`. */
 void haproxy_write_ring(Writer *writer);
-void haproxy_write_log(const Writer *writer, bool is_http, Buffer *to);
+void haproxy_write_log(const Writer *writer, Traffic traffic, Buffer *to);
 
 /* Appends rules to `main`. They need the route, and the request's headers as they came. */
 void haproxy_write_probing(Writer *writer);
@@ -46,5 +60,17 @@ void haproxy_write_probing(Writer *writer);
 void haproxy_write_users(Writer *writer);
 int haproxy_write_backend(Writer *writer, const json_t *route, const char *name);
 
+/* Appends the route's instances to the section of a backend. -ENOMEM. */
+int haproxy_write_servers(const Writer *writer, const json_t *route, Buffer *to);
+
+/* Appends the lines by which a section in TCP mode listens at a port such as ":2222". */
+void haproxy_write_binds(const Writer *writer, const char *port, Buffer *to);
+
+/* Gives `ports` its defaults, unless it has them. Each section there needs that first. */
+void haproxy_begin_ports(Writer *writer);
+
 /* Appends to `ports`. -ENOMEM. */
 int haproxy_write_port(Writer *writer, const json_t *route);
+
+/* Appends to `ports`, to `backends` and to the maps. -ENOMEM. */
+int haproxy_write_passthrough(Writer *writer);

@@ -17,6 +17,7 @@
 static void writer_deinit(Writer *writer) {
         json_decref(writer->files);
         json_decref(writer->hosts);
+        json_decref(writer->passed);
         json_decref(writer->chains);
         buffer_deinit(&writer->main);
         buffer_deinit(&writer->backends);
@@ -24,12 +25,17 @@ static void writer_deinit(Writer *writer) {
         buffer_deinit(&writer->host_map);
         buffer_deinit(&writer->wildcard_map);
         buffer_deinit(&writer->path_map);
+        buffer_deinit(&writer->tls_map);
         buffer_deinit(&writer->certificates);
         buffer_deinit(&writer->proxies);
 }
 
 static bool consists_of(const char *text, const char *characters) {
         return !text[strspn(text, characters)];
+}
+
+static bool has_port(const json_t *backend, const char *key) {
+        return json_count(backend, key) > 0 && json_count(backend, key) <= UINT16_MAX;
 }
 
 int haproxy_check_route(const json_t *route, Error *error) {
@@ -41,11 +47,13 @@ int haproxy_check_route(const json_t *route, Error *error) {
                 return error_set(error, -EINVAL, "the redirect of %s does not lead to a host name", host);
         if (!entrance_host_is_routable(host) || path[0] != '/' || !consists_of(path, ALPHANUMERIC "/_.-~+@:,="))
                 return error_set(error, -EINVAL, "\"%s%s\" is not a host name with a path", host, path);
+        if (json_flag(route, "passthrough") && (path[1] || entrance_host_port(host) > 0))
+                return error_set(error, -EINVAL, "\"%s%s\" cannot have passthrough", host, path);
         json_array_foreach (json_object_get(route, "backends"), i, backend) {
                 const char *address = json_text(backend, "address");
 
-                if (!*address || !consists_of(address, "0123456789abcdefABCDEF.:") ||
-                    json_count(backend, "port") == 0 || json_count(backend, "port") > UINT16_MAX)
+                if (!*address || !consists_of(address, "0123456789abcdefABCDEF.:") || !has_port(backend, "port") ||
+                    (json_flag(route, "passthrough") && !has_port(backend, "httpPort")))
                         return error_set(error, -EINVAL, "an instance of %s has no valid address and port", host);
         }
         return 0;
@@ -71,6 +79,7 @@ static int add_certificate(Writer *writer, const json_t *certificate, const char
 
 /* ---- routes ---- */
 
+/* The routes are sorted, so one with passthrough comes before the paths that a change has left of its host. */
 static int add_hosts(Writer *writer, Error *error) {
         const HaproxySite *site = writer->site;
         const json_t *route;
@@ -83,7 +92,10 @@ static int add_hosts(Writer *writer, Error *error) {
 
                 if (haproxy_check_route(route, error) < 0)
                         return -EINVAL;
-                if (!certificate || entrance_host_port(host) > 0)
+                if (json_flag(route, "passthrough") && !is_known &&
+                    json_object_set(writer->passed, host, (json_t *)route) < 0)
+                        return -ENOMEM;
+                if (!certificate || entrance_host_port(host) > 0 || json_object_get(writer->passed, host))
                         continue;
                 if (json_object_set_new(writer->hosts, host,
                                         json_boolean(is_known || !str_equals(json_text(route, "path"), "/"))) < 0)
@@ -94,7 +106,7 @@ static int add_hosts(Writer *writer, Error *error) {
         return 0;
 }
 
-static Buffer *map_of(Writer *writer, const char *host) {
+Buffer *haproxy_map_of(Writer *writer, const char *host) {
         return entrance_host_is_wildcard(host) ? &writer->wildcard_map : &writer->host_map;
 }
 
@@ -120,15 +132,21 @@ static int add_routes(Writer *writer) {
                 if (json_is_true(by_path))
                         (void)buffer_printf(&writer->path_map, "%s%s%s %s\n", host, path, path[1] ? "/" : "", name);
                 else
-                        (void)buffer_printf(map_of(writer, host), "%s %s\n", host, name);
+                        (void)buffer_printf(haproxy_map_of(writer, host), "%s %s\n", host, name);
         }
         json_object_foreach (writer->hosts, host, by_path)
                 if (json_is_true(by_path))
-                        (void)buffer_printf(map_of(writer, host), "%s by-path\n", host);
-        return 0;
+                        (void)buffer_printf(haproxy_map_of(writer, host), "%s by-path\n", host);
+        return haproxy_passes_through(writer) ? haproxy_write_passthrough(writer) : 0;
 }
 
 /* ---- the whole ---- */
+
+static int add_file(Writer *writer, const char *name, Buffer *text) {
+        if (buffer_failed(text) < 0 || json_object_set_new(writer->files, name, json_string(buffer_string(text))) < 0)
+                return -ENOMEM;
+        return 0;
+}
 
 static int add_files(Writer *writer) {
         const struct {
@@ -143,10 +161,9 @@ static int add_files(Writer *writer) {
         (void)buffer_append(&writer->main, buffer_data(&writer->backends), buffer_length(&writer->backends));
         (void)buffer_append(&writer->main, buffer_data(&writer->ports), buffer_length(&writer->ports));
         for (size_t i = 0; i < ARRAY_SIZE(files); i++)
-                if (buffer_failed(files[i].text) < 0 ||
-                    json_object_set_new(writer->files, files[i].name, json_string(buffer_string(files[i].text))) < 0)
+                if (add_file(writer, files[i].name, files[i].text) < 0)
                         return -ENOMEM;
-        return 0;
+        return haproxy_passes_through(writer) ? add_file(writer, "tls.map", &writer->tls_map) : 0;
 }
 
 int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
@@ -156,6 +173,7 @@ int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
                                                   .settings = json_object_get(site->state, "settings"),
                                                   .files = json_object(),
                                                   .hosts = json_object(),
+                                                  .passed = json_object(),
                                                   .chains = json_object()};
         size_t i;
         int r;

@@ -10,6 +10,10 @@
 #define HAPROXY_JAIL "jail"
 #define HAPROXY_STATS_SOCKET "stats.sock"
 
+/* These end the names of the two backends of a route with passthrough. No other name has a "-" after its ":". */
+#define HAPROXY_TLS_SUFFIX "-tls"
+#define HAPROXY_HTTP_SUFFIX "-plain"
+
 /* All is borrowed. The paths and the mark are the caller's own, and are not checked. */
 typedef struct HaproxySite {
         const json_t *state, *routes; /* as plan.h has them */
@@ -34,6 +38,9 @@ int haproxy_check_route(const json_t *route, Error *error);
 
 /* It stays the same when other routes change. The caller frees it; NULL without memory. */
 char *haproxy_backend_name(const json_t *route);
+
+/* For a route with passthrough, the route of its plain HTTP. The caller releases it; NULL without memory. */
+json_t *haproxy_http_route(const json_t *route);
 
 /* Adds each instance once, as the words that follow "server". The first is its name: ADDRESS:PORT, and perhaps more
  * after a "-". -ENOMEM. */

@@ -338,14 +338,14 @@ static bool is_due(EntrancePlan *plan, int64_t when, int64_t now) {
         return when <= now;
 }
 
-/* An object with a member for each host. A TCP port has no certificate. */
+/* An object with a member for each host. A TCP port has no certificate, and a name with passthrough has its service's. */
 static json_t *list_hosts(const json_t *routes) {
         json_auto_t *hosts = json_object();
         const json_t *route;
         size_t i;
 
         json_array_foreach (routes, i, route)
-                if (entrance_host_port(json_text(route, "host")) == 0 &&
+                if (entrance_host_port(json_text(route, "host")) == 0 && !json_flag(route, "passthrough") &&
                     json_object_set_new(hosts, json_text(route, "host"), json_null()) < 0)
                         return NULL;
         return json_incref(hosts);

@@ -40,7 +40,22 @@ char *haproxy_backend_name(const json_t *route) {
                         (void)buffer_append_byte(&name, *at == '/' ? ':' : *at);
                 else
                         (void)buffer_printf(&name, "_%02x", (unsigned char)*at);
+        if (json_flag(route, "passthrough"))
+                (void)buffer_append_string(&name, json_flag(route, "http") ? HAPROXY_HTTP_SUFFIX : HAPROXY_TLS_SUFFIX);
         return buffer_steal_string(&name, NULL);
+}
+
+json_t *haproxy_http_route(const json_t *route) {
+        json_auto_t *http = json_deep_copy(route);
+        json_t *backend;
+        size_t i;
+
+        if (json_object_set_new(http, "http", json_true()) < 0)
+                return NULL;
+        json_array_foreach (json_object_get(http, "backends"), i, backend)
+                if (json_object_set(backend, "port", json_object_get(backend, "httpPort")) < 0)
+                        return NULL;
+        return take_ptr(http);
 }
 
 /* Services nearly always sign their certificates themselves, so there is nothing to verify them with. */
@@ -142,6 +157,12 @@ static int steer_route(const json_t *route, const json_t *backends, StringList *
         return 0;
 }
 
+static int steer_http(const json_t *route, const json_t *backends, StringList *commands) {
+        json_auto_t *http = haproxy_http_route(route);
+
+        return http ? steer_route(http, backends, commands) : -ENOMEM;
+}
+
 int haproxy_steer(const json_t *routes, const char *servers, StringList *commands, Error *error) {
         json_auto_t *backends = json_object();
         const json_t *route;
@@ -154,6 +175,8 @@ int haproxy_steer(const json_t *routes, const char *servers, StringList *command
                 r = haproxy_check_route(route, error) ?: steer_route(route, backends, commands);
                 if (r < 0)
                         return r;
+                if (json_flag(route, "passthrough") && steer_http(route, backends, commands) < 0)
+                        return -ENOMEM;
         }
         return 0;
 }

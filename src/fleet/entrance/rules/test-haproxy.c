@@ -121,6 +121,34 @@ static void test_wildcards_and_ports_have_places_of_their_own(void **state) {
                             "  server 10.0.0.2:80 10.0.0.2:80\n");
 }
 
+static json_t *passed(const char *host) {
+        return json_pack("{ss,ss,sb,s[{ss,si,si}]}", "host", host, "path", "/", "passthrough", true, "backends",
+                         "address", "10.0.0.9", "port", 443, "httpPort", 8080);
+}
+
+static void test_only_passthrough_moves_port_443(void **state) {
+        json_auto_t *before = NULL, *after = NULL;
+
+        (void)state;
+        assert_int_equal(configure(json_pack("[o]", route("b.test", "/", "10.0.0.1")), &before), 0);
+        assert_null(json_object_get(before, "tls.map"));
+        assert_null(strstr(json_text(before, HAPROXY_MAIN_FILE), "passed"));
+        assert_non_null(strstr(json_text(before, HAPROXY_MAIN_FILE), "bind 0.0.0.0:443 ssl"));
+
+        /* a.test has a password, and c.test a path that a change has left. */
+        assert_int_equal(configure(json_pack("[oooo]", passed("*.test"), route("b.test", "/", "10.0.0.1"),
+                                             passed("c.test"), route("c.test", "/x", "10.0.0.1")),
+                                   &after),
+                         0);
+        assert_string_equal(json_text(after, "tls.map"),
+                            "a.test closed\n*.test _.test:-tls\nc.test c.test:-tls\nb.test own-tls\n");
+        assert_string_equal(json_text(after, "hosts.map"),
+                            "b.test b.test:\na.test closed-plain\nc.test c.test:-plain\n");
+        assert_string_equal(json_text(after, "wildcards.map"), "*.test _.test:-plain\n");
+        assert_string_equal(json_text(after, "certificates.list"), "/f/0.pem entrance.invalid\n/f/1.pem b.test\n");
+        assert_null(strstr(json_text(after, HAPROXY_MAIN_FILE), ":443 ssl"));
+}
+
 static void assert_lines(const StringList *lines, const char *expected) {
         _cleanup_buffer_ Buffer all = BUFFER_INIT;
 
@@ -169,6 +197,20 @@ static void test_a_second_instance_brings_checks_and_each_keeps_its_protocol(voi
                                 "set server a.test:/10.0.0.1:80 state maint\n");
 }
 
+static void test_both_ports_of_a_name_with_passthrough_are_steered(void **state) {
+        json_auto_t *routes = json_pack("[o]", passed("a.test"));
+        _cleanup_string_list_ StringList commands = {0};
+
+        (void)state;
+        assert_int_equal(haproxy_steer(routes,
+                                       "3 a.test:-tls 1 10.0.0.9:443 10.0.0.9 2 1\n"
+                                       "4 a.test:-plain 1 10.0.0.9:8080 10.0.0.9 2 1\n",
+                                       &commands, NULL),
+                         0);
+        assert_lines(&commands, "set server a.test:-tls/10.0.0.9:443 state ready\n"
+                                "set server a.test:-plain/10.0.0.9:8080 state ready\n");
+}
+
 static void test_only_withdrawn_servers_with_requests_linger(void **state) {
         _cleanup_string_list_ StringList found = {0};
 
@@ -188,6 +230,8 @@ int main(void) {
                 cmocka_unit_test(test_a_route_that_is_not_one_word_is_refused),
                 cmocka_unit_test(test_a_thousand_names_add_no_rule),
                 cmocka_unit_test(test_wildcards_and_ports_have_places_of_their_own),
+                cmocka_unit_test(test_only_passthrough_moves_port_443),
+                cmocka_unit_test(test_both_ports_of_a_name_with_passthrough_are_steered),
                 cmocka_unit_test(test_steering_adds_before_it_withdraws),
                 cmocka_unit_test(test_a_second_instance_brings_checks_and_each_keeps_its_protocol),
                 cmocka_unit_test(test_only_withdrawn_servers_with_requests_linger),
