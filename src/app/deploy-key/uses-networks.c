@@ -180,5 +180,9 @@ void uses_add_ports(const UseListing *listing) {
                                 (UseFinding){USE_GRANTED, .key = "x-faering", .entry = k == 0 ? "publish" : "redirect"},
                                 "the published %s%s", app_publish_is_tcp(name) ? "port " : "name ",
                                 app_publish_shown(name));
+                        /* The service could then get a certificate that outlasts the key. */
+                        if (app_publish_passes_through(pairs_get(&listing->service->publish_options, name)))
+                                uses_add(listing, (UseFinding){USE_GRANTED, .key = "x-faering", .entry = "publish"},
+                                         "passthrough for %s", name);
                 }
 }

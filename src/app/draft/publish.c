@@ -117,6 +117,15 @@ int app_publish_read_option(PublishWish wish, const char *text, json_t *given, E
         return r == -EINVAL ? error_prefix(error, r, "--%s \"%.100s\"", names[wish], text) : r;
 }
 
+bool app_publish_passes_through(const char *words) {
+        Slice rest = slice_from(words), word, before;
+
+        while (slice_split(&rest, ' ', &word))
+                if (slice_split(&word, '=', &before) && slice_equals(before, slice_from("passthrough")))
+                        return true;
+        return false;
+}
+
 static bool leads_to_service(const char *target) {
         return *target && *target != REDIRECT_MARK;
 }
@@ -272,6 +281,24 @@ static int check_redirects(ComposeProject *project, const json_t *targets, Error
         return 0;
 }
 
+/* The entrance sees no path of a name with passthrough. A unit's reader refuses that only within one service. */
+static int check_paths(const json_t *targets, Error *error) {
+        const json_t *target;
+        const char *name;
+
+        json_object_foreach ((json_t *)targets, name, target) {
+                const size_t length = strcspn(name, "/");
+
+                if (name[length] && *json_as_text(target) &&
+                    app_publish_passes_through(json_as_text(json_object_getn(targets, name, length))))
+                        return error_set(error, -EINVAL,
+                                         "%s cannot be published, since %.*s has passthrough, where the entrance sees "
+                                         "no path. Add --unpublish %s, and let the service of that name pass it on",
+                                         name, (int)length, name, shell_word(name).text);
+        }
+        return 0;
+}
+
 int app_publish_remember(ComposeProject *project, const json_t *given, AppOptions *options, Error *error) {
         json_auto_t *written = json_object();
         const json_t *target;
@@ -287,6 +314,8 @@ int app_publish_remember(ComposeProject *project, const json_t *given, AppOption
         }
         if (forget_outdated(project, written, given, options) < 0 || overlay(&options->publish, written) < 0)
                 return -ENOMEM;
+        if (check_paths(written, error) < 0)
+                return -EINVAL;
         return check_redirects(project, written, error);
 }
 
@@ -372,6 +401,28 @@ static int warn_of_machine_port(Drafting *service, const char *port) {
                             port, service->name, (long long)json_int(mistaken, "target"));
 }
 
+/* The container's port to which the file leads the machine's port 80. */
+static json_int_t find_http_port(const json_t *model) {
+        const json_t *entry;
+        size_t i;
+
+        json_array_foreach (json_object_get(model, "ports"), i, entry)
+                if (str_equals(json_text(entry, "published"), "80") && !str_equals(json_text(entry, "protocol"), "udp"))
+                        return json_int(entry, "target");
+        return PUBLISH_HTTP_PORT;
+}
+
+/* "passthrough" is the last word. Without a port of its own, plain HTTP goes where it went under Compose. */
+static int add_options(Drafting *service, const char *name, const char *words) {
+        const json_int_t port = find_http_port(service->model);
+        _cleanup_free_ char *longer = NULL;
+
+        if (!str_ends_with(words, "passthrough") || port == PUBLISH_HTTP_PORT)
+                return pairs_set(&service->record->publish_options, name, words);
+        longer = str_printf("%s=%lld", words, (long long)port);
+        return longer ? pairs_set(&service->record->publish_options, name, longer) : -ENOMEM;
+}
+
 static int add_name(Drafting *service, const char *name) {
         const char *target = json_text(service->published, name), *port, *options;
         _cleanup_free_ char *number = NULL;
@@ -382,7 +433,7 @@ static int add_name(Drafting *service, const char *name) {
         options = strchr(port, ' ');
         number = strndup(port, strcspn(port, " "));
         if (!number || pairs_set(&service->record->publish, name, number) < 0 ||
-            (options && pairs_set(&service->record->publish_options, name, options + 1) < 0))
+            (options && add_options(service, name, options + 1) < 0))
                 return -ENOMEM;
         return warn_of_machine_port(service, number);
 }

@@ -25,6 +25,9 @@ static inline bool app_publish_is_tcp(const char *name) {
         return name[0] == ':';
 }
 
+/* Whether the words of a target, or of a service's `publish_options`, have passthrough. */
+bool app_publish_passes_through(const char *words);
+
 /* Together, these two show a name to people: "https://shop.example.org", or "TCP port 2222". */
 static inline const char *app_publish_prefix(const char *name) {
         return app_publish_is_tcp(name) ? "TCP port " : "https://";

@@ -34,6 +34,29 @@ static int read_routes(App *app, const Version *version) {
                 "this cluster runs a release without the cluster network. Nothing was changed: upgrade its machines");
 }
 
+/* Whether the name and the route have one host, which either of them passes through. */
+static bool excludes(const Service *service, const char *name, const json_t *route) {
+        return slice_equals((Slice){name, strcspn(name, "/")}, slice_from(json_text(route, "host"))) &&
+               (json_flag(route, "passthrough") ||
+                app_publish_passes_through(pairs_get(&service->publish_options, name)));
+}
+
+static int check_passthrough(App *app, const Service *service, const char *name) {
+        const json_t *route;
+        size_t i;
+
+        json_array_foreach (app->routes, i, route)
+                if (!str_equals(json_text(route, "owner"), app->name) && excludes(service, name, route))
+                        return ui_fail(app->ui,
+                                       "%s also publishes under %s, and a name with passthrough cannot be shared. "
+                                       "Nothing was changed: choose another name, or take it back there",
+                                       json_text(route, "owner"), json_text(route, "host"));
+        if (!app_publish_passes_through(pairs_get(&service->publish_options, name)) ||
+            json_flag(json_find(app->routes, "host", name), "passthrough"))
+                return 0;
+        return entrance_check_unlimited(app_group(app), name);
+}
+
 int app_check_published(App *app, const Version *version) {
         _cleanup_pairs_ Pairs names = {0};
         const json_t *route;
@@ -42,6 +65,9 @@ int app_check_published(App *app, const Version *version) {
 
         if (code != 0)
                 return code;
+        for (i = 0; i < names.keys.length; i++)
+                if (check_passthrough(app, version_service(version, names.values.items[i]), names.keys.items[i]) != 0)
+                        return UI_FAILED;
         json_array_foreach (app->routes, i, route) {
                 _cleanup_free_ char *name = name_of(route);
 
@@ -66,7 +92,13 @@ static void remark_on_name(const App *app, const Service *service, const char *n
         if (old && (pairs_has(&old->publish, name) || pairs_has(&old->redirects, name)) &&
             str_equals(pairs_get(&old->publish_options, name), options))
                 return;
-        if (name[0] == '*')
+        if (app_publish_passes_through(options))
+                app_advise(app, "%s has the certificate of %s, and also gets its plain HTTP.%s", service->name, name,
+                           strstr(options, "proxy-protocol")
+                                   ? ""
+                                   : " It sees the entrance's address and not the "
+                                     "visitor's. If it can read the PROXY protocol, add the word proxy-protocol.");
+        else if (name[0] == '*')
                 app_advise(app, "A wildcard gets a trusted certificate only by DNS: see \"faering entrance dns\".");
         if (app_publish_is_tcp(name) && !*options)
                 app_warn(app,
@@ -106,9 +138,14 @@ static void describe_names(const App *app, const Service *service) {
         }
 }
 
+/* Whether the entrance ends the name's TLS. */
+static bool gets_certificate(const Service *service, const char *name) {
+        return !app_publish_is_tcp(name) && !app_publish_passes_through(pairs_get(&service->publish_options, name));
+}
+
 static bool has_host_name(const Service *service) {
         for (size_t i = 0; service && i < service->publish.keys.length; i++)
-                if (!app_publish_is_tcp(service->publish.keys.items[i]))
+                if (gets_certificate(service, service->publish.keys.items[i]))
                         return true;
         return false;
 }
@@ -174,6 +211,9 @@ void app_suggest_published(const App *app, const AppDraft *draft) {
         const json_t *work;
         const char *service;
 
+        version_foreach (draft->version, proxy) /* the entrance leads to it already */
+                if (string_list_contains(&proxy->replaced, "80") || string_list_contains(&proxy->replaced, "443"))
+                        return;
         json_object_foreach (draft->work, service, work) {
                 const size_t before = json_array_size(arguments);
 
@@ -201,9 +241,16 @@ int app_ask_terms(App *app, const Version *version, bool yes) {
 
         if (app_publish_list(version, &names) < 0 || app_publish_list(app->state.current, &before) < 0)
                 return app_out_of_memory(app);
-        for (size_t i = 0; i < names.keys.length; i++)
-                if (!pairs_has(&before, names.keys.items[i]) && string_list_add(&hosts, names.keys.items[i]) < 0)
+        for (size_t i = 0; i < names.keys.length; i++) {
+                const char *name = names.keys.items[i];
+                const Service *old = version_service(app->state.current, pairs_get(&before, name));
+
+                if (!gets_certificate(version_service(version, names.values.items[i]), name) ||
+                    (old && gets_certificate(old, name)))
+                        continue;
+                if (string_list_add(&hosts, name) < 0)
                         return app_out_of_memory(app);
+        }
         return hosts.length > 0 ? entrance_ask_terms(app_group(app), &hosts, yes) : 0;
 }
 
@@ -218,8 +265,10 @@ static json_t *describe_name(const json_t *entrance, const Service *service, con
                    *target = pairs_get(&service->redirects, name);
         _cleanup_buffer_ Buffer state = BUFFER_INIT;
 
-        if (!app_publish_is_tcp(name))
+        if (gets_certificate(service, name))
                 entrance_describe_certificate(certificate, &state);
+        else if (!app_publish_is_tcp(name))
+                (void)buffer_append_string(&state, "passthrough");
         return json_pack("{s:o, s:s, s:i, s:s, s:s, s:s*, s:s*}", "url", app_address_of(name), "service", service->name,
                          "port", (int)strtol(pairs_get(&service->publish, name), NULL, 10), "certificate",
                          buffer_string(&state) ?: "", "problem",
