@@ -39,7 +39,8 @@ typedef struct App {
         AppLock lock, writers_lock;
 
         /* For the plan: */
-        Notes *notes; /* NULL: no person reads it, so nothing is held back */
+        Notes *notes;          /* NULL: no person reads it, so nothing is held back */
+        const AppDraft *draft; /* borrowed; NULL unless the command is a deploy */
         AppPaths paths;
         Pairs homes;                    /* new volume → the ID of the machine that has its data */
         Pairs planned;                  /* unit → the ID of the machine that the plan has named */

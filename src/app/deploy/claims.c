@@ -179,6 +179,7 @@ int app_settle_claims(App *app, Project *project) {
                                            .has_old_machine = app->paths.has_old_machine});
         if (code != 0)
                 return code;
+        app->draft = &project->draft;
         neighbours_warn_of_new(app, &project->compose, project->draft.version);
         code = number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)

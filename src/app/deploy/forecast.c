@@ -3,9 +3,11 @@
 
 #include "app/deploy/app.h"
 #include "app/deploy/paths.h"
+#include "app/deploy/web-ports.h"
 #include "app/draft/publish.h"
 #include "app/model/units.h"
 #include "base/json.h"
+#include "base/own-units.h"
 #include "base/text.h"
 #include "client/fleet/names.h"
 
@@ -185,7 +187,7 @@ static void explain_apart(const App *app, const Version *version, const Service 
 }
 
 static int refuse_homeless(const Forecast *forecast, const json_t *row) {
-        const App *app = forecast->app;
+        App *app = forecast->app;
         const Service *service =
                 version_service(forecast->version, instance_service_of(app->name, json_text(row, "unit"), NULL).text);
         const unsigned replicas = app_replicas(app, service);
@@ -196,10 +198,7 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         if (service->is_apart)
                 explain_apart(app, forecast->version, service);
         if (app_port_of_entrance(service, NULL) && json_array_size(app->routes) > 0)
-                ui_complain(app->ui,
-                            "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
-                            "%s:PORT=HOST serves it through the entrance instead; or give it another port",
-                            service->name, app_port_of_entrance(service, NULL), service->name);
+                (void)app_explain_web_ports(app, forecast->version);
         else if (replicas > 1 && service->ports.length > 0)
                 ui_complain(app->ui,
                             "each of the %u instances of %s needs a machine of its own, because it publishes the port "
@@ -220,6 +219,20 @@ static const Service *find_global(const Forecast *forecast) {
         return NULL;
 }
 
+static int refuse_blocked(const Forecast *forecast, const json_t *row) {
+        App *app = forecast->app;
+        const AppName name = instance_service_of(app->name, json_text(row, "unit"), NULL);
+
+        ui_complain(app->ui,
+                    "%s of %s could not run on each machine: %s. Nothing was changed: choose another port, or name its "
+                    "machines under \"x-faering: machines:\"",
+                    name.text, app->name, json_text(row, "why"));
+        if (app_port_of_entrance(version_service(forecast->version, name.text), NULL) &&
+            json_array_size(app->routes) > 0)
+                (void)app_explain_web_ports(app, forecast->version);
+        return UI_FAILED;
+}
+
 /* A global unit gives way to one that has its port, and would be missing on that machine. */
 static int read_places(const Forecast *forecast, json_t *places) {
         const Service *global = find_global(forecast);
@@ -237,12 +250,7 @@ static int read_places(const Forecast *forecast, json_t *places) {
         json_array_foreach (places, i, row)
                 if (str_equals(json_text(row, "state"), "blocked") &&
                     json_object_get(forecast->changed, json_text(row, "unit")))
-                        return ui_fail(
-                                app->ui,
-                                "%s of %s could not run on each machine: %s. Nothing was changed: choose another "
-                                "port, or name its machines under \"x-faering: machines:\"",
-                                instance_service_of(app->name, json_text(row, "unit"), NULL).text, app->name,
-                                json_text(row, "why"));
+                        return refuse_blocked(forecast, row);
         return 0;
 }
 
@@ -324,6 +332,23 @@ static int find_crowded(Forecast *forecast) {
         return 0;
 }
 
+/* Asks again with the entrance, which may not exist before the first name. */
+static int check_entrance(Forecast *forecast) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        json_t *unit;
+        int code = app_describe_entrance_unit(forecast->app, forecast->version, &unit);
+
+        if (code != 0 || !unit)
+                return code;
+        if (json_object_set_new(forecast->units, ENTRANCE_UNIT, unit) < 0)
+                return app_out_of_memory(forecast->app);
+        code = ask(forecast, NULL, &answer);
+        (void)json_object_del(forecast->units, ENTRANCE_UNIT);
+        if (code != 0)
+                return code;
+        return app_check_entrance_places(forecast->app, forecast->version, json_object_get(answer.json, "places"));
+}
+
 int app_forecast(App *app, const Version *version, bool *ret_differs) {
         _cleanup_(forecast_deinit) Forecast forecast = forecast_make(app, version, NULL);
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -342,7 +367,7 @@ int app_forecast(App *app, const Version *version, bool *ret_differs) {
                 return 0;
         if (choose_homes(&forecast) != 0 || ask(&forecast, NULL, &answer) != 0 ||
             read_places(&forecast, json_object_get(answer.json, "places")) != 0 ||
-            read_rows(&forecast, json_object_get(answer.json, "units")) != 0)
+            read_rows(&forecast, json_object_get(answer.json, "units")) != 0 || check_entrance(&forecast) != 0)
                 return UI_FAILED;
         return find_crowded(&forecast);
 }

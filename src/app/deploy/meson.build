@@ -26,6 +26,7 @@ app_deploy_sources = files(
   'units.c',
   'upload.c',
   'variables.c',
+  'web-ports.c',
   'writers-files.c',
   'writers.c',
 )

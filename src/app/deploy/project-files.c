@@ -96,7 +96,10 @@ static int gather(FilesGathered *gathered, const Project *project, Service *serv
             mark_recreation(container, service, old) < 0)
                 return -ENOMEM;
         text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
-        return text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
+        r = text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        return json_object_set(work, "bundle", gathered->files) < 0 ? -ENOMEM : 0;
 }
 
 int project_gather(const Ui *ui, Project *project, Service *service, const Service *old, json_t **ret_files) {

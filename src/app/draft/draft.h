@@ -66,6 +66,7 @@ typedef struct AppDraft {
          *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
          *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets
          *   "unit"       the settings that unit-text.c writes
+         *   "bundle"     the entries of its bundle, once the caller has gathered them
          *   "model"      the service in Compose's model
          */
         json_t *work;

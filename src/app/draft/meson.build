@@ -13,6 +13,7 @@ app_sources = files(
   'misplaced.c',
   'mounts.c',
   'networks.c',
+  'own-proxy.c',
   'partial.c',
   'placement.c',
   'publish.c',
@@ -27,5 +28,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'partial', 'placement', 'records', 'sharing']}]
-fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}]
+unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'partial', 'placement', 'records', 'sharing']}]
+fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}, {'name': 'own-proxy', 'dependencies': [app_dep]}]

@@ -1,0 +1,15 @@
+#pragma once
+/* The entrance and a project's own proxy both want the ports 80 and 443. Whichever comes second is told how both can run. */
+#include "app/deploy/app.h"
+
+/* Says with which options the version's services leave these ports to the entrance. Returns 0 or UI_FAILED. */
+int app_explain_web_ports(App *app, const Version *version);
+
+/*
+ * The entrance's unit as a part of a question for the scheduler, if the version has a name that is not published yet.
+ * Otherwise *ret is NULL. The caller releases it.
+ */
+int app_describe_entrance_unit(App *app, const Version *version, json_t **ret);
+
+/* `places` is the answer to that question. It refuses a deploy whose names no machine could serve, and warns if some could not. */
+int app_check_entrance_places(App *app, const Version *version, const json_t *places);
