@@ -41,17 +41,17 @@ def replace_programs(folder: Path, build: Path) -> None:
                 shutil.copy(program, place)
 
 
-def older_programs(folder: Path) -> Path:
-    """For `Machines(folder, programs=…)`: those of 0.3.0."""
+def older_programs(folder: Path, commit: str = "2f994627") -> Path:
+    """For `Machines(folder, programs=…)`: those of 0.3.0, or of another release."""
     with Machines(folder, 1) as one:
         for name in ("programs", "newer"):
             shutil.copytree(one.directory / "programs", folder / name, symlinks=True)
-    replace_programs(folder / "programs", build_release("2f994627"))
+    replace_programs(folder / "programs", build_release(commit))
     return folder / "programs"
 
 
 def upgrade_programs(machines: Machines, names: list[str] | None = None, source: str = "newer") -> None:
-    """Machines with older_programs() get those of this build, or from the source "programs" those of 0.3.0 again.
+    """Machines with older_programs() get those of this build, or from the source "programs" the older ones again.
     The daemons are killed, since a stop would end the units."""
     newer = machines.directory.with_name(source)
     for name, machine in machines.status().items():
