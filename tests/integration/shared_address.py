@@ -167,8 +167,8 @@ def cloud(hosts: Hosts) -> Iterator[tuple[list[Host], set[Host]]]:
         server = http.server.HTTPServer((SWITCH_ADDRESS, 0), Provider)
     script = (ROOT / "data/examples/claim-address.sh").read_text().replace("https://api.provider.example", f"http://{SWITCH_ADDRESS}:{server.server_port}")
     for host in hosts:  # as a provider's own tool is installed, with its settings
-        host.write("/usr/local/bin/provider-token", '#!/bin/sh\ncat "$HOME/.provider"\n')
-        host.sh("chmod +x /usr/local/bin/provider-token; echo s3cret >/root/.provider")
+        host.write("/usr/local/bin/provider-token", '#!/bin/sh\ncat "$HOME/.provider"\n', 0o755)
+        host.write("/root/.provider", "s3cret\n")
     script = script.replace("<<'END'", "<<END").replace("YOUR-TOKEN", "$(provider-token)")
     hosts[0].write("/root/claim", "\ufeff" + script.replace("\n", "\r\n"))
     threading.Thread(target=server.serve_forever, daemon=True).start()
