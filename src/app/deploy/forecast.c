@@ -4,7 +4,6 @@
 #include "app/deploy/app.h"
 #include "app/deploy/paths.h"
 #include "app/deploy/web-ports.h"
-#include "app/draft/publish.h"
 #include "app/model/units.h"
 #include "base/json.h"
 #include "base/own-units.h"
@@ -197,9 +196,7 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         app_explain_paths(app, service);
         if (service->is_apart)
                 explain_apart(app, forecast->version, service);
-        if (app_port_of_entrance(service, NULL) && json_array_size(app->routes) > 0)
-                (void)app_explain_web_ports(app, forecast->version);
-        else if (replicas > 1 && service->ports.length > 0)
+        if (!app_explain_web_ports(app, forecast->version, service) && replicas > 1 && service->ports.length > 0)
                 ui_complain(app->ui,
                             "each of the %u instances of %s needs a machine of its own, because it publishes the port "
                             "%s. Run fewer, or use --publish instead of the port",
@@ -227,9 +224,7 @@ static int refuse_blocked(const Forecast *forecast, const json_t *row) {
                     "%s of %s could not run on each machine: %s. Nothing was changed: choose another port, or name its "
                     "machines under \"x-faering: machines:\"",
                     name.text, app->name, json_text(row, "why"));
-        if (app_port_of_entrance(version_service(forecast->version, name.text), NULL) &&
-            json_array_size(app->routes) > 0)
-                (void)app_explain_web_ports(app, forecast->version);
+        (void)app_explain_web_ports(app, forecast->version, version_service(forecast->version, name.text));
         return UI_FAILED;
 }
 

@@ -150,13 +150,16 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
         return 0;
 }
 
-int app_explain_web_ports(App *app, const Version *version) {
+bool app_explain_web_ports(App *app, const Version *version, const Service *service) {
+        const char *port = app_port_of_entrance(service, NULL);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        if (write_advice(app, version, version, &text) != 0)
-                return UI_FAILED;
-        ui_complain(app->ui, "the entrance has the ports 80 and 443 on its machines. %s", text_of(&text));
-        return 0;
+        if (!port || json_array_size(app->routes) == 0)
+                return false;
+        if (write_advice(app, version, version, &text) == 0)
+                ui_complain(app->ui, "%s wants the port %s, and the entrance has 80 and 443 on its machines. %s",
+                            service->name, port, text_of(&text));
+        return true;
 }
 
 /* ---- the proxy came first ---- */
@@ -196,16 +199,26 @@ int app_describe_entrance_unit(App *app, const Version *version, json_t **ret) {
         return *ret ? 0 : app_out_of_memory(app);
 }
 
-static bool is_in_the_way(const App *app, const Version *version, const StringList *blocked) {
-        version_foreach (version, service)
-                for (unsigned number = 1; app_port_of_entrance(service, NULL) && number <= app_replicas(app, service);
-                     number++) {
+/* Whether a service of the version has port 80 or 443 on that machine, or is planned to. */
+static bool holds_port(const App *app, const Version *version, const char *machine) {
+        version_foreach (version, service) {
+                if (!app_port_of_entrance(service, NULL))
+                        continue;
+                for (unsigned number = 1; number <= app_replicas(app, service); number++) {
                         const AppName unit = app_unit_name(app->name, service->name, number, "service");
 
-                        if (service->is_global || string_list_contains(blocked, pairs_get(&app->planned, unit.text)) ||
-                            string_list_contains(blocked, app_unit(app, unit.text)->machine))
+                        if (str_equals(pairs_get(&app->planned, unit.text), machine) ||
+                            app_instance_on(app, service->name, number, machine))
                                 return true;
                 }
+        }
+        return false;
+}
+
+static bool is_in_the_way(const App *app, const Version *version, const StringList *blocked) {
+        for (size_t i = 0; i < blocked->length; i++)
+                if (holds_port(app, version, blocked->items[i]))
+                        return true;
         return false;
 }
 
@@ -244,12 +257,17 @@ int app_check_entrance_places(App *app, const Version *version, const json_t *pl
         size_t i;
 
         json_array_foreach (places, i, row) {
-                if (!str_equals(json_text(row, "unit"), ENTRANCE_UNIT))
+                const bool is_free = str_equals(json_text(row, "state"), "runs");
+
+                if (!str_equals(json_text(row, "unit"), ENTRANCE_UNIT) ||
+                    str_equals(json_text(row, "state"), "untrusted"))
                         continue;
-                runs |= str_equals(json_text(row, "state"), "runs");
-                if (!str_equals(json_text(row, "state"), "blocked"))
+                /* The scheduler places a new global unit first, but a deploy may start its own proxy before that exists. */
+                if (is_free && !holds_port(app, version, json_text(row, "machine"))) {
+                        runs = true;
                         continue;
-                why = json_text(row, "why");
+                }
+                why = is_free ? "a service of this application wants port 80 or 443" : json_text(row, "why");
                 if (string_list_add(&blocked, json_text(row, "machine")) < 0)
                         return app_out_of_memory(app);
         }

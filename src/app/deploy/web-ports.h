@@ -2,8 +2,8 @@
 /* The entrance and a project's own proxy both want the ports 80 and 443. Whichever comes second is told how both can run. */
 #include "app/deploy/app.h"
 
-/* Says with which options the version's services leave these ports to the entrance. Returns 0 or UI_FAILED. */
-int app_explain_web_ports(App *app, const Version *version);
+/* If the entrance has a port of that service, says with which options the version's services leave both to it. Returns whether. */
+bool app_explain_web_ports(App *app, const Version *version, const Service *service);
 
 /*
  * The entrance's unit as a part of a question for the scheduler, if the version has a name that is not published yet.

@@ -11,6 +11,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "fleet/unit/network-keys.h"
 
 #define SEPARATORS " \t\r\n,`\"'"
 
@@ -39,8 +40,8 @@ OwnProxyPorts own_proxy_ports(const json_t *container) {
                 if (json_find(bindings, "HostPort", "443"))
                         ports.tls = (uint16_t)strtoul(port, NULL, 10);
         }
-        if (ports.tls == ports.http) /* one port cannot get both with passthrough */
-                ports.tls = 0;
+        if (ports.tls == (ports.http ?: PUBLISH_HTTP_PORT)) /* a port that gets plain HTTP has no TLS */
+                return (OwnProxyPorts){.http = ports.tls};
         return ports;
 }
 

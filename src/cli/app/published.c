@@ -203,6 +203,22 @@ void app_describe_published(const App *app, const Version *version) {
                                  app_publish_prefix(before.keys.items[i]), app_publish_shown(before.keys.items[i]));
 }
 
+/* A name of the labels may lead to the project's own Traefik already. */
+static void drop_published(const Version *version, json_t *arguments) {
+        for (size_t i = json_array_size(arguments); i-- > 0;) {
+                const char *name = strchr(json_item(arguments, i), '=') + 1;
+                _cleanup_free_ char *host = strndup(name, strcspn(name, "/ "));
+
+                version_foreach (version, service)
+                        if (host && pairs_has(&service->publish, host) &&
+                            (string_list_contains(&service->replaced, "80") ||
+                             string_list_contains(&service->replaced, "443"))) {
+                                (void)json_array_remove(arguments, i);
+                                break;
+                        }
+        }
+}
+
 /* Labels may also name middlewares, such as a log-in, so nothing is published unasked. */
 void app_suggest_published(const App *app, const AppDraft *draft) {
         Note note = {.kind = NOTE_ADVICE, .is_known = true};
@@ -211,14 +227,12 @@ void app_suggest_published(const App *app, const AppDraft *draft) {
         const json_t *work;
         const char *service;
 
-        version_foreach (draft->version, proxy) /* the entrance leads to it already */
-                if (string_list_contains(&proxy->replaced, "80") || string_list_contains(&proxy->replaced, "443"))
-                        return;
         json_object_foreach (draft->work, service, work) {
                 const size_t before = json_array_size(arguments);
 
                 if (version_service(draft->version, service)->publish.keys.length == 0)
                         (void)app_publish_suggest(service, json_object_get(work, "model"), arguments);
+                drop_published(draft->version, arguments);
                 if (json_array_size(arguments) > before && !version_service(app->state.current, service))
                         note.is_known = false;
         }

@@ -72,6 +72,9 @@ def problems(entrance):
 
 def test_a_name_after_a_proxy_is_refused_with_the_command_that_makes_room(one):
     first, blog = proxied(one, "first", SITES), Application(one.machines, "blog", {"web": page_server("blog")})
+    first.services["web"] = page_server("web")
+    assert advice(first.try_deploy("--publish", "web:80=web.test"))[0].startswith("--publish 'proxy:8443=own.test passthrough'")
+    del first.services["web"]
     first.deploy()
     typed, _ = advice(blog.try_deploy("--publish", "web:80=blog.test"))
     assert typed == "faering deploy --name first --publish 'proxy:8443=own.test passthrough' --publish 'proxy:8443=*.wild.test passthrough'"
@@ -156,6 +159,15 @@ def test_a_proxy_without_tls_gets_the_entrances_certificate(one):
 
 
 @pytest.mark.variant
+@pytest.mark.parametrize("keys", [{"deploy": {"mode": "global"}}, {"volumes": ["./caddy:/etc/caddy:ro", "/var/run/docker.sock:/var/run/docker.sock:ro"]}])
+def test_the_options_also_fit_a_proxy_that_is_global_or_on_a_bridge(one, keys):
+    with proxied(one, "other", "other.test", ports=["80:8080", "443:8443"]) as app:
+        app.services["proxy"].update(keys)
+        app.deploy(*shlex.split(advice(app.try_deploy())[0]))
+        await_caddy(one, "other.test")
+
+
+@pytest.mark.variant
 def test_the_proxy_protocol_carries_addresses_in_and_out(one):
     one.machines.write("m1", "/root/inner.cfg", """defaults
         mode http
@@ -199,6 +211,19 @@ def test_the_proxy_orders_its_own_certificates_by_both_challenges(one):
         app.deploy(*shlex.split(advice(app.try_deploy())[0]))
         for host in ("http.test", "alpn.test"):
             wait_for(f"{host} has its certificate", lambda host=host: one.curl(f"https://{host}/", "--cacert", pebble.ROOT)[0] == 200, seconds=120)
+
+
+@pytest.mark.variant
+def test_a_proxy_on_one_of_two_machines_brings_a_warning(tmp_path, image):
+    with Machines(tmp_path, 2) as two:
+        entrance = load(two, image)
+        first = proxied(entrance, "first", "own.test")
+        first.deploy()
+        output = Application(two, "blog", {"web": page_server("blog")}).deploy("--publish", "web:80=blog.test")
+        assert f"not served on {first.home()}" in output, output
+        entrance.sh(f"cd {first.folder}; {re.search('^  (faering .*)', output, re.M)[1]} --yes")
+        for host in ("own.test", "blog.test"):
+            entrance.wait(f"https://{host}/", through=("m1", "m2"))
 
 
 @pytest.mark.full
