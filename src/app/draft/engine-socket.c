@@ -3,6 +3,7 @@
  * itself is Docker's, in which a proxy would find none of the application's containers.
  */
 #include <errno.h>
+#include <limits.h>
 
 #include "app/draft/engine-socket.h"
 #include "app/draft/internal.h"

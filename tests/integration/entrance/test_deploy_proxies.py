@@ -195,7 +195,8 @@ def test_the_log_has_each_visit_once_and_says_why_a_name_fails(one):
     wait_for("it is logged", lambda: one.sh("faering entrance logs").count("/marked") == 1)
     assert "unix" not in one.sh("faering entrance logs") and " next " not in one.sh("faering entrance logs")
     one.sh("faering entrance set --access-log off; faering app stop own")
-    wait_for("the reason is logged", lambda: one.curl("https://own.test/") and "no instance of the service is ready" in one.sh("faering entrance logs own.test"))
+    wait_for("the reason is logged",
+             lambda: one.curl("https://own.test/") and "no instance of the service is ready" in one.sh("faering entrance logs own.test"))
     one.sh("faering app start own")
     await_caddy(one, "own.test")
 
