@@ -184,11 +184,12 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
 static int run_add(SecretStore *secrets, SecretJob *job) {
         json_auto_t *body = read_body(job), *certificate = NULL, *state = NULL;
         const char *chain, *key, *name;
+        Error warning = ERROR_NONE;
         int forces = false, r;
 
         if (json_unpack(body, "{ss,ss,s?b!}", "chain", &chain, "key", &key, "replaceTrusted", &forces) < 0)
                 return error_set(&job->error, -EINVAL, "a certificate is an object with \"chain\" and \"key\"");
-        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error)
+        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &warning, &job->error)
                     ?: secret_store_read_entrance(secrets, &state, &job->error);
         if (r < 0)
                 return r;
@@ -200,8 +201,8 @@ static int run_add(SecretStore *secrets, SecretJob *job) {
                         "Add the issuers that it lacks, or give --replace-trusted",
                         name);
         name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
-        job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
-                              json_object_get(certificate, "until"));
+        job->json = json_pack("{sO,sO,ss*}", "names", json_object_get(certificate, "names"), "expires",
+                              json_object_get(certificate, "until"), "warning", *warning.text ? warning.text : NULL);
         return job->json ? change_record(secrets, job, "own", name, replace_own, certificate) : -ENOMEM;
 }
 
@@ -247,8 +248,17 @@ static int run_renew(SecretStore *secrets, SecretJob *job) {
         return r;
 }
 
-void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        const bool is_published = api->entrance && json_find(entrance_routes(api->entrance), "host", path);
+static int refuse_renewal(_unused_ SecretStore *secrets, SecretJob *job) {
+        return error_set(&job->error, -EINVAL,
+                         "nothing is ordered for %s: it has passthrough, so its service looks after the certificate",
+                         job->words.items[0]);
+}
 
-        serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}, .flag = is_published});
+void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const json_t *route = api->entrance ? json_find(entrance_routes(api->entrance), "host", path) : NULL;
+
+        serve_change(api, request,
+                     &(SealedWork){.run = json_flag(route, "passthrough") ? refuse_renewal : run_renew,
+                                   .words = {path},
+                                   .flag = route != NULL});
 }
