@@ -40,6 +40,7 @@ typedef struct FleetApi {
         char *(*volume_files)(void *userdata, const char *name); /* where they would be on this machine; a heap string or NULL */
         void *userdata;
         bool measuring;             /* a worker thread adds up the sizes of volumes */
+        unsigned looks;             /* threads that try ports */
         bool events_asked;          /* a client has read the events, so a new one counts as a change */
         uint64_t changes;           /* counts them, from 1: see fleet_api_changed() */
         List waiters;               /* clients that wait for the next; list_init() it */

@@ -16,6 +16,7 @@ fleet_api_sources = files(
   'events.c',
   'explain.c',
   'failure.c',
+  'firewalls.c',
   'forecast.c',
   'host-names.c',
   'instances.c',
@@ -36,6 +37,7 @@ fleet_api_sources = files(
   'own-states.c',
   'readiness.c',
   'paths.c',
+  'ports.c',
   'programs.c',
   'recovery.c',
   'relay.c',
@@ -62,5 +64,5 @@ libfleet_api = static_library('fleet-api', fleet_api_sources, include_directorie
                               dependencies: [net_dep, container_log_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
 fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
 
-unit_tests += [{'folder': 'fleet/api', 'dependencies': [fleet_api_dep], 'names': ['failure', 'json-fault', 'json-shape', 'triggered']}]
-fuzzers += [{'name': 'json-fault', 'dependencies': [fleet_api_dep]}]
+unit_tests += [{'folder': 'fleet/api', 'dependencies': [fleet_api_dep], 'names': ['failure', 'firewalls', 'json-fault', 'json-shape', 'triggered']}]
+fuzzers += [{'name': 'firewalls', 'dependencies': [fleet_api_dep]}, {'name': 'json-fault', 'dependencies': [fleet_api_dep]}]

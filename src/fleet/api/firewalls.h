@@ -1,0 +1,14 @@
+#pragma once
+/* Finds out which firewalls of this machine may close a port, so that a report can name the command that opens it. */
+#include <jansson.h>
+
+#include "base/str.h"
+
+/* A new array, as docs/formats/network.md has it. It runs programs, so it blocks. NULL without memory. */
+json_t *firewalls_list(void);
+
+/* Whether rules as "iptables -S INPUT" prints them can close a port to everybody. Pure. */
+bool firewalls_iptables_may_close(Slice rules);
+
+/* The same for one base chain. `listing` is what "nft -j list chain" has below "nftables". Pure. */
+bool firewalls_chain_may_close(const json_t *listing);
