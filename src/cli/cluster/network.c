@@ -9,7 +9,7 @@
 #include "cli/listing.h"
 
 typedef struct NetworkOptions {
-        char *range, *port, *mtu;
+        char *range, *port, *mtu, *closed_ports;
         bool yes, as_json;
 } NetworkOptions;
 
@@ -17,6 +17,7 @@ static void options_deinit(NetworkOptions *options) {
         free(options->range);
         free(options->port);
         free(options->mtu);
+        free(options->closed_ports);
 }
 
 /* `change` NULL only reads. Returns the exit code. */
@@ -100,6 +101,8 @@ static void print_network(const json_t *network) {
         printf("Range %s, UDP port %lld, MTU %lld\n", json_text(network, "range"), json_int(network, "port"),
                json_int(network, "mtu"));
         print_lower_mtu(network);
+        if (*json_text(network, "closedPorts"))
+                printf("Closed to visitors on purpose: %s\n", json_text(network, "closedPorts"));
         if (json_int(network, "blocks") == 0) {
                 printf("No unit uses the cluster network yet.\n");
                 return;
@@ -141,6 +144,11 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = {"out of memory"};
 
+        if (options->closed_ports && change) {
+                const char *ports = str_equals(options->closed_ports, "none") ? "" : options->closed_ports;
+
+                (void)json_object_set_new(change, "closedPorts", json_string(ports) ?: json_null());
+        }
         if (!change || confirm_change(network, options, &error) < 0)
                 return fleet_fail(group, "%s", error.text);
         return ask(group, change, &answer);
@@ -155,6 +163,9 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
                 {"port", 0, OPTION_STRING, "PORT", NULL, "the UDP port of the tunnel on all machines", &given.port,
                  NULL},
                 {"mtu", 0, OPTION_STRING, "BYTES", NULL, "the largest packet in the tunnel", &given.mtu, NULL},
+                {"closed-ports", 0, OPTION_STRING, "PORTS|none", NULL,
+                 "report no firewall that closes these ports of the entrance, such as 80,2222 or ipv6",
+                 &given.closed_ports, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &given.yes, NULL},
                 VERB_FORM_OPTION(given.as_json),
                 {0}};
@@ -165,7 +176,7 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
         if (!verb_read(call, options))
                 return call->exit_code;
         code = ask(group, NULL, &before);
-        if (code == 0 && (given.range || given.port || given.mtu))
+        if (code == 0 && (given.range || given.port || given.mtu || given.closed_ports))
                 code = change_network(group, before.json, &given) ?: ask(group, NULL, &after);
         if (code != 0)
                 return code;

@@ -124,9 +124,9 @@ static int read_change(const FleetApi *api, json_t *body, AddressPlan *plan, Err
         if (network->unreadable)
                 return error_set(error, -ENOTSUP, "%s", network->unreadable);
         if (!json_is_object(body))
-                return error_set(error, -EINVAL, "expected a JSON object with range, port or mtu");
+                return error_set(error, -EINVAL, "expected a JSON object with range, port, mtu or closedPorts");
         json_object_foreach (body, key, value)
-                if (slice_find_word(slice_from("range port mtu"), ' ', slice_from(key)) < 0)
+                if (slice_find_word(slice_from("range port mtu closedPorts"), ' ', slice_from(key)) < 0)
                         return error_set(error, -EINVAL, "the network has no setting \"%.100s\"", key);
         if (address_plan_change(plan, body, error) < 0)
                 return -EINVAL;

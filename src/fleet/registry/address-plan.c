@@ -85,11 +85,32 @@ static int read_number(const json_t *json, const char *key, unsigned min, unsign
         return 0;
 }
 
+static int read_closed_ports(const json_t *value, AddressPlan *to, Error *error) {
+        Slice rest = json_as_slice(value), word;
+        uint64_t port;
+
+        if (!json_is_string(value) || rest.length >= sizeof(to->closed_ports))
+                return error_set(error, -EINVAL, "the closed ports must be a text of less than %d bytes",
+                                 CLOSED_PORTS_SIZE);
+        memset(to->closed_ports, 0, sizeof(to->closed_ports));
+        memcpy(to->closed_ports, rest.data, rest.length);
+        while (*to->closed_ports && slice_split(&rest, ',', &word))
+                if (!slice_equals(word, slice_from("ipv6")) &&
+                    (str_parse_u64(word, UINT16_MAX, &port) < 0 || word.data[0] == '0'))
+                        return error_set(error, -EINVAL,
+                                         "\"%.*s\" is neither a port nor \"ipv6\". Write the closed ports as in 80,443",
+                                         (int)word.length, word.data);
+        if (strlen(to->closed_ports) != json_string_length(value))
+                return error_set(error, -EINVAL, "the closed ports have a null byte");
+        return 0;
+}
+
 int address_plan_change(AddressPlan *plan, const json_t *json, Error *error) {
-        const json_t *range = json_object_get(json, "range");
+        const json_t *range = json_object_get(json, "range"), *closed = json_object_get(json, "closedPorts");
         AddressPlan changed = *plan;
 
         if ((range && read_range(json_as_text(range), &changed, error) < 0) ||
+            (closed && read_closed_ports(closed, &changed, error) < 0) ||
             read_number(json, "port", 1, UINT16_MAX, &changed.port, error) < 0 ||
             read_number(json, "mtu", MTU_MIN, MTU_MAX, &changed.mtu, error) < 0)
                 return -EINVAL;
@@ -98,8 +119,9 @@ int address_plan_change(AddressPlan *plan, const json_t *json, Error *error) {
 }
 
 json_t *address_plan_to_json(const AddressPlan *plan) {
-        return json_pack("{s:i, s:s, s:i, s:i}", "format", NETWORK_FORMAT, "range",
-                         address_text(plan->start, plan->prefix).text, "port", (int)plan->port, "mtu", (int)plan->mtu);
+        return json_pack("{s:i, s:s, s:i, s:i, s:s*}", "format", NETWORK_FORMAT, "range",
+                         address_text(plan->start, plan->prefix).text, "port", (int)plan->port, "mtu", (int)plan->mtu,
+                         "closedPorts", *plan->closed_ports ? plan->closed_ports : NULL);
 }
 
 bool address_plan_contains(const AddressPlan *plan, uint32_t address) {

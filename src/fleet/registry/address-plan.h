@@ -11,16 +11,18 @@ enum {
         BLOCK_FIRST_UNIT = 2, /* .1 is the machine's own */
         BLOCK_LAST_UNIT = 254,
         BLOCK_UNITS = BLOCK_LAST_UNIT - BLOCK_FIRST_UNIT + 1,
+        CLOSED_PORTS_SIZE = 400,
 };
 
 typedef struct AddressPlan {
         uint32_t start;
         unsigned prefix, port, mtu;
+        char closed_ports[CLOSED_PORTS_SIZE]; /* of the entrance, on purpose: "80,2222,ipv6". The rest is zeroed */
 } AddressPlan;
 
 extern const AddressPlan address_plan_default;
 
-/* Changes what `json` has of "range", "port" and "mtu". -EINVAL with `error`: nothing has changed. */
+/* Changes what `json` has of "range", "port", "mtu" and "closedPorts". -EINVAL with `error`: nothing has changed. */
 int address_plan_change(AddressPlan *plan, const json_t *json, Error *error);
 
 /* NULL without memory. */
