@@ -71,14 +71,10 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
         json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
                 const char *state = json_text(machine, "state"), *name = json_text(machine, "name");
 
-                judge_ports(judge, entrance, machine);
                 working += str_equals(state, "serving") || str_equals(state, "starting");
                 stopped += str_equals(state, "stopped");
                 failed += str_equals(state, "failed");
-                if (str_equals(state, "displaced"))
-                        judge_add_note(judge, "%s does not answer for published names: %s.", name,
-                                       json_text(machine, "why"));
-                else if (str_equals(state, "failed"))
+                if (str_equals(state, "failed"))
                         judge_add_problem(
                                 judge, PROBLEM_ENTRANCE, name,
                                 str_printf("The entrance has a problem on %s: %s.", name, json_text(machine, "why")),
@@ -157,21 +153,34 @@ static void judge_certificate(Judge *judge, const char *host, const json_t *cert
                                      shell_word(host).text));
 }
 
+void judge_entrance_outage(Judge *judge) {
+        const json_t *entrance = json_object_get(judge->facts, "entrance");
+
+        if (*json_text(entrance, "problem"))
+                judge_add_problem(judge, PROBLEM_ENTRANCE, "",
+                                  str_printf("The entrance does not work: %s.", json_text(entrance, "problem")),
+                                  strdup(""));
+        else
+                judge_machines(judge, entrance);
+}
+
 void judge_entrance(Judge *judge) {
-        const json_t *entrance = json_object_get(judge->facts, "entrance"), *certificate;
+        const json_t *entrance = json_object_get(judge->facts, "entrance"), *certificate, *machine;
         json_t *certificates = json_object_get(entrance, "certificates");
-        size_t acme = 0, own = 0, due = 0, public = 0;
+        size_t acme = 0, own = 0, due = 0, public = 0, i;
         const char *host;
 
         if (json_object_size(certificates) == 0 && json_array_size(json_object_get(entrance, "routes")) == 0)
                 return;
-        if (*json_text(entrance, "problem")) {
-                judge_add_problem(judge, PROBLEM_ENTRANCE, "",
-                                  str_printf("The entrance does not work: %s.", json_text(entrance, "problem")),
-                                  strdup(""));
+        judge_entrance_outage(judge);
+        if (*json_text(entrance, "problem"))
                 return;
+        json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
+                judge_ports(judge, entrance, machine);
+                if (str_equals(json_text(machine, "state"), "displaced"))
+                        judge_add_note(judge, "%s does not answer for published names: %s.", json_text(machine, "name"),
+                                       json_text(machine, "why"));
         }
-        judge_machines(judge, entrance);
         judge_redirects(judge, entrance);
         if (json_object_size(certificates) == 0) /* only TCP ports are published */
                 return;

@@ -21,11 +21,9 @@
 #include "monitoring/status/backup-record.h"
 #include "monitoring/status/model/fact.h"
 #include "monitoring/status/report.h"
+#include "monitoring/status/ways.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
-
-/* WireGuard repeats a lost handshake after 5 to 5.33 s, and a machine waits for a silent peer for one second in each round. */
-enum { TUNNEL_ROUNDS = 6 };
 
 /* A machine learns of a role's new holder with its next check, which can begin and end within 3 s. */
 enum { ROLE_LAG_SEC = 3, ROLE_PAUSE_USEC = 250000 };
@@ -222,19 +220,6 @@ static void probe(Gathering *gathering, Fact fact, const char *resource, const j
         gathering->lacks_memory |= fact_mark(gathering->facts, fact, FACT_KNOWN, NULL, failures) < 0;
 }
 
-/* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
- * names one machine to ask again: if both sent at the same moment, their handshakes would cross and fail. */
-static void confirm_cut_off(FleetClient *fleet, json_t *facts) {
-        for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
-                json_auto_t *cut_off = report_list_cut_off(facts);
-
-                if (json_array_size(cut_off) == 0)
-                        return;
-                (void)json_object_update_new(json_object_get(facts, "tunnels"),
-                                             fleet_ask_machines(fleet, "tunnel", cut_off));
-        }
-}
-
 static void confirm_missing_holders(FleetClient *fleet, json_t *facts) {
         const Usec deadline = clock_monotonic() + ROLE_LAG_SEC * USEC_PER_SEC;
 
@@ -282,6 +267,15 @@ static void add_writers(Gathering *gathering) {
 
         if (homes)
                 probe(gathering, FACT_WRITERS, "writers", homes);
+}
+
+static void add_ports(Gathering *gathering) {
+        json_auto_t *machines = NULL;
+
+        if (json_array_size(json_object_get(json_object_get(gathering->facts, "entrance"), "routes")) == 0)
+                return;
+        machines = ways_list_answering(gathering->facts, FACT_LINKS);
+        gathering->lacks_memory |= ways_try_ports(&gathering->fleet, machines, NULL, gathering->facts) < 0;
 }
 
 /* An older daemon answers 404. */
@@ -442,14 +436,15 @@ static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
                 confirm_silent_engines(fleet, facts);
         }
         if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0) {
-                probe(gathering, FACT_TUNNELS, "tunnel", machines);
-                confirm_cut_off(fleet, facts);
+                gathering->lacks_memory |= ways_try_tunnels(fleet, machines, facts) < 0;
                 confirm_missing_holders(fleet, facts);
         }
         fleet->services = gathering->services; /* the search for second writers reads the versions that run */
         fleet->request_timeout = OVERVIEW_TIMEOUT;
         if (facts_are_expected(facts)) {
                 gather(gathering, FACT_ENTRANCE, read_entrance);
+                if (probes & FACTS_TUNNELS)
+                        add_ports(gathering);
                 gather(gathering, FACT_IMAGE_HOLDERS, read_image_holders);
                 gather(gathering, FACT_CHANGES, read_changes);
                 if (fact_state(facts, FACT_CHANGES) == FACT_KNOWN) /* both need the heads */

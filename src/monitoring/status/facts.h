@@ -6,8 +6,8 @@
 
 /* The facts for which each machine is asked. A machine that is off makes them take seconds. */
 typedef enum FactsProbes {
-        FACTS_USAGE = 1 << 0, /* with the containers that write to volumes */
-        FACTS_TUNNELS = 1 << 1,
+        FACTS_USAGE = 1 << 0,   /* with the containers that write to volumes */
+        FACTS_TUNNELS = 1 << 1, /* with the links and the published ports */
         FACTS_ALL = FACTS_USAGE | FACTS_TUNNELS,
         FACTS_LOSSES = 1 << 2, /* no probe, but the daemon must run its scheduler once for each machine */
 } FactsProbes;

@@ -66,6 +66,16 @@ void judge_roles(Judge *judge);
 /* Adds the problems of the cluster network. */
 void judge_network(Judge *judge);
 
+/* Only those of single machines, and of the tunnel between them. */
+void judge_tunnels(Judge *judge);
+
+/* Adds those about closed ports. It comes after judge_network(). */
+void judge_firewalls(Judge *judge);
+void judge_untried_firewalls(Judge *judge);
+
+/* Adds those that keep the entrance from serving. judge_entrance() includes them. */
+void judge_entrance_outage(Judge *judge);
+
 /* Adds those about the entrance and its certificates. */
 void judge_entrance(Judge *judge);
 void judge_entrance_addresses(Judge *judge);

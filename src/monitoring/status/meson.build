@@ -8,6 +8,7 @@ status_sources = files(
   'entrance-errors.c',
   'entrance.c',
   'facts.c',
+  'firewalls.c',
   'gaps.c',
   'images.c',
   'machines.c',
@@ -19,11 +20,12 @@ status_sources = files(
   'resources.c',
   'roles.c',
   'units.c',
+  'ways.c',
   'writers.c',
 )
 status_dependencies = [drill_dep, offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 
-unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['next-attempt', 'report']}]
+unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['firewalls', 'next-attempt', 'report']}]
 fuzzers += [{'name': 'offsite', 'dependencies': [status_dep]}]

@@ -171,12 +171,22 @@ static void judge_links(Judge *judge, const char *id, const json_t *links) {
                                    name.text));
 }
 
-void judge_network(Judge *judge) {
+void judge_tunnels(Judge *judge) {
         const json_t *network = json_object_get(judge->facts, "network"), *machine;
         json_auto_t *machines = json_copy(json_object_get(network, "machines"));
+        size_t i;
+
+        json_array_foreach (machines, i, machine)
+                judge_member(judge, network, machine);
+        judge_sizes(judge, machines);
+        while (judge_worst(judge, network, machines))
+                ;
+}
+
+void judge_network(Judge *judge) {
+        const json_t *network = json_object_get(judge->facts, "network");
         const char *id;
         json_t *links;
-        size_t i;
 
         json_object_foreach (json_object_get(judge->facts, "links"), id, links)
                 judge_links(judge, id, links);
@@ -189,14 +199,10 @@ void judge_network(Judge *judge) {
                                                      ? json_text(network, "problem")
                                                      : "some keys below network/ are of a later release"),
                                   strdup("Bring all machines to the release that has written them."));
-        json_array_foreach (machines, i, machine)
-                judge_member(judge, network, machine);
         if (json_int(network, "names") >= json_int(network, "namesMax"))
                 judge_add_problem(
                         judge, PROBLEM_NETWORK, "",
                         str_printf("The range %s has no addresses left for names.", json_text(network, "range")),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
-        judge_sizes(judge, machines);
-        while (judge_worst(judge, network, machines))
-                ;
+        judge_tunnels(judge);
 }

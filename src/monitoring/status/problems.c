@@ -331,6 +331,8 @@ static void judge_all(Judge *judge) {
         judge_units(judge);
         judge_roles(judge);
         judge_entrance(judge);
+        judge_firewalls(judge);
+        judge_untried_firewalls(judge);
         judge_entrance_addresses(judge);
         judge_entrance_errors(judge);
         judge_unfinished(judge);
@@ -344,6 +346,31 @@ static void judge_all(Judge *judge) {
         judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
         judge->lacks_memory |= notify_records_note(json_object_get(judge->facts, "notify"),
                                                    json_int(judge->facts, "now"), judge->notes) < 0;
+}
+
+json_t *report_list_obstacles(const json_t *facts) {
+        json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array();
+        Judge judge = {.facts = facts, .machines = machines, .problems = problems, .notes = notes};
+        json_auto_t *sentences = json_array();
+        const json_t *problem;
+        size_t i;
+
+        judge.lacks_memory |= report_add_names(facts, machines, &judge.names) < 0;
+        judge.lacks_memory |= facts_list_services(facts, &judge.services) < 0;
+        if (fact_state(facts, FACT_TUNNELS) == FACT_KNOWN)
+                judge_tunnels(&judge);
+        if (fact_state(facts, FACT_ENTRANCE) == FACT_KNOWN)
+                judge_entrance_outage(&judge);
+        judge_firewalls(&judge);
+        machine_names_deinit(&judge.names);
+        string_list_deinit(&judge.services);
+        json_array_foreach (problems, i, problem) {
+                const char *next = json_text(problem, "next");
+                json_t *sentence = json_sprintf("%s%s%s", json_text(problem, "text"), *next ? " " : "", next);
+
+                judge.lacks_memory |= json_array_append_new(sentences, sentence) < 0;
+        }
+        return judge.lacks_memory || json_array_extend(sentences, notes) < 0 ? NULL : take_ptr(sentences);
 }
 
 json_t *report_make(const json_t *facts) {

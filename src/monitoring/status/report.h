@@ -34,5 +34,12 @@ json_t *report_list_silent_engines(const json_t *facts);
 /* Lists the machines that are on and have volumes, each with "id" and "present". NULL without memory. */
 json_t *report_list_homes(const json_t *facts);
 
+/* Whether a port that FACT_PORTS shows as closed would be reported. */
+bool report_finds_closed_port(const json_t *facts);
+
+/* What the report would say of the tunnel, of closed ports and of an entrance that does not run, as an array of texts. It
+ * needs only the facts of ways.h. NULL without memory. */
+json_t *report_list_obstacles(const json_t *facts);
+
 /* NULL without memory. */
 json_t *report_make(const json_t *facts);

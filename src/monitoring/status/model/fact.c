@@ -30,6 +30,7 @@ static const FactInfo table[FACT_COUNT] = {
         [FACT_WRITERS] = {NAMED("writers"), .what = "the writers of volumes", .is_probe = true},
         [FACT_TUNNELS] = {NAMED("tunnels"), .what = "the tunnels", .is_probe = true},
         [FACT_LINKS] = {NAMED("links"), .what = "the links", .is_probe = true},
+        [FACT_PORTS] = {NAMED("ports"), .what = "the published ports", .is_probe = true},
 };
 
 static_assert(FACT_COUNT <= sizeof(FactSet) * 8, "a FactSet has a bit for each fact");

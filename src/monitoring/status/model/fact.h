@@ -31,6 +31,7 @@ typedef enum Fact {
         FACT_WRITERS, /* only of the machines of report_list_homes() */
         FACT_TUNNELS,
         FACT_LINKS,
+        FACT_PORTS, /* with the members of "knocks" and "firewalls". The ID "" is the computer of a context */
         FACT_COUNT,
 } Fact;
 

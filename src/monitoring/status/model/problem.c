@@ -46,6 +46,8 @@ static const ProblemInfo table[PROBLEM_KIND_COUNT] = {
         [PROBLEM_HELD] = {"held", .topic = "unit", .excuse = EXCUSE_ALWAYS, .is_announced = true},
         [PROBLEM_ENTRANCE] = {"entrance", .topic = "entrance", .rests_on = FACT_BIT(FACT_ENTRANCE),
                               .excuse = EXCUSE_ANY_REBOOT},
+        [PROBLEM_FIREWALL] = {"firewall", .topic = "entrance",
+                              .rests_on = FACT_BIT(FACT_ENTRANCE) | FACT_BIT(FACT_PORTS)},
         [PROBLEM_CERTIFICATE] = {"certificate", .topic = "certificate", .rests_on = FACT_BIT(FACT_ENTRANCE)},
         [PROBLEM_UNFINISHED] = {"unfinished", .topic = "change", .rests_on = FACT_BIT(FACT_CHANGES),
                                 .excuse = EXCUSE_ITS_UPDATE},

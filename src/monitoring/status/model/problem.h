@@ -35,6 +35,7 @@ typedef enum ProblemKind {
         PROBLEM_WAITING,
         PROBLEM_HELD,
         PROBLEM_ENTRANCE,
+        PROBLEM_FIREWALL,
         PROBLEM_CERTIFICATE,
         PROBLEM_UNFINISHED,
         PROBLEM_MIXED_VERSIONS,
