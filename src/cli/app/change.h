@@ -94,6 +94,14 @@ json_t *app_list_published(const App *app, const Version *version);
 /* A name as lists have it: "https://shop.example.org", or ":2222". NULL without memory. */
 json_t *app_address_of(const char *name);
 
+/* ---- reach.c ---- */
+
+/* Tries the tunnel and the ways of the current version's names. Adds the names to `unserved` if no entrance runs. */
+int app_warn_of_obstacles(App *app, StringList *unserved);
+
+/* Only tries the tunnel, which may be why the version has failed. */
+void app_warn_of_tunnel(App *app, const Version *version);
+
 /* ---- plan.c ---- */
 
 /* Zeroed but for the first three, it is ready. */

@@ -17,6 +17,7 @@ cli_sources += files(
   'plan.c',
   'preview.c',
   'published.c',
+  'reach.c',
   'recovery.c',
   'remarks.c',
   'remove.c',

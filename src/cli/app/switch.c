@@ -173,6 +173,8 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
         if (!result->is_well)
                 return CLI_FAILED;
         code = app_await_ports(app, before->version, &unserved);
+        if (app_warn_of_obstacles(app, &unserved) != 0)
+                return CLI_FAILED;
         print_running(app, &unserved);
         if (before->copies_begin)
                 app_report_first_copy(app);
@@ -199,6 +201,7 @@ Version *app_choose_version(App *app, Version *drafted, const char *folder, cons
 int app_switch(App *app, AppChange *change) {
         const Head *head = &app->state.head;
         const Version *version = change->request.version;
+        _cleanup_version_ Version *wanted = version_ref(change->request.version); /* an undoing may release it */
         _cleanup_(before_deinit) Before before = {
                 .version = version_ref(app->state.current),
                 .has_options = !app_options_equal(&head->options, &head->before, true),
@@ -217,6 +220,8 @@ int app_switch(App *app, AppChange *change) {
                 return CLI_FAILED;
         if (app_drive(app, change) != 0)
                 return CLI_FAILED;
+        if (change->result.outcome != ROLLOUT_APPLIED || !change->result.is_well)
+                app_warn_of_tunnel(app, wanted);
         if (change->result.outcome == ROLLOUT_FAILED)
                 return report_failure(app);
         if (change->result.outcome == ROLLOUT_UNDONE)
