@@ -13,6 +13,7 @@
 #include "containers/engine/dependents.h"
 #include "containers/daemon-file.h"
 #include "containers/server.h"
+#include "containers/shim/runtime-call.h"
 #include "daemon/activation.h"
 #include "daemon/resident.h"
 #include "daemon/service-manager.h"
@@ -101,6 +102,8 @@ static int run(const ContainersSettings *settings, char **argv) {
                 return EXIT_FAILED;
         kept = activation_take_kept();
         r = api_sockets_init(&program.sockets, &error);
+        if (r >= 0)
+                r = runtime_call_check_machine(&error);
         if (r >= 0)
                 r = containers_server_new(&loop, settings, kept, &server, &error);
         if (r >= 0)

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -41,6 +42,19 @@ static int open_own_null(void) {
                 return -errno;
         fd = openat(folder, "null", O_RDWR | O_CLOEXEC);
         return fd < 0 ? -errno : fd;
+}
+
+/* The managers of some containers make device files for them, so a user namespace alone is no obstacle. */
+int runtime_call_check_machine(Error *error) {
+        _cleanup_close_ int null = open_own_null(), map = open("/proc/self/uid_map", O_RDONLY | O_CLOEXEC);
+        char text[128] = "";
+
+        if (null >= 0 || map < 0 || read(map, text, sizeof(text) - 1) < 0 || strstr(text, " 4294967295\n"))
+                return 0;
+        return error_set(error, -EPERM,
+                         "this machine is an unprivileged container, such as Proxmox makes by default. Root in its user "
+                         "namespace may not make device files, so the container engine cannot run here. Use a virtual "
+                         "machine instead, or a physical one");
 }
 
 static int place_fds(const int fds[3]) {

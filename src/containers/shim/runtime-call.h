@@ -11,6 +11,9 @@ typedef struct RuntimeCall {
         int fds[3];        /* become 0, 1, 2 of the runtime and of what it starts; -1: a /dev/null of its own */
 } RuntimeCall;
 
+/* Fails with `error` in an unprivileged container, where no call can work. */
+int runtime_call_check_machine(Error *error);
+
 /* Starts it; the caller waits for the process. -errno with `error`. */
 int runtime_call_start(const RuntimeCall *call, pid_t *ret_pid, Error *error);
 
