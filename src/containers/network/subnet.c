@@ -3,6 +3,9 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
+#define START(a, b) ((uint32_t)(a) << 24 | (uint32_t)(b) << 16)
+#define STORED_LINK "br-stored"
+
 enum { FIELDS = 8 };
 enum { SHIFT = 10, PARTS = 64, BLOCKS = 14 }; /* of the small ranges: each /16 has 64 of them */
 
@@ -23,7 +26,7 @@ static bool parse_route(Slice line, Slice *ret_link, Range *ret) {
                         *ret_link = field;
         }
         *ret = (Range){ntohl((uint32_t)strtoul(text[1], NULL, 16)), ntohl((uint32_t)strtoul(text[7], NULL, 16))};
-        return ret->mask != 0; /* not the default route, nor the first line */
+        return ret->mask >= 0xff000000; /* not the first line, the default route, or a VPN's two halves of that */
 }
 
 static bool overlap(const Range *a, const Range *b) {
@@ -92,55 +95,72 @@ void subnet_add_route(Buffer *routes, const char *range) {
                 return;
         memcpy(&address, bytes, sizeof(address));
         mask = htonl((uint32_t)(UINT64_MAX << (32 - prefix)));
-        (void)buffer_printf(routes, "br-stored\t%08X\t0\t0\t0\t0\t0\t%08X\t0\n", address & mask, mask);
+        (void)buffer_printf(routes, STORED_LINK "\t%08X\t0\t0\t0\t0\t0\t%08X\t0\n", address & mask, mask);
+}
+
+/* A provider or a VPN may route all of 172.16.0.0/12. Only then do bridges get ranges that Docker would never use. */
+static bool needs_spare_ranges(Slice routes) {
+        const Range usual = {START(172, 16), 0xfff00000};
+        Slice line, link;
+        Range route;
+
+        while (routes.length > 0 && slice_split(&routes, '\n', &line))
+                if (parse_route(line, &link, &route) && route.mask <= usual.mask && overlap(&usual, &route) &&
+                    !slice_equals(link, slice_from(STORED_LINK)))
+                        return true;
+        return false;
+}
+
+/* Tries `count` ranges of that mask, from `start` on. */
+static bool choose_among(Slice routes, uint32_t start, uint32_t mask, uint32_t count, char ret[static SUBNET_TEXT]) {
+        for (uint32_t i = 0; i < count; i++) {
+                const Range range = {start + i * (~mask + 1), mask};
+
+                if (is_free(&range, routes)) {
+                        format(&range, ret);
+                        return true;
+                }
+        }
+        return false;
 }
 
 bool subnet_choose(Slice routes, char ret[static SUBNET_TEXT]) {
-        Range range;
+        if (choose_among(routes, START(172, 17), 0xffff0000, 15, ret) ||
+            choose_among(routes, START(192, 168), 0xfffff000, 16, ret))
+                return true;
+        return needs_spare_ranges(routes) && (choose_among(routes, START(10, 201), 0xfffff000, 16, ret) ||
+                                              choose_among(routes, START(100, 127), 0xfffff000, 16, ret));
+}
 
-        for (uint32_t i = 17; i < 32; i++) {
-                range = (Range){172U << 24 | i << 16, 0xffff0000};
-                if (is_free(&range, routes)) {
-                        format(&range, ret);
-                        return true;
-                }
+static bool choose_part(Slice routes, uint32_t start, uint32_t part, char ret[static SUBNET_TEXT]) {
+        const Range block = {start, 0xffff0000};
+        const uint32_t mask = UINT32_MAX << SHIFT;
+        uint64_t taken = 0;
+        Slice line, link;
+        Range route;
+
+        while (routes.length > 0 && slice_split(&routes, '\n', &line)) {
+                if (!parse_route(line, &link, &route) || !overlap(&block, &route))
+                        continue;
+                if (route.mask == mask && link.length > 3 && memcmp(link.data, "br-", 3) == 0)
+                        taken |= UINT64_C(1) << (route.network >> SHIFT) % PARTS;
+                else
+                        taken = UINT64_MAX;
         }
-        for (uint32_t i = 0; i < 256; i += 16) {
-                range = (Range){192U << 24 | 168U << 16 | i << 8, 0xfffff000};
-                if (is_free(&range, routes)) {
-                        format(&range, ret);
-                        return true;
-                }
-        }
-        return false;
+        if (taken == UINT64_MAX)
+                return false;
+        while (taken >> part & 1)
+                part = (part + 1) % PARTS;
+        format(&(Range){block.network | part << SHIFT, mask}, ret);
+        return true;
 }
 
 bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]) {
-        const uint32_t mask = UINT32_MAX << SHIFT;
-
-        for (uint32_t i = 0; i < BLOCKS; i++) {
-                const Range block = {172U << 24 | (18 + (first / PARTS + i) % BLOCKS) << 16, 0xffff0000};
-                uint32_t part = first % PARTS;
-                Slice rest = routes, line, link;
-                uint64_t taken = 0;
-                Range route;
-
-                while (rest.length > 0 && slice_split(&rest, '\n', &line)) {
-                        if (!parse_route(line, &link, &route) || !overlap(&block, &route))
-                                continue;
-                        if (route.mask == mask && link.length > 3 && memcmp(link.data, "br-", 3) == 0)
-                                taken |= UINT64_C(1) << (route.network >> SHIFT) % PARTS;
-                        else
-                                taken = UINT64_MAX;
-                }
-                if (taken == UINT64_MAX)
-                        continue;
-                while (taken >> part & 1)
-                        part = (part + 1) % PARTS;
-                format(&(Range){block.network | part << SHIFT, mask}, ret);
-                return true;
-        }
-        return false;
+        for (uint32_t i = 0; i < BLOCKS; i++)
+                if (choose_part(routes, START(172, 18 + (first / PARTS + i) % BLOCKS), first % PARTS, ret))
+                        return true;
+        return needs_spare_ranges(routes) && (choose_part(routes, START(10, 200), first % PARTS, ret) ||
+                                              choose_part(routes, START(198, 19), first % PARTS, ret));
 }
 
 bool subnet_is_small(const char *address, unsigned first) {
@@ -172,7 +192,7 @@ bool subnet_find_overlap(Slice routes, uint32_t first, unsigned prefix, const ch
         Range route;
 
         while (routes.length > 0 && slice_split(&routes, '\n', &line))
-                if (parse_route(line, ret_link, &route) && route.mask >= 0xff000000 && overlap(&range, &route) &&
+                if (parse_route(line, ret_link, &route) && overlap(&range, &route) &&
                     !slice_equals((Slice){ret_link->data, min_of(ret_link->length, strlen(except))},
                                   slice_from(except))) {
                         format_at(&route, 0, ret);

@@ -15,7 +15,8 @@ void subnet_add_route(Buffer *routes, const char *range);
 
 /*
  * Finds the first range, in Docker's order, of which no network of this machine has a part: two links with one range would
- * leave one of them without a way. `routes`: /proc/net/route. False: all are taken.
+ * leave one of them without a way. Where one route covers all of 172.16.0.0/12, this function and the next also have spare ranges.
+ * `routes`: /proc/net/route. False: all are taken.
  */
 bool subnet_choose(Slice routes, char ret[static SUBNET_TEXT]);
 

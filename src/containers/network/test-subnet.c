@@ -57,12 +57,28 @@ static void test_a_small_range_is_recognised_by_its_number(void **state) {
         assert_false(subnet_is_small("10.18.4.1/22", 1));
 }
 
+#define WIDE_ROUTES HEAD ROUTE("a", "000010AC", "0000F0FF") ROUTE("b", "0000A8C0", "0000FFFF")
+#define ALL_PRIVATE WIDE_ROUTES ROUTE("c", "0000000A", "000000FF")
+
 static void test_no_range_is_free(void **state) {
         char text[SUBNET_TEXT];
 
         (void)state;
-        assert_false(subnet_choose(
-                slice_from(HEAD ROUTE("a", "000010AC", "0000F0FF") ROUTE("b", "0000A8C0", "0000FFFF")), text));
+        assert_false(subnet_choose(slice_from(ALL_PRIVATE ROUTE("d", "00004064", "0000C0FF")), text));
+        assert_false(subnet_choose_small(slice_from(ALL_PRIVATE ROUTE("d", "000012C6", "0000FEFF")), 0, text));
+}
+
+static void test_wide_routes_leave_spare_ranges(void **state) {
+        char text[SUBNET_TEXT];
+
+        (void)state;
+        expect(HEAD ROUTE("vpn", "00000080", "00000080"), "172.17.0.1/16");
+        expect(WIDE_ROUTES, "10.201.0.1/20");
+        expect(ALL_PRIVATE, "100.127.0.1/20");
+        assert_true(subnet_choose_small(slice_from(WIDE_ROUTES), 1, text));
+        assert_string_equal(text, "10.200.4.1/22");
+        assert_true(subnet_choose_small(slice_from(ALL_PRIVATE), 0, text));
+        assert_string_equal(text, "198.19.0.1/22");
 }
 
 static void test_applications_share_a_range_that_nothing_else_uses(void **state) {
@@ -79,7 +95,6 @@ static void test_applications_share_a_range_that_nothing_else_uses(void **state)
                 assert_true(subnet_choose_small(slice_from(cases[i][0]), 0, text));
                 assert_string_equal(text, cases[i][1]);
         }
-        assert_false(subnet_choose_small(slice_from(HEAD ROUTE("vpn", "000010AC", "0000F0FF")), 0, text));
         assert_true(subnet_choose_small(slice_from(HEAD), 65, text));
         assert_string_equal(text, "172.19.4.1/22");
 }
@@ -110,6 +125,7 @@ int main(void) {
                 cmocka_unit_test(test_a_small_range_is_recognised_by_its_number),
                 cmocka_unit_test(test_applications_share_a_range_that_nothing_else_uses),
                 cmocka_unit_test(test_no_range_is_free),
+                cmocka_unit_test(test_wide_routes_leave_spare_ranges),
                 cmocka_unit_test(test_routes_in_the_way_of_the_cluster_network),
         };
 
