@@ -80,6 +80,22 @@ static void check_architecture(App *app, const char *service, const json_t *work
                          service, architecture, buffer_string(&names) ?: "");
 }
 
+void app_warn_of_missing_ipv4(App *app) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        json_auto_t *machines = ask_machines(app);
+        const json_t *machine;
+        const char *id;
+
+        json_object_foreach (machines, id, machine)
+                if (json_flag(machine, "onlyIPv6"))
+                        add_name(&names, id);
+        if (buffer_length(&names) > 0)
+                app_note(app, NOTE(.kind = NOTE_WARNING, .is_known = app->state.current),
+                         "services and builds on %s reach nothing outside the cluster, since there is only IPv6. "
+                         "Containers have only IPv4, unless they have \"network_mode: host\"",
+                         buffer_string(&names) ?: "");
+}
+
 void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {
         json_auto_t *machines = NULL;
         const char *service;

@@ -393,6 +393,7 @@ static int prepare(Deploy *deploy) {
 
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
+        app_warn_of_missing_ipv4(app);
         code = draft_until_settled(deploy);
         if (code != 0)
                 return push_explain(push_of(deploy), code);

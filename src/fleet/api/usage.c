@@ -7,6 +7,7 @@
 #include "fleet/api/readiness.h"
 #include "net/url.h"
 #include "units/supervisor/unit-usage.h"
+#include "os/routes.h"
 
 typedef struct Survey Survey;
 
@@ -138,6 +139,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         write_cpu(json);
         write_memory(json);
         json_field_bool(json, "memoryLimits", can_limit_memory());
+        if (routes_have_only_ipv6())
+                json_field_bool(json, "onlyIPv6", true);
         fleet_write_readiness(json, api->state_dir);
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
