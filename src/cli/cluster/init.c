@@ -1,5 +1,5 @@
 /* init: founds a cluster on this machine. */
-#include "cli/cluster/cluster.h"
+#include "cli/cluster/network.h"
 
 int cluster_verb_init(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
@@ -19,5 +19,6 @@ int cluster_verb_init(void *userdata, VerbCall *call) {
                     ?: command_init(group->system, &(Newcomer){.name = name, .address = address}, &error);
         if (r != 0)
                 return cluster_fail(group, "init", &error);
+        network_fit_machine(group);
         return cluster_print_token(group, "init", &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});
 }

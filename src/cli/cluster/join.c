@@ -3,8 +3,9 @@
 
 #include "base/secret.h"
 #include "base/text-file.h"
-#include "cli/cluster/cluster.h"
+#include "cli/cluster/network.h"
 #include "cluster/assemble/assemble.h"
+#include "cluster/rules/paths.h"
 
 enum { TOKEN_INPUT_MAX = 4096 };
 
@@ -51,6 +52,8 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
                 return cluster_fail(group, "join", &error);
         r = join_voter(group->system, &ui, call->arguments.items[0], &token, &(Newcomer){name, address, only_votes},
                        &retry, &error);
+        if (r == 0)
+                network_fit_machine(group);
         return cluster_conclude(group, "join", r, &error);
 }
 
@@ -66,9 +69,14 @@ int cluster_verb_assemble(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
+        bool is_new;
+        int r;
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        return cluster_conclude(group, "assemble", assemble_machine(group->system, &ui, machines, token, &error),
-                                &error);
+        is_new = !system_has(group->system, MACHINE_CERTIFICATE); /* the verb runs at each boot */
+        r = assemble_machine(group->system, &ui, machines, token, &error);
+        if (r == 0 && is_new)
+                network_fit_machine(group);
+        return cluster_conclude(group, "assemble", r, &error);
 }

@@ -12,5 +12,7 @@ cli_sources += files(
   'restart.c',
   'secure.c',
   'status.c',
+  'surroundings.c',
   'token.c',
+  'tunnel.c',
 )

@@ -3,14 +3,13 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/cluster/cluster.h"
+#include "cli/cluster/network.h"
 #include "cli/confirm.h"
-#include "cli/fleet-group.h"
 #include "cli/listing.h"
 
 typedef struct NetworkOptions {
         char *range, *port, *mtu, *closed_ports;
-        bool yes, as_json;
+        bool tries, yes, as_json;
 } NetworkOptions;
 
 static void options_deinit(NetworkOptions *options) {
@@ -166,6 +165,8 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
                 {"closed-ports", 0, OPTION_STRING, "PORTS|none", NULL,
                  "report no firewall that closes these ports of the entrance, such as 80,2222 or ipv6",
                  &given.closed_ports, NULL},
+                {"try", 0, OPTION_SWITCH, NULL, NULL,
+                 "try the tunnel between all machines, and exit with 1 if it fails", &given.tries, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &given.yes, NULL},
                 VERB_FORM_OPTION(given.as_json),
                 {0}};
@@ -175,11 +176,15 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
+        if (given.tries && given.as_json)
+                return fleet_refuse(group, "--try prints no JSON; \"faering status -o json\" has the same problems");
         code = ask(group, NULL, &before);
         if (code == 0 && (given.range || given.port || given.mtu || given.closed_ports))
                 code = change_network(group, before.json, &given) ?: ask(group, NULL, &after);
         if (code != 0)
                 return code;
+        if (given.tries)
+                return network_try_tunnel(group);
         network = after.json ?: before.json;
         if (given.as_json)
                 return cli_print_json(network, JSON_COMPACT);

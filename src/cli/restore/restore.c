@@ -7,7 +7,7 @@
 #include "base/random.h"
 #include "base/time-text.h"
 #include "cli/backup/backup.h"
-#include "cli/cluster/cluster.h"
+#include "cli/cluster/network.h"
 #include "cli/refuse-context.h"
 #include "cli/restore/restore.h"
 #include "cli/store/new-member.h"
@@ -221,6 +221,7 @@ static int run_restore(void *group, VerbCall *call) {
                 return CLI_OK;
         if (self_read(system, &self, &error) < 0)
                 return verb_fail(call, &error);
+        network_fit_machine(&cluster);
         printf("The cluster runs on %s with this data. ", self.own.address);
         return cluster_print_token(&cluster, "restore",
                                    &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});

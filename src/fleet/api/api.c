@@ -283,6 +283,7 @@ static const Route routes[] = {
         {"/faering/v1", "ports", .handle = fleet_ports_handle, .reads = true, .only = "GET", .is_single = true},
         {"/faering/v1", "knocks", .handle = fleet_knocks_handle, .reads = true, .only = "GET", .is_single = true},
         {"/faering/v1", "firewalls", .handle = fleet_firewalls_handle, .reads = true, .only = "GET", .is_single = true},
+        {"/faering/v1", "ranges", .handle = fleet_ranges_handle, .reads = true, .only = "GET", .is_single = true},
         {"/faering/v1", "overview", .handle = fleet_overview_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "paths", .handle = fleet_paths_handle, .judges = true, .only = "POST", .is_single = true},
         {"/faering/v1", "plan", .handle = fleet_plan_handle, .only = "POST"},

@@ -136,6 +136,7 @@ void fleet_status_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_routes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_tunnel_state_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_ranges_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_ports_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_knocks_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_firewalls_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -1,4 +1,5 @@
-/* network: the settings of the cluster network and its machines. tunnel: whom a machine's tunnel reaches. routes: what is published. */
+/* network: the settings of the cluster network and its machines. tunnel: whom a machine's tunnel reaches.
+ * ranges: the routes that it has beside. routes: what is published. */
 #include <errno.h>
 
 #include "base/json.h"
@@ -6,6 +7,7 @@
 #include "fleet/api/write.h"
 #include "fleet/network/document.h"
 #include "fleet/network/tunnel-mtu.h"
+#include "os/routes.h"
 
 static void respond(HttpRequest *request, const json_t *json) {
         _cleanup_free_ char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -161,15 +163,78 @@ static void change_network(FleetApi *api, HttpRequest *request) {
                 fleet_write_refuse(write, 500, "out of memory");
 }
 
+static const RegistryMachine *find_machine_without_block(const Registry *registry) {
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+                _cleanup_free_ uint32_t *blocks = NULL;
+                size_t count;
+
+                if (machine->present && machine->record.applications >= APPLICATIONS_NETWORK &&
+                    document_list_blocks(registry, machine->id, &blocks, &count) == 0 && count == 0)
+                        return machine;
+        }
+        return NULL;
+}
+
+/* If the engine has given that number meanwhile, the client's next request gets another. */
+static void on_block_given(void *userdata, const StoreReply *reply) {
+        FleetWrite *write = userdata;
+
+        fleet_write_note(write, reply);
+        if (reply->r < 0 && reply->code != STORE_KEY_EXISTS)
+                fleet_write_end(write, reply);
+        else
+                fleet_write_finish(write);
+}
+
+/* The engine gives blocks only when a unit needs the network. With one, a machine has its tunnel before that. */
+static void give_block(FleetApi *api, HttpRequest *request) {
+        const RegistryNetwork *network = registry_network(api->registry);
+        const RegistryMachine *machine = find_machine_without_block(api->registry);
+        uint32_t number = 0;
+        FleetWrite *write;
+
+        if (network->unreadable) {
+                fleet_fail(request, 400, network->unreadable);
+                return;
+        }
+        while (registry_grant(api->registry, GRANT_BLOCK, number))
+                number++;
+        if (!machine || number >= address_plan_blocks(&network->plan)) {
+                fleet_respond_empty(request, 204);
+                return;
+        }
+        write = fleet_write_new(api, request, "network", 201);
+        if (write)
+                fleet_write_check_sent(write, registry_create_grant(api->registry, GRANT_BLOCK, number, machine->id,
+                                                                    on_block_given, write));
+}
+
 void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path) {
         json_auto_t *answer = NULL;
 
         if (!*path && http_request_method(request) == HTTP_METHOD_PUT) {
                 change_network(api, request);
+        } else if (str_equals(path, "blocks") && http_request_method(request) == HTTP_METHOD_POST) {
+                give_block(api, request);
         } else if (is_plain_get(request, path)) {
                 answer = describe_network(api);
                 respond(request, answer);
         }
+}
+
+void fleet_ranges_handle(FleetApi *api, HttpRequest *request, _unused_ const char *path) {
+        _cleanup_string_list_ StringList ranges = {0};
+        json_auto_t *answer = NULL;
+
+        if (fleet_relay_if_named(api, request, "the list of routes is"))
+                return;
+        if (routes_list_ranges(CLUSTER_LINKS, &ranges) < 0) {
+                fleet_fail(request, 500, "cannot read this machine's routes");
+                return;
+        }
+        answer = json_pack("{s:o}", "ranges", json_from_list(&ranges));
+        respond(request, answer);
 }
 
 /* ---- tunnel ---- */
@@ -177,6 +242,7 @@ void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path)
 typedef struct TunnelInquiry {
         FleetApi *api;
         HttpCall *call;
+        size_t peers; /* that the engine had when it was asked */
 } TunnelInquiry;
 
 static void on_gone(HttpRequest *request) {
@@ -206,7 +272,8 @@ static void on_engine_answer(HttpCall *call, int r, const Error *failure) {
         http_request_set_gone(request, NULL, false);
         if (!answer)
                 fleet_fail(request, 502, error.text);
-        else if (add_roles(inquiry->api, answer) < 0)
+        else if (add_roles(inquiry->api, answer) < 0 ||
+                 json_object_set_new(answer, "peers", json_integer((json_int_t)inquiry->peers)) < 0)
                 fleet_fail(request, 500, "out of memory");
         else
                 respond(request, answer);
@@ -224,6 +291,7 @@ void fleet_tunnel_state_handle(FleetApi *api, HttpRequest *request, const char *
                 return;
         }
         inquiry->api = api;
+        inquiry->peers = api->networking ? networking_count_peers(api->networking) : 0;
         http_request_set_data(request, take_ptr(inquiry));
         http_request_set_gone(request, on_gone, false);
 }

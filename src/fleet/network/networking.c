@@ -430,6 +430,13 @@ json_t *networking_report_roles(const Networking *networking) {
         return role_report(&networking->directory, &networking->roles);
 }
 
+size_t networking_count_peers(const Networking *networking) {
+        const Slice text = buffer_text(&networking->sent);
+        json_auto_t *document = networking->applying ? NULL : json_loadb(text.data, text.length, 0, NULL);
+
+        return json_array_size(json_object_get(document, "peers"));
+}
+
 RoleChecks *networking_role_checks(Networking *networking) {
         return &networking->roles;
 }

@@ -33,6 +33,9 @@ const Directory *networking_directory(const Networking *networking);
 /* role_report() by this machine's own checks. */
 json_t *networking_report_roles(const Networking *networking);
 
+/* How many other machines the container engine's tunnel has been given. It is 0 while a document is on its way. */
+size_t networking_count_peers(const Networking *networking);
+
 /* ---- for the agent ---- */
 
 /* The agent sets their checker and notes their results. It calls networking_touch() after a new result. */

@@ -129,8 +129,30 @@ static void test_ranges_are_checked(void **state) {
         assert_false(address_plan_find_block(&plan, address_from_text("192.168.15.2"), &number));
 }
 
+static void test_a_range_is_chosen_beside_the_routes(void **state) {
+        static const char *const steps[][2] = {
+                {"10.209.255.255/32", "10.210.0.0/16"}, {"10.210.255.0/24", "10.211.0.0/16"},
+                {"10.208.0.0/12", "10.224.0.0/16"},     {"10.0.0.0/8", "172.16.0.0/16"},
+                {"fd00::1/32", "172.16.0.0/16"},        {"172.16.0.0/12", "198.18.0.0/16"},
+                {"198.18.0.1/32", "100.120.0.0/16"},
+        };
+        _cleanup_string_list_ StringList taken = {0};
+        AddressPlan plan = address_plan_default;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+                assert_int_equal(string_list_add(&taken, steps[i][0]), 0);
+                assert_true(address_plan_choose(&plan, &taken) && address_plan_is_candidate(&plan));
+                assert_string_equal(address_text(plan.start, plan.prefix).text, steps[i][1]);
+        }
+        assert_int_equal(string_list_add(&taken, "100.64.0.0/10"), 0);
+        assert_false(address_plan_choose(&plan, &taken));
+        assert_string_equal(address_plan_find_overlap(&plan, &taken), "100.64.0.0/10");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_range_is_chosen_beside_the_routes),
                 cmocka_unit_test(test_the_address_that_is_free_for_longest_goes_first),
                 cmocka_unit_test(test_no_address_is_given_twice),
                 cmocka_unit_test(test_a_later_table_is_refused_by_name),

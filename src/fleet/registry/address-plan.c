@@ -128,6 +128,51 @@ bool address_plan_contains(const AddressPlan *plan, uint32_t address) {
         return address - plan->start < size_of(plan->prefix);
 }
 
+const char *address_plan_find_overlap(const AddressPlan *plan, const StringList *ranges) {
+        for (size_t i = 0; i < ranges->length; i++) {
+                Slice rest = slice_from(ranges->items[i]), start;
+                AddressText address = {""};
+                uint64_t prefix;
+
+                if (!slice_split(&rest, '/', &start) || start.length >= sizeof(address.text) || !rest.data ||
+                    str_parse_u64(rest, 32, &prefix) < 0 || prefix == 0)
+                        continue;
+                memcpy(address.text, start.data, start.length);
+                if ((address_from_text(address.text) ^ plan->start) < size_of(min_of((unsigned)prefix, plan->prefix)))
+                        return ranges->items[i];
+        }
+        return NULL;
+}
+
+/* Each row has so many /16. None of them is among the ranges of the container engine's bridges, or of Docker's. The last are
+ * for a machine that has routes to all private ranges. Tailscale drops what others send from 100.64.0.0/10, so that comes last. */
+static const struct {
+        uint32_t start;
+        unsigned count;
+} candidates[] = {{ADDRESS(10, 210), 30}, {ADDRESS(172, 16), 1}, {ADDRESS(198, 18), 1}, {ADDRESS(100, 120), 6}};
+
+bool address_plan_choose(AddressPlan *plan, const StringList *taken) {
+        AddressPlan chosen = *plan;
+
+        chosen.prefix = address_plan_default.prefix;
+        for (size_t i = 0; i < ARRAY_SIZE(candidates); i++)
+                for (unsigned k = 0; k < candidates[i].count; k++) {
+                        chosen.start = candidates[i].start + k * size_of(chosen.prefix);
+                        if (address_plan_find_overlap(&chosen, taken))
+                                continue;
+                        *plan = chosen;
+                        return true;
+                }
+        return false;
+}
+
+bool address_plan_is_candidate(const AddressPlan *plan) {
+        for (size_t i = 0; plan->prefix == address_plan_default.prefix && i < ARRAY_SIZE(candidates); i++)
+                if (plan->start - candidates[i].start < candidates[i].count * size_of(plan->prefix))
+                        return true;
+        return false;
+}
+
 uint32_t address_plan_blocks(const AddressPlan *plan) {
         return size_of(plan->prefix) / 2 / BLOCK_SIZE_OF_MACHINE;
 }

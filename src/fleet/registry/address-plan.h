@@ -5,6 +5,8 @@
 #include "base/error.h"
 #include "base/str.h"
 
+#define CLUSTER_LINKS "faering-" /* the names of the network's links begin so */
+
 enum {
         NETWORK_FORMAT = 1,
         BLOCK_SIZE_OF_MACHINE = 256,
@@ -29,6 +31,13 @@ int address_plan_change(AddressPlan *plan, const json_t *json, Error *error);
 json_t *address_plan_to_json(const AddressPlan *plan);
 
 bool address_plan_contains(const AddressPlan *plan, uint32_t address);
+
+/* The first of `ranges`, such as "10.0.0.0/8", that has addresses in common with the plan's, or NULL. */
+const char *address_plan_find_overlap(const AddressPlan *plan, const StringList *ranges);
+
+/* Gives the plan the first of our candidates that overlaps none of `taken`. False: there is none, and nothing has changed. */
+bool address_plan_choose(AddressPlan *plan, const StringList *taken);
+bool address_plan_is_candidate(const AddressPlan *plan);
 
 /* How many blocks there are. */
 uint32_t address_plan_blocks(const AddressPlan *plan);
