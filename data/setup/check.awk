@@ -60,6 +60,9 @@ function check_system(m,    parts) {
         problem(login(m) " does not run systemd, which Faering needs.")
     if (!has[m, "ip"] || !has[m, "ss"])
         problem(login(m) " lacks the commands ip and ss. Install the package iproute2 there.")
+    if (has[m, "user-namespace"] && !is_small(m) && !is_member(m))
+        problem(login(m) " is an unprivileged container, such as Proxmox makes by default, and Faering's container engine cannot run in one. " \
+            "Use a virtual machine instead (\"Create VM\" in Proxmox), or a physical one.")
     if (has[m, "own-programs"])
         return
     split(fact[m, "system"], parts, "-")

@@ -32,6 +32,14 @@ own_addresses() {
     done
 }
 
+# Root in a user namespace may not make device files, unless the container's manager does that for it.
+is_unprivileged() {
+    [ -e /proc/self/uid_map ] && ! grep -q '^ *0  *0  *4294967295$' /proc/self/uid_map && folder=$(mktemp -d) || return 1
+    mknod "$folder/null" c 1 3 2>/dev/null || { rmdir "$folder" && return; }
+    rm -r "$folder"
+    return 1
+}
+
 probe_system() {
     # shellcheck source=/dev/null
     fact system "$(. /etc/os-release && echo "${ID:-linux}-${VERSION_ID:-${VERSION_CODENAME:-unknown}}")"
@@ -42,6 +50,7 @@ probe_system() {
     fact memory "$(awk '$1 == "MemTotal:" { print int($2 / 1024) }' /proc/meminfo)"
     fact disk "$(df -Pm /var/lib | awk 'NR == 2 { print $4 }')"
     [ ! -d /run/systemd/system ] || fact has systemd
+    ! is_unprivileged || fact has user-namespace
     for program in apt-get ip ss; do
         ! has "$program" || fact has "$program"
     done
@@ -49,6 +58,7 @@ probe_system() {
 
 probe_network() {
     own_addresses "$1" | sed 's/^/fact candidate /'
+    [ -n "$(source_towards 192.0.2.1)" ] || [ -z "$(source_towards 2001:db8::1)" ] || fact has only-ipv6
     ip -o address show scope global 2>/dev/null | awk '{ print "fact interface", $2, $4, / dynamic / ? "dynamic" : "static" }'
     ss -Hlntup 2>/dev/null | awk '{ sub(".*:", "", $5); split($7, parts, "\""); print "fact listens", $1 "/" $5, parts[2] }'
     ! grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf || fact firewall ufw

@@ -121,8 +121,21 @@ missing_machines() {
         }'
 }
 
+# Version 0.4.0 cannot try it.
+try_tunnel() {
+    [ "$(faering machine list --no-legend | wc -l)" -gt 1 ] || return 0
+    if ! faering cluster network --help | grep -q -e --try; then
+        echo "This version of Faering cannot try the tunnel. Open UDP port 2372 between the machines."
+        return
+    fi
+    echo "Trying the tunnel between the machines."
+    faering cluster network --try || [ "$1" = warn ] || fail "The cluster runs, but its network does not work. --accept-problems goes on without it."
+}
+
+# Usage: step_show SECONDS warn|stop MACHINE… An upgrade or a reboot does not fail for a tunnel that nothing may use.
 step_show() {
-    wait_until_silent "$1" 1 missing_machines "$(shift && echo "$@")"
+    wait_until_silent "$1" 1 missing_machines "$(shift 2 && echo "$@")"
+    try_tunnel "$2"
     echo
     faering status | sed '/^Units/,$d'
 }

@@ -25,7 +25,7 @@ Options:
       --wait TIME            how long a machine and its services may take to be
                              back (default: 10m)
       --accept-problems      go on although the last run has stopped at a new
-                             problem
+                             problem, or the tunnel does not work
       --context NAME         name of the context that is added (default: the
                              cluster's name)
       --dry-run              only check the machines and show the plan

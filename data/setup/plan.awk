@@ -269,7 +269,10 @@ function note_machines(    m, dynamic) {
         if (has[m, "docker"])
             note(name(m) " has Docker, which keeps its containers and the command docker. Faering's own engine runs beside it.")
         if (fact[m, "firewall"] != "" && count > 1)
-            note(name(m) " runs " fact[m, "firewall"] ". Let the other machines reach its UDP port 2372, too, which cannot be tried now.")
+            note(name(m) " runs " fact[m, "firewall"] ". Let the other machines reach its UDP port 2372, too, which setup tries at its end.")
+        if (has[m, "only-ipv6"] && !is_small(m))
+            note(name(m) " has only IPv6. Containers have only IPv4, so its services and builds reach nothing outside the cluster. " \
+                "Give it an IPv4 address if they download packages or send mail; see docs/install.md.")
         if (is_dynamic[m, address[m]])
             dynamic = listed(dynamic, name(m))
     }
@@ -376,7 +379,7 @@ END {
             print "here " m
     }
     if (voter)
-        step("show " voter names)
+        step("show " voter (turns || fact[0, "accept"] != "" ? " warn" : " stop") names)
     if (!problems)
         print_plan()
 }

@@ -56,7 +56,8 @@ def test_machines_with_only_ipv6(tmp_path: Path) -> None:
         hosts[2].sh(LINK_BUSYBOX)
         terminal = Terminal(hosts[2])
         assert f"'root@[{hosts[0].address}]:'" in terminal.ok(f"{BUSYBOX} --yes root@{hosts[0].address}")
-        terminal.ok(f"./setup --yes root@m1 'root@[{hosts[1].address}]:22'")
+        said = terminal.ok(f"./setup --yes root@m1 'root@[{hosts[1].address}]:22'")
+        assert "h2 has only IPv6" in said and "The tunnel works between 2 machines" in said
         assert terminal.ok("faering status --check").count(" up ") == 2
 
 

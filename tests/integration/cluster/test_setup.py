@@ -66,7 +66,7 @@ class Plan:
 def test_three_empty_machines_get_one_build() -> None:
     assert Plan(fresh(1), fresh(2), fresh(3)).steps == [
         "build 1", "prepare 1", "copy 2 1", "prepare 2", "copy 3 1", "prepare 3", "install 1", "install 2", "install 3", "create 1 10.0.0.1",
-        "join 2 1 --address 10.0.0.2", "join 3 1 --address 10.0.0.3", "show 1 m1 m2 m3"]
+        "join 2 1 --address 10.0.0.2", "join 3 1 --address 10.0.0.3", "show 1 stop m1 m2 m3"]
 
 
 def test_each_system_and_architecture_is_built_once_on_its_largest_machine() -> None:
@@ -98,7 +98,7 @@ def test_a_worker_gives_its_packages_to_nobody() -> None:
 
 def test_a_whole_cluster_needs_nothing() -> None:
     plan = Plan(member(1), member(2), member(3))
-    assert plan.steps == ["show 1 m1 m2 m3"] and not plan.lines("changes") and not plan.questions
+    assert plan.steps == ["show 1 stop m1 m2 m3"] and not plan.lines("changes") and not plan.questions
 
 
 SIGNS = {"silent": ["login root@x", "refusal does not answer"], "cut-off": without(fresh(9), "has answered"), "member": member(3),
@@ -151,9 +151,15 @@ def test_refusals_beside_a_cluster() -> None:
 @pytest.mark.parametrize("fact, text", [
     ("system ubuntu-22.04", "too old"), ("system ubuntu-24.04", "tested only on Debian"), ("system ubuntu-26.04", "tested only on Debian"),
     ("clock 1020 1000", "20 seconds ahead"), ("has docker", "keeps its containers"), ("listens tcp/443 nginx", "nginx has the port 443"),
-    ("firewall ufw", "UDP port 2372"), ("interface eth0 10.0.0.2/24 dynamic", "DHCP"), ("wish vote-only", "holds the CA's key")])
+    ("has only-ipv6", "m2 has only IPv6"), ("firewall ufw", "UDP port 2372"),
+    ("interface eth0 10.0.0.2/24 dynamic", "DHCP"), ("wish vote-only", "holds the CA's key")])
 def test_what_the_plan_only_mentions(fact: str, text: str) -> None:
     assert text in Plan(fresh(1), fresh(2, fact)).said
+
+
+def test_an_unprivileged_container_can_only_vote() -> None:
+    assert "root@m2 is an unprivileged container" in Plan(fresh(1), fresh(2, "has user-namespace")).problems
+    assert Plan(fresh(1), fresh(2, "has user-namespace", "wish vote-only")).only("join")
 
 
 def test_the_small_machine_neither_creates_nor_builds() -> None:
@@ -168,7 +174,7 @@ def test_an_upgrade_comes_after_a_backup_and_before_new_machines() -> None:
         "begin 2 keep reboot up", "begin 3 keep reboot cordoned", "backup 2",
         "check 2", "install 2", "settle 2", "drain 2 m1", "reboot 2", "uncordon 2 m1 up", "settle 2",
         "check 3", "install 3", "settle 3", "drain 2 m2", "reboot 3", "uncordon 2 m2 cordoned", "settle 3",
-        "end 2", "end 3", "install 1", "join 1 2 --address 10.0.0.4", "show 2 m4 m1 m2"]
+        "end 2", "end 3", "install 1", "join 1 2 --address 10.0.0.4", "show 2 warn m4 m1 m2"]
     assert "not named, and stay as they are: m3." in plan.said
 
 
