@@ -6,7 +6,7 @@
 #include "monitoring/status/report.h"
 #include "monitoring/status/ways.h"
 
-enum { PLACING_SEC = 5, LOOK_MSEC = 100 };
+enum { START_SEC = 5, LOOK_MSEC = 100 };
 
 static bool has_state(const json_t *entrance, const char *state) {
         return json_find(json_object_get(entrance, "machines"), "state", state);
@@ -16,15 +16,20 @@ static bool is_up(const json_t *entrance) {
         return has_state(entrance, "serving") || has_state(entrance, "starting");
 }
 
-/* The entrance comes with the first name, and after a service has given up its ports. NULL: fleet cannot tell. */
+static bool has_settled(const json_t *entrance) {
+        if (*json_text(entrance, "problem") || has_state(entrance, "stopped"))
+                return true;
+        return has_state(entrance, "serving") && !has_state(entrance, "starting");
+}
+
+/* The entrance starts with the first name, and after a service has given up its ports. NULL: fleet cannot tell. */
 static json_t *await_entrance(App *app) {
-        const Usec end = clock_monotonic() + PLACING_SEC * USEC_PER_SEC;
+        const Usec end = clock_monotonic() + START_SEC * USEC_PER_SEC;
 
         for (;;) {
                 json_auto_t *entrance = entrance_read(app->fleet);
 
-                if (!entrance || is_up(entrance) || has_state(entrance, "stopped") || *json_text(entrance, "problem") ||
-                    clock_monotonic() >= end)
+                if (!entrance || has_settled(entrance) || clock_monotonic() >= end)
                         return take_ptr(entrance);
                 if (app_wait(app, clock_monotonic() + LOOK_MSEC * USEC_PER_MSEC) != 0)
                         return NULL;

@@ -352,7 +352,8 @@ json_t *report_list_obstacles(const json_t *facts) {
         json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array();
         Judge judge = {.facts = facts, .machines = machines, .problems = problems, .notes = notes};
         json_auto_t *sentences = json_array();
-        const json_t *problem;
+        const json_t *problem, *why;
+        const char *id;
         size_t i;
 
         judge.lacks_memory |= report_add_names(facts, machines, &judge.names) < 0;
@@ -362,6 +363,9 @@ json_t *report_list_obstacles(const json_t *facts) {
         if (fact_state(facts, FACT_ENTRANCE) == FACT_KNOWN)
                 judge_entrance_outage(&judge);
         judge_firewalls(&judge);
+        json_object_foreach (fact_failures(facts, FACT_PORTS), id, why)
+                judge_add_note(&judge, "The ports of %s were not tried: %s.",
+                               machine_names_label(&judge.names, id).text, json_as_text(why));
         machine_names_deinit(&judge.names);
         string_list_deinit(&judge.services);
         json_array_foreach (problems, i, problem) {

@@ -151,6 +151,16 @@ def test_a_stopped_entrance(app: Application, host: Host) -> None:
     host.sh("faering fleet start faering-entrance.service")
 
 
+@pytest.mark.variant
+def test_a_first_name_whose_port_another_program_has(app: Application, host: Host) -> None:
+    app.deploy("--unpublish", "site.test")
+    wait_until("the entrance has gone", lambda: not host.sh("ss -Hltn 'sport = :80'"))
+    host.sh("systemd-run --unit=squatter busybox httpd -f -p 80")
+    assert "warning: The entrance has a problem on m1" in app.deploy("--publish", "web:80=site.test")
+    host.sh("systemctl stop squatter")
+    wait_until("a visitor is served", lambda: is_served(host))
+
+
 def add_host(app: Application, name: str) -> Host:
     host = app.machines.hosts["m1"].hosts.add()
     host.write("/etc/hostname", f"{name}\n")
