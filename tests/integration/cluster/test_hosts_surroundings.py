@@ -3,12 +3,15 @@ import json
 import subprocess
 from pathlib import Path
 
+import pytest
 from applications import BUSYBOX, QUICK_CHECK, Application, prepare, service
 from firewalls import advised_commands, provider
 from host_clusters import invitation
-from host_machines import HostMachines
+from host_machines import HostMachines, form_cluster
 from hosts import SWITCH_ADDRESS, Host, Hosts, wait_until
+from released_build import LAST_RELEASE, boot_build, build_release
 from setups import Terminal, needs_ssh, prepare_computer
+from statuses import await_green, status_report
 from stores import BUILD, ROOT
 
 pytestmark = needs_ssh
@@ -74,6 +77,25 @@ def test_a_server_with_only_ipv6(tmp_path: Path) -> None:
         built.write("Dockerfile", "FROM bb\nRUN false\n")
         done = built.try_deploy()
         assert done.returncode == 1 and warning in done.stderr
+
+
+@pytest.mark.full
+def test_a_machine_falls_back_after_the_new_settings_were_used(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 2) as hosts:
+        machines = prepare(form_cluster(hosts))
+        one, two = hosts
+        one.sh("faering cluster network --closed-ports 80 --try")
+        boot_build(two, build_release(LAST_RELEASE))
+        wait_until("it is back", lambda: one.run("faering", "machine", "list").stdout.count(" up ") == 2)
+        assert "works between 2 machines" in one.sh("faering cluster network --try")
+        app = Application(machines, "site", {"web": on("m2", "httpd -h /bin")})
+        assert "warning" not in app.deploy("--publish", "web:80=site.test")
+        for host in hosts:
+            report = status_report(host)
+            assert {problem["kind"] for problem in report["problems"]} <= {"mixed-versions"}
+            assert not [note for note in report["notes"] if "lacks" in note]
+        boot_build(two, BUILD)
+        await_green(machines)
 
 
 def in_user_namespace(script: str) -> str:
