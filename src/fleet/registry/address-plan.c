@@ -85,11 +85,32 @@ static int read_number(const json_t *json, const char *key, unsigned min, unsign
         return 0;
 }
 
+static int read_closed_ports(const json_t *value, AddressPlan *to, Error *error) {
+        Slice rest = json_as_slice(value), word;
+        uint64_t port;
+
+        if (!json_is_string(value) || rest.length >= sizeof(to->closed_ports))
+                return error_set(error, -EINVAL, "the closed ports must be a text of less than %d bytes",
+                                 CLOSED_PORTS_SIZE);
+        memset(to->closed_ports, 0, sizeof(to->closed_ports));
+        memcpy(to->closed_ports, rest.data, rest.length);
+        while (*to->closed_ports && slice_split(&rest, ',', &word))
+                if (!slice_equals(word, slice_from("ipv6")) &&
+                    (str_parse_u64(word, UINT16_MAX, &port) < 0 || word.data[0] == '0'))
+                        return error_set(error, -EINVAL,
+                                         "\"%.*s\" is neither a port nor \"ipv6\". Write the closed ports as in 80,443",
+                                         (int)word.length, word.data);
+        if (strlen(to->closed_ports) != json_string_length(value))
+                return error_set(error, -EINVAL, "the closed ports have a null byte");
+        return 0;
+}
+
 int address_plan_change(AddressPlan *plan, const json_t *json, Error *error) {
-        const json_t *range = json_object_get(json, "range");
+        const json_t *range = json_object_get(json, "range"), *closed = json_object_get(json, "closedPorts");
         AddressPlan changed = *plan;
 
         if ((range && read_range(json_as_text(range), &changed, error) < 0) ||
+            (closed && read_closed_ports(closed, &changed, error) < 0) ||
             read_number(json, "port", 1, UINT16_MAX, &changed.port, error) < 0 ||
             read_number(json, "mtu", MTU_MIN, MTU_MAX, &changed.mtu, error) < 0)
                 return -EINVAL;
@@ -98,12 +119,58 @@ int address_plan_change(AddressPlan *plan, const json_t *json, Error *error) {
 }
 
 json_t *address_plan_to_json(const AddressPlan *plan) {
-        return json_pack("{s:i, s:s, s:i, s:i}", "format", NETWORK_FORMAT, "range",
-                         address_text(plan->start, plan->prefix).text, "port", (int)plan->port, "mtu", (int)plan->mtu);
+        return json_pack("{s:i, s:s, s:i, s:i, s:s*}", "format", NETWORK_FORMAT, "range",
+                         address_text(plan->start, plan->prefix).text, "port", (int)plan->port, "mtu", (int)plan->mtu,
+                         "closedPorts", *plan->closed_ports ? plan->closed_ports : NULL);
 }
 
 bool address_plan_contains(const AddressPlan *plan, uint32_t address) {
         return address - plan->start < size_of(plan->prefix);
+}
+
+const char *address_plan_find_overlap(const AddressPlan *plan, const StringList *ranges) {
+        for (size_t i = 0; i < ranges->length; i++) {
+                Slice rest = slice_from(ranges->items[i]), start;
+                AddressText address = {""};
+                uint64_t prefix;
+
+                if (!slice_split(&rest, '/', &start) || start.length >= sizeof(address.text) || !rest.data ||
+                    str_parse_u64(rest, 32, &prefix) < 0 || prefix == 0)
+                        continue;
+                memcpy(address.text, start.data, start.length);
+                if ((address_from_text(address.text) ^ plan->start) < size_of(min_of((unsigned)prefix, plan->prefix)))
+                        return ranges->items[i];
+        }
+        return NULL;
+}
+
+/* Each row has so many /16. None of them is among the ranges of the container engine's bridges, or of Docker's. The last are
+ * for a machine that has routes to all private ranges. Tailscale drops what others send from 100.64.0.0/10, so that comes last. */
+static const struct {
+        uint32_t start;
+        unsigned count;
+} candidates[] = {{ADDRESS(10, 210), 30}, {ADDRESS(172, 16), 1}, {ADDRESS(198, 18), 1}, {ADDRESS(100, 120), 6}};
+
+bool address_plan_choose(AddressPlan *plan, const StringList *taken) {
+        AddressPlan chosen = *plan;
+
+        chosen.prefix = address_plan_default.prefix;
+        for (size_t i = 0; i < ARRAY_SIZE(candidates); i++)
+                for (unsigned k = 0; k < candidates[i].count; k++) {
+                        chosen.start = candidates[i].start + k * size_of(chosen.prefix);
+                        if (address_plan_find_overlap(&chosen, taken))
+                                continue;
+                        *plan = chosen;
+                        return true;
+                }
+        return false;
+}
+
+bool address_plan_is_candidate(const AddressPlan *plan) {
+        for (size_t i = 0; plan->prefix == address_plan_default.prefix && i < ARRAY_SIZE(candidates); i++)
+                if (plan->start - candidates[i].start < candidates[i].count * size_of(plan->prefix))
+                        return true;
+        return false;
 }
 
 uint32_t address_plan_blocks(const AddressPlan *plan) {
