@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/crc32c.h"
+#include "containers/engine/apparmor-profile.h"
 #include "containers/engine/engine.h"
-#include "containers/runtime/apparmor.h"
 #include "os/cgroup-place.h"
 #include "os/file.h"
 
@@ -194,32 +194,6 @@ static bool run_probe(Engine *engine, const char *const *argv, char said[static 
         return probe.ok;
 }
 
-/* ---- AppArmor ---- */
-
-/* Gives the kernel the profile of containers, where it has AppArmor. */
-static int load_apparmor(Engine *engine, Error *error) {
-        _cleanup_free_ char *file = str_printf("%s/apparmor", engine->settings->run_dir), *parser = NULL;
-        const char *argv[] = {NULL, "--replace", "--skip-cache", file, NULL};
-        _cleanup_buffer_ Buffer enabled = BUFFER_INIT;
-        char said[PROBE_OUTPUT_MAX];
-        int r;
-
-        if (file_read("/sys/module/apparmor/parameters/enabled", 16, &enabled, NULL) < 0 ||
-            !str_starts_with(buffer_string(&enabled) ?: "", "Y"))
-                return 0;
-        r = file ? file_replace(file, 0600, slice_from(apparmor_profile), false, error) : -ENOMEM;
-        if (r < 0)
-                return r;
-        argv[0] = parser = find_program("apparmor_parser");
-        if (parser && run_probe(engine, argv, said)) {
-                engine->host.apparmor = APPARMOR_PROFILE_NAME;
-                return 0;
-        }
-        engine->settings->note(parser ? "containers run without an AppArmor profile: apparmor_parser could not load it"
-                                      : "containers run without an AppArmor profile: install the package apparmor");
-        return 0;
-}
-
 /* ---- which one works ---- */
 
 /* A container of the host's own programs: what cannot run this, cannot run any. */
@@ -351,6 +325,6 @@ int engine_look_at_host(Engine *engine, Error *error) {
         if (uname(&kernel) >= 0 && sscanf(kernel.release, "%5u.%5u", &major, &minor) == 2)
                 engine->host.kernel = major << 16 | minor;
         engine->host.cpus = (unsigned)max_of(sysconf(_SC_NPROCESSORS_CONF), 0L);
-        r = load_apparmor(engine, error);
-        return r < 0 ? r : choose_runtime(engine, error);
+        apparmor_profile_install(engine);
+        return choose_runtime(engine, error);
 }

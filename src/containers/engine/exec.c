@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/random.h"
+#include "containers/engine/apparmor-profile.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/runtime-reason.h"
 #include "containers/runtime/json-fields.h"
@@ -348,6 +349,9 @@ static int launch(Exec *exec, Error *error) {
         };
         int r = write_process(exec, error);
 
+        if (r < 0)
+                return r;
+        r = apparmor_profile_ensure(exec->container, exec->privileged || exec->container->spec.privileged, error);
         return r < 0 ? r : shim_link_launch(engine->loop, &shim, &exec_events, exec, &exec->link, error);
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "containers/engine/apparmor-profile.h"
 #include "containers/engine/build-blocklist.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
@@ -431,7 +432,7 @@ int container_prepare(Container *container, Error *error) {
                 r = write_log_settings(container, error);
         if (r >= 0)
                 r = write_bundle(container, &environment, error);
-        return r;
+        return r < 0 ? r : apparmor_profile_ensure(container, container->spec.privileged, error);
 }
 
 void container_unmount(Container *container) {

@@ -1,4 +1,5 @@
 container_engine_sources = files(
+  'apparmor-profile.c',
   'attach.c',
   'build-blocklist.c',
   'call.c',

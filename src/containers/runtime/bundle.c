@@ -93,11 +93,18 @@ static json_t *process_arguments(const BundleInput *input) {
         return array;
 }
 
-/* A profile by the name of which the kernel confines the process, from its start. */
-static void set_apparmor(const BundleInput *input, bool privileged, json_t *process) {
-        const char *profile = input->spec->apparmor ?: privileged ? NULL : input->host->apparmor;
+const char *bundle_apparmor_profile(const BundleHost *host, const ContainerSpec *spec, bool privileged) {
+        if (!host->apparmor)
+                return NULL;
+        if (spec->apparmor)
+                return str_equals(spec->apparmor, "unconfined") ? NULL : spec->apparmor;
+        return privileged ? NULL : host->apparmor;
+}
 
-        if (input->host->apparmor && profile && !str_equals(profile, "unconfined"))
+static void set_apparmor(const BundleInput *input, bool privileged, json_t *process) {
+        const char *profile = bundle_apparmor_profile(input->host, input->spec, privileged);
+
+        if (profile)
                 (void)json_object_set_new(process, "apparmorProfile", json_string(profile));
 }
 

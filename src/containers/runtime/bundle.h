@@ -67,3 +67,6 @@ typedef struct BundleExec {
 } BundleExec;
 
 int bundle_exec_process(const BundleInput *input, const BundleExec *exec, json_t **ret, Error *error);
+
+/* The name of the profile by which the kernel confines a process of the container, from its start. NULL: there is none. */
+const char *bundle_apparmor_profile(const BundleHost *host, const ContainerSpec *spec, bool privileged);
