@@ -53,14 +53,15 @@ static int record_version(const Container *container) {
 
 static char *record_format(Container *container) {
         json_auto_t *record = json_pack(
-                "{s:i, s:s, s:s, s:I, s:s, s:s, s:O, s:O, s:o, s:o, s:s, s:{s:i, s:i, s:i, s:b, s:s, s:I, s:I, s:I, "
+                "{s:i, s:s, s:s, s:I, s:s, s:s, s:O, s:O, s:o, s:o, s:s, s:{s:i, s:i, s:i, s:b, s:I, s:s, s:I, s:I, s:I, "
                 "s:b, s:b, s:b, s:b, s:b}, s:o}",
                 "Version", record_version(container), "Id", container->id, "Name", container->name, "Created",
                 (json_int_t)container->created, "Image", container->image_id, "ImageName", container->image_name,
                 "Config", container->config, "HostConfig", container->host_config, "Volumes",
                 volumes_to_json(container), "Ports", ports_to_json(container), "Address", container_address(container), "State",
                 "State", (int)container->state, "Pid", (int)container->pid, "ExitCode", container->exit_code,
-                "OOMKilled", container->oom_killed, "Error", container->error ?: "", "Started",
+                "OOMKilled", container->oom_killed, "OOMKills", (json_int_t)container->oom_kills,
+                "Error", container->error ?: "", "Started",
                 (json_int_t)container->started, "Finished", (json_int_t)container->finished, "Restarts",
                 (json_int_t)container->restarts, "StoppedByHand", container->stopped_by_hand, "Removing",
                 container->removing, "HasNetwork", container->has_network, "Paused", container->paused,
@@ -206,6 +207,8 @@ static void load_state(const json_t *state, Container *container) {
         container->pid = (pid_t)json_integer_value(json_object_get(state, "Pid"));
         container->exit_code = (int)json_integer_value(json_object_get(state, "ExitCode"));
         container->oom_killed = json_is_true(json_object_get(state, "OOMKilled"));
+        container->oom_kills = json_amount(state, "OOMKills");
+        container->oom_is_uncounted = container_is_alive(container) && !json_object_get(state, "OOMKills");
         container->started = json_integer_value(json_object_get(state, "Started"));
         container->finished = json_integer_value(json_object_get(state, "Finished"));
         container->restarts = (uint64_t)json_integer_value(json_object_get(state, "Restarts"));

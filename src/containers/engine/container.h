@@ -73,6 +73,8 @@ typedef struct Container {
         pid_t pid;
         int exit_code;
         bool oom_killed;
+        uint64_t oom_kills;    /* of this run, as far as events have told of them */
+        bool oom_is_uncounted; /* the record is from an engine that did not count them */
         char *error;
         WallUsec started, finished; /* 0: never */
         uint64_t restarts;
@@ -101,6 +103,7 @@ typedef struct Container {
         Endpoint *endpoints; /* the network of NetworkMode is the first */
         size_t n_endpoints;
         struct HealthMonitor *monitor; /* NULL: it has no check, or has not run */
+        struct OomWatch *oom_watch;    /* NULL: it does not run, or has no memory cgroup */
         struct StorePort *store_port; /* NULL: it does not reach its application's keys */
         struct Resolver *resolver; /* NULL: it uses the machine's name servers */
         NetworkPort *ports;

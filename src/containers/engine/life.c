@@ -8,6 +8,7 @@
 
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
+#include "containers/engine/oom-watch.h"
 #include "containers/engine/runtime-reason.h"
 #include "containers/engine/second-writer.h"
 #include "containers/engine/volume-fill.h"
@@ -68,6 +69,7 @@ static int prepare(Container *container, Error *error) {
         remove_exit_file(container);
         container->state = CONTAINER_STARTING;
         container->early_stop.wanted = false;
+        container->oom_kills = 0;
         r = container_settle(container, NULL, error); /* host ports that are to be chosen are chosen anew */
         if (r >= 0)
                 r = container_mount(container, error);
@@ -150,6 +152,8 @@ static void on_started(void *owner, pid_t pid) {
         if (container->restart_asked)
                 engine_emit(container, "restart", NULL, NULL);
         container->restart_asked = false;
+        if (container->link)
+                oom_watch_start(container);
         if (container->removing && container->link)
                 (void)container_signal(container, SIGKILL); /* a shim ignores an undo that comes after the start */
         else if (container->early_stop.wanted && container->link)
@@ -299,15 +303,13 @@ void container_ended(Container *container, const ShimExit *exit) {
         container->state = CONTAINER_EXITED;
         container->paused = false;
         container->exit_code = exit->status;
-        if (exit->status != 0 && !exit->oom && !container->stop_sent && !container->error)
+        if (exit->status != 0 && exit->oom_kills == 0 && !container->stop_sent && !container->error)
                 container->error = foreign_image_explain(container->engine->images, container->image_id);
-        container->oom_killed = exit->oom;
         container->finished = exit->at;
         container_release(container);
         container_emit_volumes(container, false);
         execs_drop_unstarted(container);
-        if (exit->oom)
-                engine_emit(container, "oom", NULL, NULL);
+        oom_watch_end(container, exit->oom_kills);
         if (container->stop_sent)
                 engine_emit(container, "stop", NULL, NULL);
         container->stop_sent = false;

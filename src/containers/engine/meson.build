@@ -30,6 +30,7 @@ container_engine_sources = files(
   'network-care.c',
   'network-ranges.c',
   'networks.c',
+  'oom-watch.c',
   'past-output.c',
   'record-write.c',
   'remove.c',

@@ -2,6 +2,7 @@
 shim_sources = files(
   'log-file.c',
   'log-forward.c',
+  'oom-kills.c',
   'protocol.c',
   'runtime-call.c',
   'shim-clients.c',
@@ -20,4 +21,4 @@ engine_files_dep = declare_dependency(link_with: libengine_files, dependencies: 
 executable('faering-shim', 'main.c', include_directories: source_root, dependencies: shim_dep, install: true,
            install_dir: get_option('libexecdir') / 'faering')
 
-unit_tests += [{'folder': 'containers/shim', 'dependencies': [shim_dep], 'names': ['log-file', 'protocol']}]
+unit_tests += [{'folder': 'containers/shim', 'dependencies': [shim_dep], 'names': ['log-file', 'oom-kills', 'protocol']}]

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 int shim_exit_parse(Slice text, ShimExit *ret) {
-        uint64_t numbers[3];
+        uint64_t numbers[3], kills;
         Slice part;
 
         text = slice_trim(text);
@@ -12,12 +12,17 @@ int shim_exit_parse(Slice text, ShimExit *ret) {
                         return -EBADMSG;
         if (numbers[0] > 255 || numbers[1] > 1) /* later versions may say more behind */
                 return -EBADMSG;
-        *ret = (ShimExit){.status = (int)numbers[0], .oom = numbers[1] == 1, .at = (int64_t)numbers[2]};
+        if (numbers[1] == 1 && slice_split(&text, ' ', &part) && str_parse_u64(part, INT64_MAX, &kills) >= 0)
+                numbers[1] = max_of(kills, numbers[1]);
+        *ret = (ShimExit){.status = (int)numbers[0], .oom_kills = numbers[1], .at = (int64_t)numbers[2]};
         return 0;
 }
 
 int shim_exit_format(const ShimExit *exit, Buffer *buffer) {
-        return buffer_printf(buffer, "%d %d %lld\n", exit->status, exit->oom, (long long)exit->at);
+        if (exit->oom_kills > 1)
+                return buffer_printf(buffer, "%d 1 %lld %llu\n", exit->status, (long long)exit->at,
+                                     (unsigned long long)exit->oom_kills);
+        return buffer_printf(buffer, "%d %d %lld\n", exit->status, (int)exit->oom_kills, (long long)exit->at);
 }
 
 void shim_frame_header(uint8_t header[static SHIM_FRAME_HEADER], uint8_t type, uint32_t length) {

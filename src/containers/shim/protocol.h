@@ -57,11 +57,11 @@ typedef enum ShimStreams {
 /* How it ended. */
 typedef struct ShimExit {
         int status; /* as a shell says it: 0 to 255, 128 + signal */
-        bool oom;   /* the kernel killed it, or a part of it, over its memory limit */
+        uint64_t oom_kills; /* of its processes, for lack of memory. The shim of 0.4.0 counts only to 1 */
         int64_t at; /* microseconds since 1970 */
 } ShimExit;
 
-/* "status oom time\n" in decimal; what follows is of a later version. -EBADMSG: something else. */
+/* "status oom time kills\n" in decimal, with the kills only if there are several; what follows is of a later version. -EBADMSG: something else. */
 int shim_exit_parse(Slice text, ShimExit *ret);
 int shim_exit_format(const ShimExit *exit, Buffer *buffer);
 

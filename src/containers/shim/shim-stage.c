@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "containers/shim/oom-kills.h"
 #include "containers/shim/runtime-call.h"
 #include "containers/shim/shim.h"
 
@@ -38,23 +39,10 @@ static int read_pid(Shim *shim, pid_t *ret) {
         return 0;
 }
 
-/* Number of kills for memory in the container's group: "oom_kill N" in version 2's memory.events and version 1's
- * memory.oom_control. */
-static bool read_oom(const Shim *shim) {
-        static const char *const names[] = {"memory.events", "memory.oom_control"};
-        char text[1024], path[512];
-        const char *found;
+static uint64_t count_oom_kills(const Shim *shim) {
+        _cleanup_close_ int fd = shim->options->memory_group ? oom_kills_open(shim->options->memory_group) : -1;
 
-        if (!shim->options->memory_group)
-                return false;
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-                (void)snprintf(path, sizeof(path), "%s/%s", shim->options->memory_group, names[i]);
-                if (read_small(AT_FDCWD, path, text, sizeof(text)) <= 0)
-                        continue;
-                found = strstr(text, "oom_kill ");
-                return found && found[9] != '0';
-        }
-        return false;
+        return fd < 0 ? 0 : oom_kills_read(fd);
 }
 
 /* The last call: whoever reads the file finds all of it or nothing. An engine that listens syncs the status itself. */
@@ -239,7 +227,7 @@ void shim_report_end(Shim *shim) {
         for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && shim->clients[i].streams)
                         shim_tell(&shim->clients[i], SHIM_EXITED, NULL, 0);
-        shim->exit.oom = read_oom(shim);
+        shim->exit.oom_kills = count_oom_kills(shim);
         stage_clear(shim);
 }
 

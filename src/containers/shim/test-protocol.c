@@ -39,7 +39,7 @@ static void test_too_long_a_frame_is_refused(void **state) {
 
 static void test_exit_is_read_back(void **state) {
         static const char *const bad[] = {"", "1", "1 0", "256 0 1", "1 2 3", "a 0 1"};
-        const ShimExit written = {.status = 137, .oom = true, .at = 1795329455775985};
+        const ShimExit written = {.status = 137, .oom_kills = 3, .at = 1795329455775985};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         ShimExit read;
 
@@ -47,10 +47,13 @@ static void test_exit_is_read_back(void **state) {
         assert_int_equal(shim_exit_format(&written, &text), 0);
         assert_int_equal(shim_exit_parse(buffer_slice(&text), &read), 0);
         assert_int_equal(read.status, 137);
-        assert_true(read.oom);
+        assert_int_equal(read.oom_kills, 3);
+        assert_string_equal(buffer_string(&text), "137 1 1795329455775985 3\n");
         assert_int_equal(read.at, written.at);
         assert_int_equal(shim_exit_parse(slice_from("1 0 3 of-a-later-version\n"), &read), 0);
         assert_int_equal(read.at, 3);
+        assert_int_equal(shim_exit_parse(slice_from("137 1 3\n"), &read), 0);
+        assert_int_equal(read.oom_kills, 1);
         for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
                 assert_int_equal(shim_exit_parse(slice_from(bad[i]), &read), -EBADMSG);
 }
