@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "app/draft/publish.h"
+#include "base/duration.h"
 #include "base/human.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -105,6 +106,18 @@ static void note_restarts(const UnitVerdict *verdict, Buffer *note) {
                 (void)buffer_printf(note, "%sthe last time, %s", separate(note), verdict->crash);
 }
 
+static void note_memory_kills(const StateRecord *state, Buffer *note) {
+        const uint64_t now = (uint64_t)clock_wall() / USEC_PER_SEC, age = now - min_of(state->memory_killed, now);
+        const uint64_t step = age < 60 ? 1 : age < 2 * 3600 ? 60 : age < 72 * 3600 ? 3600 : 24 * 3600;
+
+        if (state->memory_kills == 0)
+                return;
+        (void)buffer_printf(note, "%sa process was killed for lack of memory", separate(note));
+        if (state->memory_kills > 1)
+                (void)buffer_printf(note, " %" PRIu64 " times, last", state->memory_kills);
+        (void)buffer_printf(note, " %s ago", duration_spell(max_of(age - age % step, step) * USEC_PER_SEC).text);
+}
+
 /* Only the engine knows the ports that it has chosen. Without its answer, those of the file are shown. */
 static json_t *make_row(const App *app, const Instance *instance, const json_t *running) {
         const Service *service = application_service(&app->state, instance->service.text);
@@ -124,17 +137,19 @@ static json_t *make_row(const App *app, const Instance *instance, const json_t *
         if (instance->state.role_weight > 0)
                 (void)buffer_printf(&note, "%sholds %s", separate(&note), instance->state.roles);
         note_restarts(&told, &note);
+        note_memory_kills(&instance->state, &note);
         if (is_additional(app, instance))
                 (void)buffer_printf(&note, "%sadditional, until the change has finished", separate(&note));
         if (!ports && service)
                 ports = json_from_list(&service->ports);
-        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b, s:s}", "service",
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b, s:s, s:I}", "service",
                          instance->service.text, "instance", instance->number, "unit", instance->unit, "machine",
                          *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address",
                          instance->address, "state", app_state_name(words.state), "health", instance->state.health,
                          "why", text_of(&note), "since", (json_int_t)instance->state.since, "image",
                          service ? service->image.name : "", "ports", ports, "restarts", (json_int_t)told.restarts,
-                         "lastFailure", told.crash, "crashing", told.is_crashing, "roles", instance->state.roles);
+                         "lastFailure", told.crash, "crashing", told.is_crashing, "roles", instance->state.roles,
+                         "memoryKills", (json_int_t)instance->state.memory_kills);
 }
 
 static void note_unasked(const App *app, const json_t *rows, const json_t *running) {

@@ -35,9 +35,18 @@ typedef struct AgentNetwork {
         Usec leased;          /* Registration.sent of its last lease; 0: this daemon has given it none, or has revoked it */
 } AgentNetwork;
 
+/* Those of one run; see agent-memory.c. */
+typedef struct MemoryKills {
+        uint64_t told, told_last; /* as memory_kills and memory_killed in StateRecord */
+        uint64_t untold;
+        WallUsec last;
+        Usec due; /* the untold ones wait until then */
+} MemoryKills;
+
 /* See agent-runs.c. */
 typedef struct UnitRuns {
         Crashes crashes;
+        MemoryKills memory;
         Usec begun;        /* of the run that is under way, after its pause; 0: there is none */
         Usec paused_until; /* its container does not start before */
         bool is_crashing, was_cut_off; /* as in StateRecord */
@@ -144,6 +153,14 @@ typedef struct AgentContainers {
         Usec next;     /* when to ask again after a failure; 0: there was none */
 } AgentContainers;
 
+/* See agent-memory.c. */
+typedef struct AgentMemory {
+        bool is_listening;
+        bool has_untold; /* a unit may have */
+        Usec retry;      /* the engine is not asked again before */
+        WallUsec heard;  /* of the latest kill; 0: there was none */
+} AgentMemory;
+
 struct Agent {
         const char *machine;
         Registry *registry;
@@ -174,6 +191,7 @@ struct Agent {
         Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;
         AgentContainers containers;
+        AgentMemory memory;
         AgentPaths paths;
         AgentFence fence;
         List waiting;       /* AgentUnit, by hold.link */

@@ -9,6 +9,7 @@
 
 #include "base/unit-clients.h"
 #include "fleet/agent/agent-files.h"
+#include "fleet/agent/agent-memory.h"
 #include "fleet/registry/recorder.h"
 #include "units/file/value.h"
 
@@ -53,6 +54,7 @@ static void put_off_restart(AgentUnit *unit, Usec pause) {
 void agent_run_begun(AgentUnit *unit) {
         unit->runs.begun = max_of(now_of(unit), unit->runs.paused_until);
         unit->runs.was_cut_off = false;
+        unit->runs.memory = (MemoryKills){0};
 }
 
 void agent_run_ended(AgentUnit *unit, const SupervisorState *state) {
@@ -61,6 +63,7 @@ void agent_run_ended(AgentUnit *unit, const SupervisorState *state) {
         RunEnd end = {.length = run_length(unit), .has_failed = !str_equals(state->result, "success")};
 
         runs->begun = 0;
+        agent_memory_run_ended(unit, end.has_failed);
         if (!str_starts_with(state->sub, "auto-restart")) {
                 runs->is_crashing = false;
                 runs->was_cut_off = !end.has_failed && (state->exit_code == CLD_KILLED || end.length >= SETUP_MAX);
@@ -92,6 +95,12 @@ void agent_adopt_runs(AgentUnit *unit, const StateRecord *told) {
         };
         if (run_is_under_way(unit->state.active, unit->state.sub))
                 unit->runs.begun = now_of(unit) - min_of((Usec)max_of(age, (WallUsec)0), now_of(unit) - 1);
+        /* The unit may have been restarted since. The state has whole seconds, so all kills in its last one count as told. */
+        if (unit->runs.begun > 0 && told->memory_kills > 0 &&
+            told->memory_killed >= (uint64_t)unit->state.since / USEC_PER_SEC)
+                unit->runs.memory = (MemoryKills){.told = told->memory_kills,
+                                                  .told_last = told->memory_killed,
+                                                  .last = (WallUsec)((told->memory_killed + 1) * USEC_PER_SEC)};
         unit->agent->has_unsteady |= told->is_crashing;
 }
 
@@ -103,6 +112,8 @@ void agent_runs_describe(const AgentUnit *unit, StateRecord *record) {
         record->restarts = unit->runs.crashes.restarts;
         record->is_crashing = unit->runs.is_crashing;
         record->was_cut_off = unit->runs.was_cut_off;
+        record->memory_kills = unit->runs.memory.told;
+        record->memory_killed = unit->runs.memory.told_last;
         if (str_equals(unit->state.active, "activating") && str_equals(unit->state.sub, "start") &&
             !unit->start_asked && unit->runs.begun > 0)
                 record->triggered = (uint64_t)unit->state.since / USEC_PER_SEC;

@@ -4,6 +4,7 @@
 #include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-memory.h"
 #include "fleet/agent/agent-runs.h"
 #include "fleet/agent/agent-stops.h"
 #include "fleet/registry/text-guard.h"
@@ -346,6 +347,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_paths(agent);
         agent_tend_attempts(agent);
         agent_tend_runs(agent);
+        agent_tend_memory(agent);
         agent_tend_network(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);

@@ -8,6 +8,7 @@
 
 #include "base/time-text.h"
 #include "fleet/agent/agent-containers.h"
+#include "fleet/agent/agent-memory.h"
 #include "fleet/agent/agent-runs.h"
 #include "fleet/agent/attempt.h"
 #include "fleet/agent/end-reason.h"
@@ -84,6 +85,7 @@ void agent_disable_healing(Agent *agent) {
         while (!list_is_empty(&agent->attempts))
                 agent_drop_attempt(container_of(agent->attempts.next, Attempt, link)->unit);
         agent_containers_close(agent);
+        agent_memory_close(agent);
         if (agent->host && agent->host->close_files)
                 agent->host->close_files(agent->host);
         agent->host = NULL;

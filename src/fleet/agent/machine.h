@@ -48,6 +48,16 @@ typedef struct ServiceListing {
 typedef void (*ServicesListed)(void *userdata, const ServiceListing *listing);
 typedef void (*ServiceEnded)(void *userdata, const char *problem); /* NULL: it is done */
 
+/* The kernel has killed a process of a container for lack of memory. All is borrowed. */
+typedef struct MemoryKill {
+        const char *container; /* its name */
+        const char *unit;      /* of an application's container; otherwise "" */
+        pid_t client;          /* that has created a container without a name; otherwise 0 */
+        WallUsec time;
+} MemoryKill;
+
+typedef void (*MemoryKillHeard)(void *userdata, const MemoryKill *kill); /* NULL: the watch has ended */
+
 typedef void (*FilesTouched)(void *userdata, const char *unit);
 
 struct AgentMachine {
@@ -79,6 +89,11 @@ struct AgentMachine {
         int (*list_services)(AgentMachine *machine, ServicesListed listed, void *userdata);
         int (*end_service)(AgentMachine *machine, const char *id, bool removes, ServiceEnded ended, void *userdata);
         void (*cancel_services)(AgentMachine *machine);
+
+        /* May be NULL. Reports the kills since `after` that the engine remembers, and then each new one, until the engine
+         * goes away or the watch is cancelled. There is one watch at a time. No report comes from within. -ENOMEM. */
+        int (*watch_kills)(AgentMachine *machine, WallUsec after, MemoryKillHeard heard, void *userdata);
+        void (*cancel_kills)(AgentMachine *machine);
 
         /* May be NULL. Reports each directory of a unit's files that is touched, until close_files(). It succeeds once. */
         int (*watch_files)(AgentMachine *machine, FilesTouched touched, void *userdata);

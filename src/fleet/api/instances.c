@@ -31,6 +31,10 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
         json_field_bool(json, "interrupted", record->interrupted);
         json_field_bool(json, "young", record->young);
         json_field_u64(json, "closedPort", record->closed_port);
+        if (record->memory_kills > 0) {
+                json_field_u64(json, "memoryKills", record->memory_kills);
+                json_field_u64(json, "memoryKilled", record->memory_killed);
+        }
         if (record->role_weight > 0) {
                 json_field_string(json, "roles", record->roles);
                 json_field_u64(json, "roleWeight", record->role_weight);

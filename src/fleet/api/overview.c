@@ -157,6 +157,37 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return buffer_failed(&rows);
 }
 
+static void write_memory_kill(JsonWriter *json, const char *machine, const RegistryUnit *unit, const StateRecord *state) {
+        json_begin_object(json);
+        json_field_string(json, "unit", unit->name);
+        json_field_string(json, "application", recorder_application_of(unit->text).text);
+        json_field_string(json, "machine", machine);
+        json_field_u64(json, "count", state->memory_kills);
+        json_field_u64(json, "time", state->memory_killed);
+        json_end_object(json);
+}
+
+/* The units that run on after the kernel has killed a process of theirs. */
+static int write_memory_kills(JsonWriter *json, const Registry *registry) {
+        size_t count = 0;
+        _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(registry, &count);
+
+        if (!machines)
+                return -ENOMEM;
+        json_field_array(json, "memoryKills");
+        for (size_t i = 0; i < count; i++)
+                map_foreach (&machines[i]->states, entry) {
+                        const RegistryState *state = entry->value;
+                        const RegistryUnit *unit =
+                                state->record.memory_kills > 0 ? registry_unit(registry, state->unit) : NULL;
+
+                        if (unit && machines[i]->present)
+                                write_memory_kill(json, machines[i]->id, unit, &state->record);
+                }
+        json_end_array(json);
+        return 0;
+}
+
 /* The roles of all launched units, and a machine whose release does not know roles. */
 static int write_roles(JsonWriter *json, const Registry *registry, const Directory *directory) {
         json_auto_t *roles = role_report(directory, NULL);
@@ -196,7 +227,7 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
                 json_field_u64(&json, "guarded", picture->with_guards);
         if (is_readable &&
             (!picture || write_machines(&json, api->registry) < 0 ||
-             write_units(&json, api->registry, picture, has_list) < 0 ||
+             write_units(&json, api->registry, picture, has_list) < 0 || write_memory_kills(&json, api->registry) < 0 ||
              (api->networking && write_roles(&json, api->registry, networking_directory(api->networking)) < 0))) {
                 fleet_fail(request, 500, "out of memory");
                 return;

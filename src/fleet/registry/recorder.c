@@ -189,14 +189,15 @@ void recorder_add_failure(Registry *registry, const Event *event) {
         Recorder *recorder = &registry->recorder;
         const RegistryUnit *unit = registry_unit(registry, event->subject);
         const uint64_t round = unit ? max_of(unit->revised, unit->desired_index) : 0;
+        _cleanup_free_ char *key = str_printf("%s %s", event->subject, event->action ?: "");
         Event whole = *event;
         uint64_t count;
 
-        if (!recorder->config.machine)
+        if (!recorder->config.machine || !key)
                 return;
-        whole.action = "failed";
+        whole.action = event->action ?: "failed";
         whole.machine = recorder->config.machine;
-        count = repeats_count(&recorder->repeats, event->subject, round, now_of(recorder));
+        count = repeats_count(&recorder->repeats, key, round, now_of(recorder));
         if (count == 1)
                 recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_FAILURES, &whole, "%s on %s",
                                                          event->phrase, whole.machine));

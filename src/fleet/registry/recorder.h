@@ -43,7 +43,7 @@ json_t *recorder_draft(Registry *registry, EventClass class, const Event *event,
 /* The event has happened. Takes the draft. */
 void recorder_commit(Registry *registry, json_t *draft);
 
-/* Records a failure on this machine, unless its subject has failed often. */
+/* Records a failure on this machine, unless its subject has failed often in that way. The action NULL is "failed". */
 void recorder_add_failure(Registry *registry, const Event *event);
 
 enum { APPLICATION_NAME_MAX = 129 };

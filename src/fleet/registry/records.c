@@ -106,6 +106,10 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_bool(&json, "slow", true);
         if (record->was_cut_off)
                 json_field_bool(&json, "cutOff", true);
+        if (record->memory_kills > 0) {
+                json_field_u64(&json, "memoryKills", record->memory_kills);
+                json_field_u64(&json, "memoryKilled", record->memory_killed);
+        }
         if (record->triggered > 0)
                 json_field_u64(&json, "triggered", record->triggered);
         if (record->interrupted)
@@ -329,6 +333,8 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.is_crashing = json_is_true(json_object_get(object, "crashing"));
                 record.is_slow = json_is_true(json_object_get(object, "slow"));
                 record.was_cut_off = json_is_true(json_object_get(object, "cutOff"));
+                record.memory_kills = json_amount(object, "memoryKills");
+                record.memory_killed = json_amount(object, "memoryKilled");
                 record.triggered = json_amount(object, "triggered");
                 record.since = json_amount(object, "since");
                 record.finished = json_amount(object, "finished");

@@ -21,6 +21,8 @@ StateRecord state_record_borrow(const json_t *row) {
                 .restarts = json_amount(row, "restarts"),
                 .is_crashing = json_flag(row, "crashing"),
                 .was_cut_off = json_flag(row, "cutOff"),
+                .memory_kills = json_amount(row, "memoryKills"),
+                .memory_killed = json_amount(row, "memoryKilled"),
                 .interrupted = json_flag(row, "interrupted"),
                 .closed_port = (uint16_t)json_amount(row, "closedPort"),
                 .young = json_flag(row, "young"),

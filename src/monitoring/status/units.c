@@ -5,7 +5,10 @@
 #include "base/text.h"
 #include "client/fleet/volumes.h"
 #include "fleet/unit/state.h"
+#include "monitoring/status/amounts.h"
 #include "monitoring/status/judge.h"
+
+enum { MEMORY_KILL_SEC = 3600 }; /* for so long a kill that its unit has outlived is a problem */
 
 typedef struct Words {
         ProblemKind kind; /* its name is that of the unit's condition */
@@ -153,6 +156,42 @@ static void judge_pauses(Judge *judge) {
                                                    json_text(unit, "paused")));
 }
 
+static char *advise_on_memory(const json_t *kill) {
+        const char *app = json_text(kill, "application");
+        const char *end = "This problem ends an hour after the last kill, or when it is restarted.";
+
+        if (*app)
+                return str_printf("\"faering app top %s\" shows its use and its limit. Raise its mem_limit, or make it "
+                                  "need less. %s",
+                                  shell_word(app).text, end);
+        return str_printf("\"faering fleet top\" shows its use. Raise the --memory of its container, or make it need "
+                          "less. %s",
+                          end);
+}
+
+/* Nothing else shows these, since the unit runs on. Its visitors may have lost requests. */
+static void judge_memory_kills(Judge *judge) {
+        const json_t *kill;
+        size_t i;
+
+        json_array_foreach (json_object_get(judge->fleet, "memoryKills"), i, kill) {
+                const json_int_t age = max_of(json_int(judge->facts, "now") - json_int(kill, "time"), (json_int_t)0);
+                const long long count = json_int(kill, "count");
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                if (age >= MEMORY_KILL_SEC)
+                        continue;
+                (void)buffer_printf(&text, "The kernel has killed a process of %s on %s for lack of memory",
+                                    json_text(kill, "unit"),
+                                    machine_names_label(&judge->names, json_text(kill, "machine")).text);
+                if (count > 1)
+                        (void)buffer_printf(&text, " %lld times, last", count);
+                (void)buffer_printf(&text, " %s ago.", amount_of_seconds((uint64_t)age).text);
+                judge_add_problem(judge, PROBLEM_MEMORY, json_text(kill, "unit"), buffer_steal_string(&text, NULL),
+                                  advise_on_memory(kill));
+        }
+}
+
 /* ---- the order ---- */
 
 /* The names by which others can need these units: their own, and their templates'. */
@@ -200,6 +239,7 @@ void judge_units(Judge *judge) {
         size_t before, i;
 
         judge_pauses(judge);
+        judge_memory_kills(judge);
         do {
                 json_auto_t *troubles = left;
 

@@ -144,6 +144,8 @@ void local_machine_init(LocalMachine *machine, uv_loop_t *loop, const LocalVolum
                 .base.list_services = local_services_list,
                 .base.end_service = local_services_end,
                 .base.cancel_services = local_services_cancel,
+                .base.watch_kills = local_kills_watch,
+                .base.cancel_kills = local_kills_cancel,
                 .base.watch_files = watch_files,
                 .base.close_files = close_files,
                 .loop = loop,

@@ -1,5 +1,6 @@
 #pragma once
 /* The seam of machine.h on this machine. */
+#include "fleet/agent/local/local-kills.h"
 #include "fleet/agent/local/local-services.h"
 #include "fleet/agent/machine.h"
 #include "fleet/disk/volume-disk.h"
@@ -10,6 +11,7 @@ typedef struct LocalMachine {
         const LocalVolumes *volumes; /* knows the directories of fleet and of the container engine */
         HttpClient *http;            /* asks the container engine */
         LocalServices services;
+        LocalKills kills;
         uv_loop_t *loop;
         uv_fs_event_t files; /* its `loop` is NULL until it is first used */
         FilesTouched touched;

@@ -20,15 +20,14 @@
 #define LIST_TARGET "/containers/json?all=1&filters=%7B%22label%22:%5B%22" APPLICATION_LABEL "%22%5D%7D"
 #define LIST_TIMEOUT (10 * USEC_PER_SEC)
 
-/* Applications run on Docker's engine only where ours is not used. */
-static const char *choose_socket(void) {
+const char *local_services_socket(void) {
         return access(ENGINE_RUN_DIR, F_OK) < 0 && access(DOCKER_SOCKET, F_OK) == 0 ? DOCKER_SOCKET : OWN_SOCKET;
 }
 
 static int ask(LocalMachine *machine, HttpCallSpec spec, const HttpCallOps *ops) {
         Url engine = {.scheme = URL_UNIX};
 
-        (void)snprintf(engine.host, sizeof(engine.host), "%s", choose_socket());
+        (void)snprintf(engine.host, sizeof(engine.host), "%s", local_services_socket());
         spec.url = &engine;
         return http_client_call(machine->http, &spec, ops, machine, &machine->services.call);
 }

@@ -11,6 +11,9 @@ typedef struct LocalServices {
         void *userdata;
 } LocalServices;
 
+/* That of the engine. Applications run on Docker's only where ours is not used. */
+const char *local_services_socket(void);
+
 int local_services_list(AgentMachine *base, ServicesListed listed, void *userdata);
 int local_services_end(AgentMachine *base, const char *id, bool removes, ServiceEnded ended, void *userdata);
 void local_services_cancel(AgentMachine *base);

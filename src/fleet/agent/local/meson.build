@@ -3,6 +3,7 @@ fleet_agent_local_sources = files(
   'local-containers.c',
   'local-copier.c',
   'local-fence.c',
+  'local-kills.c',
   'local-machine.c',
   'local-network.c',
   'local-services.c',
