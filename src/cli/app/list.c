@@ -142,9 +142,9 @@ static json_t *make_row(const App *app, const Instance *instance, const json_t *
                 (void)buffer_printf(&note, "%sadditional, until the change has finished", separate(&note));
         if (!ports && service)
                 ports = json_from_list(&service->ports);
-        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b, s:s, s:I}", "service",
-                         instance->service.text, "instance", instance->number, "unit", instance->unit, "machine",
-                         *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address",
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:O?, s:I, s:s, s:b, s:s, s:I}",
+                         "service", instance->service.text, "instance", instance->number, "unit", instance->unit,
+                         "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address",
                          instance->address, "state", app_state_name(words.state), "health", instance->state.health,
                          "why", text_of(&note), "since", (json_int_t)instance->state.since, "image",
                          service ? service->image.name : "", "ports", ports, "restarts", (json_int_t)told.restarts,

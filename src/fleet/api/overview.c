@@ -157,7 +157,8 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return buffer_failed(&rows);
 }
 
-static void write_memory_kill(JsonWriter *json, const char *machine, const RegistryUnit *unit, const StateRecord *state) {
+static void write_memory_kill(JsonWriter *json, const char *machine, const RegistryUnit *unit,
+                              const StateRecord *state) {
         json_begin_object(json);
         json_field_string(json, "unit", unit->name);
         json_field_string(json, "application", recorder_application_of(unit->text).text);
