@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from applications import Application, prepare, service
 from fleets import wait_for
 from hosts import CLONE_NEWNET
 from machines import Machines
@@ -55,3 +56,16 @@ def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
                 receiver.wait("problems", "majority", "m2")
             finally:
                 booting.kill()
+
+
+@pytest.mark.variant
+def test_a_service_loses_a_worker_for_lack_of_memory(tmp_path: Path) -> None:
+    with Machines(tmp_path, 1) as one, receiving(lambda: network_of(one.status()["m1"]["pid"]), "10.66.0.11") as receiver:
+        app = Application(prepare(one), "shop", {"web": service(mem_limit="32m", memswap_limit="32m")})
+        app.deploy()
+        one.sh("m1", f"faering notify add {receiver.url()} --after 1s")
+        one.sh("m1", "! docker exec shop.web.1 dd if=/dev/zero of=/dev/null bs=100M count=1")
+        message = receiver.wait("problems", "memory", "shop-web@1.service")
+        assert "web of shop is short of memory" in message["title"] and "Raise its mem_limit" in message["text"], message
+        app.app("restart")
+        receiver.wait("over", "memory", "shop-web@1.service")
