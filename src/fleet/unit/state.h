@@ -56,8 +56,8 @@ typedef struct StateRecord {
         bool is_slow;       /* it has had a progress for STATE_SLOW_SEC */
         bool was_cut_off;   /* it has ended without an error, but by a signal, or after a run too long for a set-up */
         uint64_t triggered; /* seconds since 1970 at which a run began that fleet has not started; 0: there is none */
-        uint64_t memory_kills;  /* how often the kernel has killed a process of its container in this run, for lack of memory */
-        uint64_t memory_killed; /* seconds since 1970 of the last time; 0: never */
+        /* How often the kernel has killed a process of this run for lack of memory, and the second of the last time. */
+        uint64_t memory_kills, memory_killed;
         /* Only of units with application keys: */
         const char *awaits;   /* the unit that its start waits for; may be "" or NULL */
         uint64_t since;       /* seconds since 1970 at which it became active; 0: not known, or it is not */
