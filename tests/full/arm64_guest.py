@@ -11,6 +11,7 @@ from arm64 import download, unpack
 from debs import deb, needed_by
 from hostimage.common import link, put, run
 from hostimage.kept import keep
+from hostimage.qemu import EMULATED
 from roots import KEPT, Root
 from stock_guest import StockGuest
 
@@ -28,9 +29,8 @@ exec /busybox switch_root /root /sbin/init
 
 class Arm64Guest(StockGuest):
     architecture = "arm64"
-    emulator = ("qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a76")
-    kernel_options = "console=ttyAMA0 cgroup_disable=memory panic=-1"
-    units_off = ()
+    emulator = ("qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a76", "-no-reboot")
+    kernel_options = f"console=ttyAMA0 cgroup_disable=memory panic=-1 {EMULATED}"
 
 
 def configure(root: Path, packages: list[Path]) -> None:

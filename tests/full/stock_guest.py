@@ -1,19 +1,22 @@
-"""A machine as users have it, emulated by QEMU: Debian with its own kernel, cgroup v2, AppArmor, ufw and firewalld. Both firewalls are off.
+"""Machines as users have them, emulated by QEMU: Debian with its own kernel, cgroup v2, AppArmor, ufw and firewalld. Both firewalls are off.
 
-It is on a network with no way out (tools/hostimage/lab.py), and is reached by ssh as root.
+They are on a network with DHCP and no way out (tools/hostimage/lab.py), and are reached by ssh as root.
 """
 import contextlib
+import json
 import shutil
-from collections.abc import Iterator
+import socket
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from debian_hosts import TIMERS
 from debs import NAMES, deb, root_for
 from hostimage.common import Failure, link, put, run
-from hostimage.lab import GATEWAY, Lab, mac_of, open_lab
+from hostimage.lab import MACHINES_MOST, Lab, address_of, child_of, mac_of, open_lab
 from hostimage.machine import Machine
 from hostimage.qemu import EMULATED, MEMORY_MIB, PROCESSOR
 from roots import Root
+from slow_clock import SlowClock
 
 STEP_SECONDS = 1200
 PACKAGES = ["linux-image-amd64", "initramfs-tools", "udev", "apparmor", "ufw", "firewalld", "nftables", "runc", "openssh-server", "busybox-static"]
@@ -23,66 +26,137 @@ printf '%s\\n' MODULES=list RESUME=none >etc/initramfs-tools/conf.d/guest
 printf '%s\\n' virtio_blk virtio_pci ext4 crc32c >usr/share/initramfs-tools/modules.d/guest"""
 
 
+def make_disk(lab: Lab, debian: Root, fill: Callable[[Path], None] = lambda root: None) -> Path:
+    """A disk for any number of guests, since none writes to it. `fill` adds files to its root, which is an overlay that only the lab has."""
+    work = lab.folder / debian.path.parent.name
+    merged, root = work / "root", lab.outside(work / "root")
+    run(*lab.inside("sh", "-ec", f"""mkdir {work}; cd {work}; mkdir root upper work
+        mount -t overlay -o lowerdir={debian.path},upperdir=upper,workdir=work overlay root
+        systemctl --root={merged} enable systemd-networkd.service
+        test ! -e root/usr/sbin/firewalld || systemctl --root={merged} disable firewalld.service
+        rm -f root/etc/hostname root/var/lib/dbus/machine-id"""))
+    put(root / "root/.ssh/authorized_keys", (lab.folder / "key.pub").read_text())
+    put(root / "etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address_of(n)} m{n}\n" for n in range(1, MACHINES_MOST + 1)))
+    for name in ("machine-id", "resolv.conf", "apt/sources.list"):
+        put(root / "etc" / name, "")
+    put(root / "etc/systemd/network/wire.network", "[Match]\nDriver=virtio_net\n[Network]\nDHCP=ipv4\n")
+    for name in [*TIMERS, "getty.target"]:
+        link(root / "etc/systemd/system" / name, "/dev/null")
+    fill(root)
+    run(*lab.inside("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", merged, work / "disk.img", "8G"))
+    return work / "disk.img"
+
+
 class StockGuest(Machine):
-    """The packages of `packages` are in its /root, and are not installed."""
+    """`disk` is made of `debian`. What the guest writes goes to a file of its QEMU, and ends with that."""
 
     architecture = "amd64"
-    emulator = ("qemu-system-x86_64", "-machine", "q35,sata=off,smbus=off", "-cpu", PROCESSOR)
-    kernel_options = "console=ttyS0 no_timer_check"
-    units_off: tuple[str, ...] = ("firewalld.service",)
+    emulator: tuple[str, ...] = ("qemu-system-x86_64", "-machine", "q35,sata=off,smbus=off", "-cpu", PROCESSOR, "-no-reboot")
+    kernel_options = f"console=ttyS0 no_timer_check {EMULATED}"
+    memory_mib = MEMORY_MIB
 
-    def __init__(self, lab: Lab, debian: Root, packages: Path) -> None:
-        super().__init__(lab, 1, "")
-        self.debian, self.disk = debian, self.folder / "disk.img"
-        with debian.copy(self.folder / "root") as root:
-            for name in NAMES:
-                shutil.copy(deb(packages, name, self.architecture), root.path / "root")
-            self.set_up(root.path)
-            run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", root.path, self.disk, "3G")
+    def __init__(self, lab: Lab, number: int, debian: Root, disk: Path) -> None:
+        super().__init__(lab, number, "")
+        self.debian, self.disk = debian, disk
         run(*lab.inside("sh", "-ec", f"ip tuntap add {self.name} mode tap; ip link set {self.name} master br0 up"))
-        # The first value of a setting counts. Each new connection would take the emulated guest seconds.
-        put(lab.ssh_config, f"User root\nControlMaster auto\nControlPath {lab.folder}/ssh\nControlPersist yes\n{lab.ssh_config.read_text()}")
-
-    def set_up(self, root: Path) -> None:
-        put(root / "root/.ssh/authorized_keys", (self.lab.folder / "key.pub").read_text())
-        put(root / "etc/hostname", f"{self.name}\n")
-        put(root / "etc/hosts", f"127.0.0.1 localhost\n{self.address} {self.name}\n")
-        put(root / "etc/resolv.conf", "")
-        put(root / "etc/apt/sources.list", "")
-        put(root / "etc/systemd/network/wire.network", f"[Match]\nMACAddress={mac_of(self.number)}\n[Network]\nAddress={self.address}/24\nGateway={GATEWAY}\n")
-        run("systemctl", f"--root={root}", "enable", "systemd-networkd.service")
-        for name in self.units_off:
-            run("systemctl", f"--root={root}", "disable", name)
-        for name in [*TIMERS, "getty.target"]:
-            link(root / "etc/systemd/system" / name, "/dev/null")
+        lab.afterwards.callback(self.hang_up)
 
     def command(self) -> list[str | Path]:
-        limits = f"systemd.default_timeout_start_sec={self.lab.seconds:.0f}"
-        return [*self.emulator, "-accel", "tcg", "-smp", "1", "-m", str(MEMORY_MIB),
-                "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
+        settings = f"systemd.hostname={self.name} systemd.default_timeout_start_sec={self.lab.seconds:.0f}"
+        return ["env", f"TMPDIR={self.folder}", "nice", "-n", "10", *self.emulator, "-accel", "tcg", "-smp", "1", "-m", str(self.memory_mib),
+                "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
                 "-kernel", self.debian.path / "vmlinuz", "-initrd", self.debian.path / "initrd.img",
-                "-append", f"root=/dev/vda rw fsck.mode=skip {self.kernel_options} loglevel=4 cryptomgr.notests {EMULATED} {limits}",
-                "-drive", f"if=none,id=disk,format=raw,cache=unsafe,file={self.disk}", "-device", "virtio-blk-pci,drive=disk",
+                "-append", f"root=/dev/vda rw fsck.mode=skip {self.kernel_options} loglevel=4 cryptomgr.notests {settings}",
+                "-drive", f"if=none,id=disk,format=raw,snapshot=on,file={self.disk}", "-device", "virtio-blk-pci,drive=disk",
                 "-netdev", f"tap,id=net,ifname={self.name},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=net,romfile=,mac={mac_of(self.number)}"]
 
+    def hang_up(self) -> None:
+        """Ends the connection that all calls of ssh share."""
+        with contextlib.suppress(Failure):  # there is none
+            run("ssh", "-F", self.lab.ssh_config, "-O", "exit", self.name)
+
+
+class SlowGuest(StockGuest):
+    """It has the clock of slow_clock.py, so Faering's time limits keep their meaning. It can lose its power and its cable."""
+
+    emulator = tuple(word for word in StockGuest.emulator if word != "-no-reboot")
+    # QEMU reads the TSC from the real processor, and the HPET from the clock.
+    kernel_options = StockGuest.kernel_options.replace("tsc=reliable", "tsc=unstable clocksource=hpet")
+
+    def __init__(self, lab: Lab, number: int, debian: Root, disk: Path, clock: SlowClock) -> None:
+        super().__init__(lab, number, debian, disk)
+        self.clock = clock
+
+    def command(self) -> list[str | Path]:
+        return [*self.clock.prefix, *super().command(), "-qmp", f"unix:/run/{self.name}.monitor,server=on,wait=off"]
+
+    def power_on(self) -> None:
+        if self.process:
+            self.monitor("cont")
+            return
+        super().power_on()
+        self.lab.wait_until(f"QEMU runs: {self.console}", self.socket().exists)
+        assert self.process
+        self.clock.guests.append(child_of(self.process.pid))
+
+    def pull_plug(self) -> None:
+        """The guest loses its memory, and so what it has not yet written to its disk."""
+        self.monitor("stop")
+        self.monitor("system_reset")
+        self.hang_up()
+
+    def set_cable(self, works: bool) -> None:
+        """The switch drops all packets, so the guest still sees a link."""
+        run(*self.lab.inside("ip", "link", "set", self.name, *(["master", "br0"] if works else ["nomaster"])))
+        self.hang_up()
+
+    def socket(self) -> Path:
+        return self.lab.outside(Path(f"/run/{self.name}.monitor"))
+
+    def monitor(self, line: str) -> None:
+        """Runs a command of QEMU's monitor, which prints nothing if it succeeds."""
+        with socket.socket(socket.AF_UNIX) as connection, connection.makefile() as lines:
+            connection.settimeout(self.lab.seconds)
+            connection.connect(str(self.socket()))
+            for request in ({"execute": "qmp_capabilities"}, {"execute": "human-monitor-command", "arguments": {"command-line": line}}):
+                connection.sendall(json.dumps(request).encode())
+                answer = next(one for one in map(json.loads, lines) if "return" in one or "error" in one)
+                if answer.get("error") or answer["return"]:
+                    raise Failure(f"{self.name}: QEMU answers to {line}: {answer}")
+
+
+@contextlib.contextmanager
+def stock_lab(folder: Path, seconds: float = STEP_SECONDS) -> Iterator[Lab]:
+    """It is gone afterwards, and `folder` with it."""
+    try:
+        with open_lab(folder, seconds) as lab:
+            # The first value of a setting counts. Each new connection would take an emulated guest seconds.
+            shared = f"User root\nControlMaster auto\nControlPath {folder}/%n.ssh\nControlPersist yes\nConnectTimeout 120\n"
+            put(lab.ssh_config, shared + lab.ssh_config.read_text())
+            yield lab
+    finally:
+        shutil.rmtree(folder)
+
+
+def stock_root(packages: Path, release: str) -> Root:
+    """It has all that the packages need, and keepalived for the entrance's address."""
+    return root_for([packages], [*PACKAGES, "keepalived"], SMALL_INITRAMFS, release)
+
 
 def stock_guest(folder: Path, packages: Path, release: str) -> contextlib.AbstractContextManager[StockGuest]:
-    return booted(StockGuest, folder, root_for([packages], PACKAGES, SMALL_INITRAMFS, release), packages)
+    return booted(StockGuest, folder, stock_root(packages, release), packages)
 
 
 @contextlib.contextmanager
 def booted(kind: type[StockGuest], folder: Path, debian: Root, packages: Path) -> Iterator[StockGuest]:
-    """It is gone afterwards, and `folder` with it."""
-    try:
-        with open_lab(folder, STEP_SECONDS) as lab:
-            guest = kind(lab, debian, packages)
-            guest.power_on()
-            try:
-                guest.wait_booted()
-                yield guest
-            finally:
-                with contextlib.suppress(Failure):  # there is no shared connection
-                    run("ssh", "-F", lab.ssh_config, "-O", "exit", guest.name)
-    finally:
-        shutil.rmtree(folder)
+    """One guest with the real clock. The packages of `packages` are in its /root, and are not installed."""
+    def add_packages(root: Path) -> None:
+        for name in NAMES:
+            shutil.copy(deb(packages, name, kind.architecture), root / "root")
+
+    with stock_lab(folder) as lab:
+        guest = kind(lab, 1, debian, make_disk(lab, debian, add_packages))
+        guest.power_on()
+        guest.wait_booted()
+        yield guest

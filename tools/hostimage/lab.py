@@ -40,6 +40,10 @@ class Lab:
         """The command on the switch, at GATEWAY."""
         return ["nsenter", "-t", str(self.keeper), "-m", "-n", "-p", "--", *map(str, command)]
 
+    def outside(self, path: Path) -> Path:
+        """Where this process finds what the switch has at that path."""
+        return Path(f"/proc/{self.keeper}/root{path}")
+
     def start(self, log: Path, *command: str | Path) -> "subprocess.Popen[bytes]":
         with log.open("ab") as file:
             process = subprocess.Popen(self.inside(*command), stdin=subprocess.DEVNULL, stdout=file, stderr=file, start_new_session=True)
