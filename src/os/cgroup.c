@@ -290,6 +290,16 @@ int cgroup_remove(Cgroup *group) {
         return r;
 }
 
+/* A daemon that has moved to OWN_LEAF has given the group's controllers to the groups below. Version 2 then lets no process enter the
+ * group itself (EBUSY), so the daemon's successor begins in that leaf. */
+static char *entrance_of(const CgroupFolder *folder) {
+        _cleanup_free_ char *leaf = str_printf("%s/" OWN_LEAF "/cgroup.procs", folder->path);
+
+        if (folder->unified && leaf && access(leaf, F_OK) == 0)
+                return take_ptr(leaf);
+        return str_printf("%s/cgroup.procs", folder->path);
+}
+
 int cgroup_open_procs(const Cgroup *group, int fds[CGROUP_PARTS], size_t *ret_n) {
         size_t n = 0;
 
@@ -298,7 +308,7 @@ int cgroup_open_procs(const Cgroup *group, int fds[CGROUP_PARTS], size_t *ret_n)
 
                 if (!group->parts[i].path || folder_is_repeated(group->parts, i))
                         continue;
-                path = str_printf("%s/cgroup.procs", group->parts[i].path);
+                path = entrance_of(&group->parts[i]);
                 fds[n] = path ? open(path, O_WRONLY | O_CLOEXEC) : -1;
                 if (fds[n] < 0) {
                         int r = path ? -errno : -ENOMEM;
