@@ -33,6 +33,10 @@ CANDIDATES = {
     "full-site": "docs mkdocs.yml tools/site_search.py",
     "full-soak": "tests/soak src/store src/fleet src/data",
     "full-soak-deploys": "tests/soak src/app/deploy src/app/rollout",
+    "full-stock-cluster": f"{PACKAGING} setup data/setup docs/firewall.md tests/full/slow-clock.c src/containers/engine src/containers/network "
+                          "src/fleet/agent src/fleet/entrance src/fleet/recovery",
+    "full-stock-demo": "demo tools/demo.py tools/demo_images.py tools/packages data/examples/demo tests/full/slow-clock.c src/local",
+    "full-stock-groups": "tests/full/slow-clock.c src/os src/local src/containers/engine src/containers/runtime src/data/copier src/units/supervisor",
     "full-stock-kernel": "src/containers/network src/containers/runtime",
     "full-stock-limits": "src/containers/runtime",
     "image-installer": f"{HOST_IMAGE} src/host/installer src/cli/host",
