@@ -1,4 +1,5 @@
 container_engine_sources = files(
+  'apparmor-profile.c',
   'attach.c',
   'build-blocklist.c',
   'call.c',
@@ -29,6 +30,7 @@ container_engine_sources = files(
   'network-care.c',
   'network-ranges.c',
   'networks.c',
+  'oom-watch.c',
   'past-output.c',
   'record-write.c',
   'remove.c',
