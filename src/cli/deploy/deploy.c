@@ -586,7 +586,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
                  "serve that port by HTTPS, or with =:PORT by TCP; the cluster remembers this. Options may follow "
                  "after a blank: https, "
-                 "h2c, strip-prefix, hsts, proxy-protocol",
+                 "h2c, strip-prefix, hsts, proxy-protocol, passthrough",
                  &deploy.wishes[WISH_PUBLISH], NULL},
                 {"redirect", 0, OPTION_LIST, "HOST=TARGET", NULL, "redirect a host name to a published one",
                  &deploy.wishes[WISH_REDIRECT], NULL},
