@@ -287,6 +287,21 @@ static void test_the_first_problem_is_the_cause_of_the_others(void **state) {
         expect_only(facts, "disk-full(m2) daemon(m2) no-margin()");
 }
 
+static void test_a_kill_for_lack_of_memory_is_a_problem_for_an_hour(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+        json_t *kill = json_pack("{s:s, s:s, s:s, s:i, s:i}", "unit", "php.service", "application", "", "machine",
+                                 ids[1], "count", 3, "time", NOW - 3599);
+
+        (void)state;
+        set(json_object_get(facts, "fleet"), "memoryKills", json_pack("[o]", kill));
+        report = expect(facts, "memory(php.service)");
+        assert_string_equal(json_text(item(report, "problems", 0), "text"),
+                            "The kernel has killed a process of php.service on m2 for lack of memory 3 times, last 59 "
+                            "minutes ago.");
+        set(kill, "time", json_integer(NOW - 3600));
+        expect_only(facts, "");
+}
+
 static void test_advice_on_units_can_be_typed(void **state) {
         static const struct {
                 const char *trouble, *text, *next;
@@ -640,6 +655,7 @@ int main(void) {
                 cmocka_unit_test(test_a_machine_that_only_votes_is_a_problem_only_beside_an_older_release),
                 cmocka_unit_test(test_units_disks_updates_and_versions),
                 cmocka_unit_test(test_the_first_problem_is_the_cause_of_the_others),
+                cmocka_unit_test(test_a_kill_for_lack_of_memory_is_a_problem_for_an_hour),
                 cmocka_unit_test(test_advice_on_units_can_be_typed),
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),
