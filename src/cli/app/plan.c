@@ -109,17 +109,31 @@ static const char *name_source(const char *source) {
         return strstr(source, APP_INSTANCE) ? "an unnamed volume" : source;
 }
 
+/* The key under "volumes" of one of the project's own volumes, or NULL. */
+static const char *key_of_volume(const App *app, const char *source) {
+        const size_t length = strlen(app->name);
+
+        if (!str_starts_with(source, app->name) || source[length] != '_' || strchr(source, '/'))
+                return NULL;
+        return source + length + 1;
+}
+
 static void warn_of_other_data(const App *app, const Service *from, const Service *to) {
         for (size_t i = 0; i < from->data.keys.length; i++) {
                 const char *target = from->data.keys.items[i], *old = from->data.values.items[i];
                 const char *new = pairs_get(&to->data, target);
+                _cleanup_buffer_ Buffer advice = BUFFER_INIT;
 
                 if (str_equals(old, new))
                         continue;
+                if (key_of_volume(app, old) && key_of_volume(app, new))
+                        (void)buffer_printf(&advice,
+                                            ". If you have only renamed the volume, write \"name: %s\" under %s", old,
+                                            key_of_volume(app, new));
                 app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
-                         "%s no longer gets the data of %s at %s%s%s%s. The old data is kept", to->name,
+                         "%s no longer gets the data of %s at %s%s%s%s. The old data is kept%s", to->name,
                          name_source(old), target, *new ? ", but " : "", name_source(new),
-                         *new ? ", which is empty if it is new" : "");
+                         *new ? ", which is empty if it is new" : "", text_of(&advice));
         }
 }
 

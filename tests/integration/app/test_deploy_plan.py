@@ -104,6 +104,8 @@ def test_a_terminal_gets_advice_once_and_losses_last(pair: Machines) -> None:
         screen = on_screen(app, "deploy", "n")
         assert "!! DOWNTIME mail stops, and is removed." in alarms(screen) and "whatever .env says: KEY" in screen, screen
         assert alarms(screen)[-1] == "!! LOSS db no longer gets the data of calm_rows at /rows. The old data is kept."
+        services["db"]["volumes"], app.file["volumes"]["lines"] = ["lines:/rows"], {}
+        assert alarms(on_screen(app, "deploy", "n"))[-1].endswith('If you have only renamed the volume, write "name: calm_rows" under lines.')
         pair.sh("m1", "faering volume copy calm_rows")
         assert alarms(on_screen(app, "volume rewind calm_rows --to latest", "n")) == [
             "!! DOWNTIME These units stop meanwhile: db of calm.", "!! LOSS All that was written after that copy is undone."]
