@@ -7,13 +7,19 @@
 #define NAMES_TIMEOUT (2 * USEC_PER_SEC)
 
 static MachineNames names;
+static size_t count; /* of the machines that belong to the cluster */
 static bool is_loaded;
 
 const MachineNames *fleet_names(void) {
         return &names;
 }
 
+bool fleet_has_one_machine(void) {
+        return count == 1;
+}
+
 void fleet_names_forget(void) {
+        count = 0;
         machine_names_deinit(&names);
         names = (MachineNames){0};
         is_loaded = false;
@@ -54,6 +60,7 @@ void fleet_names_load(FleetClient *client, const json_t *machines) {
         (void)fleet_client_get(client, "/faering/v1/names", NULL, NAMES_TIMEOUT, &answer, NULL);
         json_object_foreach (json_object_get(answer.json, "names"), id, name)
                 (void)machine_names_add(&names, id, json_as_text(name));
+        count = json_amount(answer.json, "machines") ?: names.ids.length;
 }
 
 static bool is_sentence(const char *key) {

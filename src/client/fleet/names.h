@@ -13,10 +13,8 @@ void fleet_names_forget(void);
 
 const MachineNames *fleet_names(void);
 
-/* False if the names are not known. */
-static inline bool fleet_has_one_machine(void) {
-        return fleet_names()->ids.length == 1;
-}
+/* Machines that have left do not count, although they keep their names. False if the names are not known. */
+bool fleet_has_one_machine(void);
 
 /* "m1", or "2c1f9a40..." for a machine without a name of its own. */
 static inline MachineLabel fleet_machine_label(const char *id) {

@@ -13,6 +13,7 @@
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/registry/roll.h"
+#include "fleet/registry/volumes.h"
 #include "net/url.h"
 
 static int write_machine(JsonWriter *json, const Registry *registry, const RegistryMachine *machine) {
@@ -240,14 +241,16 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
 void fleet_names_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_machine_names_ MachineNames names = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        _cleanup_census_ Census census = {0};
         JsonWriter json = json_writer(&body);
 
         (void)path;
-        if (registry_add_names(api->registry, &names) < 0) {
+        if (registry_add_names(api->registry, &names) < 0 || registry_take_census(api->registry, &census) < 0) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
         json_begin_object(&json);
+        json_field_u64(&json, "machines", census.length);
         json_field_object(&json, "names");
         for (size_t i = 0; i < names.ids.length; i++)
                 json_field_string(&json, names.ids.items[i], names.names.items[i]);

@@ -2,7 +2,7 @@
 from pathlib import Path
 
 from host_clusters import cluster_refusal, is_fresh, join, roles
-from hosts import Host, Hosts, needs_hosts, wait_until
+from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
 pytestmark = needs_hosts
 
@@ -28,6 +28,9 @@ def test_the_other_machine_takes_over_the_vote(tmp_path: Path) -> None:
         old.ok("faering", "cluster", "leave")
         assert is_fresh(old)
         goes_on_alone(new)
+        new.write("/root/notes/compose.yaml", "{services: {web: {image: bb, volumes: ['data:/data']}}, volumes: {data: {}}}")
+        import_image(new)
+        assert "saves them elsewhere" in new.sh("faering deploy /root/notes/compose.yaml --dry-run"), "the plan knows that there is no other machine"
 
         join(old, new)
         old.ok("faering", "machine", "remove", "h2")
