@@ -57,6 +57,20 @@ static int check_passthrough(App *app, const Service *service, const char *name)
         return entrance_check_unlimited(app_group(app), name);
 }
 
+/* A project that comes from another folder has another name, and then all of the usual advice leads to empty data. */
+static int refuse_taken(App *app, const char *name, const char *owner) {
+        _cleanup_buffer_ Buffer same = BUFFER_INIT;
+
+        if (!app->state.current && !app->key && !strchr(owner, '.')) /* a unit's name has a dot */
+                (void)buffer_printf(&same,
+                                    ". %s would be a new application: if it is %s in another folder, add \"--name %s\"",
+                                    app->name, owner, shell_word(owner).text);
+        return ui_fail(app->ui,
+                       "%s is published by %s. Nothing was changed: choose another %s, or take it back there. "
+                       "If your file has it, --unpublish leaves it out%s",
+                       name, owner, app_publish_is_tcp(name) ? "port" : "name or a path below it", text_of(&same));
+}
+
 int app_check_published(App *app, const Version *version) {
         _cleanup_pairs_ Pairs names = {0};
         const json_t *route;
@@ -75,11 +89,7 @@ int app_check_published(App *app, const Version *version) {
                         return app_out_of_memory(app);
                 if (!pairs_has(&names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
-                return ui_fail(app->ui,
-                               "%s is published by %s. Nothing was changed: choose another %s, or take it back there. "
-                               "If your file has it, --unpublish leaves it out",
-                               name, json_text(route, "owner"),
-                               app_publish_is_tcp(name) ? "port" : "name or a path below it");
+                return refuse_taken(app, name, json_text(route, "owner"));
         }
         return 0;
 }
@@ -174,6 +184,21 @@ static void describe_replaced(const App *app, const Service *service) {
                          text_of(&list), service->name);
 }
 
+/* A rollback leaves the remembered options as they are, as it does the Compose file. `names` are those of its version. */
+static void warn_of_remembered(const App *app, const Pairs *names) {
+        const Pairs *options = &app->state.head.options.publish;
+
+        for (size_t i = 0; i < options->keys.length; i++) {
+                const char *name = options->keys.items[i];
+
+                if (*options->values.items[i] && !pairs_has(names, name))
+                        app_warn(app,
+                                 "the cluster remembers the option that publishes %s%s. The next deploy publishes it "
+                                 "again, unless it has --unpublish %s, and until then a deploy key cannot push",
+                                 app_publish_prefix(name), app_publish_shown(name), shell_word(name).text);
+        }
+}
+
 void app_describe_published(const App *app, const Version *version) {
         _cleanup_pairs_ Pairs names = {0}, before = {0}, taken = {0};
         const json_t *route;
@@ -201,6 +226,8 @@ void app_describe_published(const App *app, const Version *version) {
                 if (!pairs_has(&names, before.keys.items[i]))
                         app_note(app, NOTE(.kind = NOTE_INTERRUPTION), "%s%s is no longer published.",
                                  app_publish_prefix(before.keys.items[i]), app_publish_shown(before.keys.items[i]));
+        if (!app->draft)
+                warn_of_remembered(app, &names);
 }
 
 /* A name of the labels may lead to the project's own Traefik already. */
