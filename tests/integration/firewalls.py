@@ -11,11 +11,16 @@ from hosts import Host, Hosts, run
 needs_ufw = pytest.mark.skipif(not shutil.which("ufw"), reason="ufw is not installed")
 
 
-@contextmanager
-def ufw(host: Host, *rules: str) -> Iterator[None]:
-    """Switches it on with these rules. It loads no modules and sets no sysctl, since the kernel is this machine's."""
+def install_ufw(host: Host) -> None:
+    """It loads no modules and sets no sysctl, since the kernel is this machine's."""
     shutil.copytree("/etc/ufw", host.path("/etc/ufw"), dirs_exist_ok=True)
     host.write("/etc/default/ufw", re.sub("(?m)^(IPT_SYSCTL|IPT_MODULES)=.*", r"\1=", Path("/etc/default/ufw").read_text(encoding="utf-8")))
+
+
+@contextmanager
+def ufw(host: Host, *rules: str) -> Iterator[None]:
+    """Switches it on with these rules."""
+    install_ufw(host)
     host.sh("".join(f"ufw {rule}; " for rule in rules) + "ufw --force enable")
     try:
         yield

@@ -1,12 +1,12 @@
 """The servers of a rehearsal, as a provider rents them out. They have the soak's disks, and come up again after they reboot themselves."""
 import contextlib
-import shutil
 import threading
 from collections.abc import Iterator
 from pathlib import Path
 
 from cluster_kinds import HostCluster, add_hosts
 from deploy_keys import install_sshd
+from firewalls import install_ufw
 from host_machines import HostMachines
 from hosts import Host, Hosts
 from setups import REBOOTED
@@ -35,8 +35,7 @@ class Provider(HostCluster):
             return
         install_sshd(host)
         host.write("/usr/local/sbin/apt", '#!/bin/sh\nshift 2\nexec which "$@" >/dev/null\n', 0o755)
-        shutil.copytree("/etc/ufw", host.path("/etc/ufw"))
-        shutil.copy("/etc/default/ufw", host.path("/etc/default"))
+        install_ufw(host)
         host.enable("ufw.service")
 
     def install_basics(self, host: Host) -> None:

@@ -121,9 +121,9 @@ def test_each_form_is_served_remembered_shown_and_rolled_back(three):
         wait_for_answer(three, "https://shop.test/api/x", "83 1.1 /api/x ")
         wait_for_answer(three, "https://www.shop.test/", "81 2.0 / ")
         wait_for("the port is closed", lambda: visit(three, "http://tcp.test:2223/") == "")
-        assert "remembers" not in app.app("rollback", "--yes")
+        assert "remembers" not in three.sh("m1", "faering app rollback shop --yes 2>&1")
         check_forms(three)
-        assert "publishes it again, unless it has --unpublish :2222" in app.app("rollback", "1", "--dry-run")
+        assert "publishes it again, unless it has --unpublish :2222" in three.sh("m1", "faering app rollback shop 1 --dry-run 2>&1")
 
 
 @pytest.mark.variant

@@ -127,8 +127,8 @@ def test_the_readme_the_overview_and_the_site_lead_to_each_page() -> None:
 
 
 def test_each_chapter_with_commands_is_followed_by_a_test() -> None:
-    calls = [re.findall(r'"(.*?)"', arguments) for test in (ROOT / "tests/integration").rglob("test_*docs*.py")
-             for arguments in re.findall(r'\.follow\(((?:"[^"]+",?\s*)+)\)', test.read_text())]
+    tests = [*(ROOT / "tests/integration").rglob("test_*docs*.py"), ROOT / "tests/soak/openings.py"]
+    calls = [re.findall(r'"(.*?)"', arguments) for test in tests for arguments in re.findall(r'\.follow\(((?:"[^"]+",?\s*)+)\)', test.read_text())]
     followed = {(page, block.chapter) for page, *chapters in calls for block in blocks(page, *chapters) if block.commands()}
     assert followed == {(page, block.chapter) for page in PAGES for block in blocks(page) if block.commands()}
 
