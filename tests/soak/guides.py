@@ -11,7 +11,7 @@ import sys
 import time
 
 import hub
-from forges import FORGE, make_forge, run_workflow
+from forges import FORGE, make_forge, run_job
 from hosts import SWITCH_ADDRESS, wait_until
 from journal import Journal
 from pages import Command, HostsReader, all_blocks
@@ -160,6 +160,6 @@ class GuideReader(HostsReader):
             assert job.returncode == 0, job.stdout
 
     def run_job(self, branch: str) -> subprocess.CompletedProcess:
-        done = run_workflow(self.terminal("pc"), branch)
+        done = run_job(self.terminal("pc"), branch)
         self.journal.note(f"the job of {branch}: exit code {done.returncode}\n{done.stdout}")
         return done

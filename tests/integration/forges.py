@@ -14,7 +14,7 @@ def make_forge(terminal: Terminal) -> None:
     terminal.ok(f"git config --global user.name Reader; git config --global user.email reader@example.org; git init -q --bare {FORGE}")
 
 
-def run_workflow(terminal: Terminal, branch: str) -> subprocess.CompletedProcess:
+def run_job(terminal: Terminal, branch: str) -> subprocess.CompletedProcess:
     """The job has neither the reader's keys nor its known hosts, but for those in the repository."""
     clone = terminal.ok("mktemp -d").strip()
     terminal.ok(f"git clone -q --depth 1 -b {branch} file://{FORGE} {clone}")
@@ -26,3 +26,9 @@ def run_workflow(terminal: Terminal, branch: str) -> subprocess.CompletedProcess
     ((variable, value),) = step["env"].items()
     secret = SECRETS[re.fullmatch(r"\$\{\{ secrets\.(\w+) }}", value)[1]]
     return terminal.run(f'env -C {clone} {variable}="$(cat {secret})" sh -ec {shlex.quote(step["run"])} </dev/null')
+
+
+def run_workflow(terminal: Terminal, branch: str, code: int = 0) -> str:
+    done = run_job(terminal, branch)
+    assert done.returncode == code, f"the job has ended with {done.returncode}:\n{done.stdout}"
+    return done.stdout
