@@ -129,6 +129,19 @@ static void unified_leave_own(const char *own) {
                 (void)file_write(leaf, alone); /* when that fails, there are no limits below */
 }
 
+/* systemd starts a service's next process in the service's own group, and version 2 refuses that once the group has given its
+ * controllers to groups below. A folder that an earlier release has made there stays in use, since it may hold processes. */
+static bool must_leave_service(const CgroupPlaces *places, const char *name) {
+        const CgroupPlace *place = &places->unified;
+        _cleanup_free_ char *earlier = NULL;
+
+        if (!place->top || places->legacy[CGROUP_MEMORY].top || !str_ends_with(place->own, ".service") ||
+            access("/run/systemd/system", F_OK) < 0 || access(place->top, W_OK) < 0)
+                return false;
+        earlier = str_printf("%s/%s", place->own, name);
+        return earlier && access(earlier, F_OK) < 0;
+}
+
 /* Version 1 where it has the part, version 2 else. */
 static int root_fill(CgroupRoot *root, CgroupPlaces *places, const char *name, bool at_top) {
         CgroupFolder unified = {0};
@@ -179,7 +192,7 @@ int cgroup_root_open(CgroupRoot *root, const char *name, bool at_top, Error *err
         r = cgroup_places_read(buffer_slice(&mounts),
                                buffer_slice(&own), &places);
         if (r >= 0)
-                r = root_fill(&result, &places, name, at_top);
+                r = root_fill(&result, &places, name, at_top || must_leave_service(&places, name));
         if (r < 0) {
                 folders_free(result.parts);
                 return error_set_errno(error, r, "cannot find the control groups");

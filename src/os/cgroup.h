@@ -42,7 +42,7 @@ static inline bool cgroup_root_usable(const CgroupRoot *root) {
  * Makes the folder `name`, below the group that we are in, or with `at_top` below the top of each hierarchy (of the
  * cgroup namespace). A hierarchy that we may not write to is left out; when none is left the root is not usable, and r
  * is still 0. Under version 2 limits work only where the folder's parent holds no process itself: when the calling process is alone in its
- * own group, it moves to one below, "faering-daemon".
+ * own group, it moves to one below, "faering-daemon". A service of systemd could not be restarted then, so its folder is at the top.
  */
 int cgroup_root_open(CgroupRoot *root, const char *name, bool at_top, Error *error);
 

@@ -141,6 +141,8 @@ int pause_find_units(const PauseSpec *spec, const char *token, PauseSet *set, Er
         if (r < 0 || spec->units->length == 0)
                 return r;
         root = find_root(set, getpid(), "/faering-daemon", embedded, "");
+        if (!root) /* the embedded supervisor in a service of systemd; see cgroup_root_open() */
+                root = find_root(set, 1, "/init.scope", embedded, "");
         if (!root && access("/run/systemd/system", F_OK) == 0)
                 root = find_root(set, 1, "/init.scope", "", "/system.slice");
         return root ? add_units_in(set, spec, root, token, error) : 0;
