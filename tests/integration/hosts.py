@@ -103,6 +103,15 @@ def group_folders() -> list[Path]:
     return [one for one in top.iterdir() if not one.is_symlink() and (one / "cgroup.procs").exists()]
 
 
+def take_back_controllers(folder: Path) -> None:
+    """With version 2, no process can enter a group whose controllers an earlier boot has given to the groups below."""
+    control = folder / "cgroup.subtree_control"
+    if control.exists() and (given := control.read_text().split()):
+        for below in filter(Path.is_dir, folder.iterdir()):
+            remove_group(below)
+        control.write_text(" ".join(f"-{name}" for name in given))
+
+
 def make_groups(name: str) -> list[Path]:
     made = []
     for top in group_folders():
@@ -111,6 +120,7 @@ def make_groups(name: str) -> list[Path]:
         for file in ("cpuset.cpus", "cpuset.mems"):  # of the old kind; fresh ones have none, and take no process
             if (top / "tasks").exists() and (folder / file).exists():
                 (folder / file).write_text((top / file).read_text())
+        take_back_controllers(folder)
         made.append(folder)
     return made
 
