@@ -110,11 +110,10 @@ class Site(abc.ABC):
 
 
 class Feeds(Site):
-    """Miniflux. A record is a category."""
+    """Miniflux. A record is a category. Its log-in page needs the database; /healthcheck would fail once for each connection that has ended."""
 
     images = {**Site.images, "web": guide_images.MINIFLUX}
     port = 8080
-    page = Request("/healthcheck")
 
     def login(self) -> dict[str, str]:
         password = self.files[".env"].split("ADMIN_PASSWORD=")[1].split()[0]
