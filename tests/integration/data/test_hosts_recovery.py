@@ -138,6 +138,7 @@ def test_a_recovery_from_before_a_migration_is_a_problem_until_that_is_repeated(
         home.sh(advice)
         assert app.sh("db", "cat /rows/schema") == "column"
         book.await_status("is all right")
+        app.app("remove", "--volumes", "--yes")
 
 
 def test_a_stopped_engine_and_a_restart_of_fleet_silence_nothing(book: Book) -> None:
@@ -175,6 +176,7 @@ def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(bo
         assert "are silent until there is a majority" in " ".join(book.home.run("faering", "status").stdout.split())
         assert not book.home.read("/root/answer")
     wait_until("the same container answers on the same connection", lambda: book.writer in book.home.read("/root/answer"))
+    book.await_copy()  # a home that is lost in the first seconds after an outage gets 15 minutes, as if the outage had taken it
 
 
 def test_the_others_drop_the_packets_of_a_home_whose_lease_does_not_end(book: Book) -> None:
