@@ -21,8 +21,8 @@ void haproxy_write_ring(Writer *writer) {
 /* The path has no query, since queries often hold tokens. */
 void haproxy_write_log(const Writer *writer, Traffic traffic, Buffer *to) {
         static const char *const last_fields[] = {
-                [TRAFFIC_HTTP] = "%ST %[var(txn.rate)] %U %[var(txn.visitor)] %[ssl_fc_sni,hex] "
-                                 "%[capture.req.hdr(0),hex] %[capture.req.hdr(1),hex] %HM %HPO",
+                [TRAFFIC_HTTP] = ("%ST %[var(txn.rate)] %U %[var(txn.visitor)] %[ssl_fc_sni,hex] "
+                                  "%[capture.req.hdr(0),hex] %[capture.req.hdr(1),hex] %HM %HPO"),
                 [TRAFFIC_PORT] = "- %[be_sess_rate]",
                 [TRAFFIC_TLS] = "- %[var(txn.rate)] - - %[var(txn.name),hex]",
         };
