@@ -69,6 +69,7 @@ static void warn(App *app, const Version *version, json_t *entrance) {
         Error error = {"out of memory"};
         json_auto_t *obstacles = NULL;
 
+        cli_flush();
         if (try_ways(app, version, entrance, &obstacles, &error) < 0)
                 ui_complain(app->ui, "warning: it is not known whether %s can be reached: %s", app->name, error.text);
         for (size_t i = 0; i < json_array_size(obstacles); i++)
