@@ -12,7 +12,7 @@ from hostimage.kept import keep
 from hosts import Host
 from roots import KEPT, Root, debian_root
 
-PREINSTALLED = ["systemd", "systemd-sysv", "dbus", "iproute2", "openssh-server", "sudo"]
+PREINSTALLED = ["systemd", "systemd-sysv", "iproute2", "openssh-server", "sudo"]
 
 
 # What the manual's guides install, and what the rehearsals run on the reader's computer.

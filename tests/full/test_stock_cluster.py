@@ -5,10 +5,12 @@ Each test begins with the snapshot of stock_cluster.py. All times are those of t
 import json
 import platform
 import re
+import shlex
 from collections.abc import Iterator
 
 import pytest
 from debs import packages_of
+from firewalls import advised_commands
 from stock_cluster import ADDRESS, Cluster, stock_cluster
 from stock_guest import SlowGuest
 
@@ -55,6 +57,33 @@ def test_each_entrance_serves_behind_ufw_and_through_the_kernels_tunnel(cluster:
         assert guest.sh("systemctl list-units --failed --plain --no-legend") == ""
     assert {"m1", "m2", "m3"} <= set(cluster.home().sh(f"cat {ROWS}").split())
     assert len(holders(cluster.guests)) == 1
+
+
+def closed_ports(cluster: Cluster) -> list[dict]:
+    return [problem for problem in cluster.ask("status")["problems"] if problem["kind"] == "firewall"]
+
+
+@pytest.mark.parametrize("number", [1, 3])
+def test_a_port_that_ufw_closes_is_named_with_the_command_that_opens_it(cluster: Cluster, number: int):
+    guest = cluster.guests[number - 1]
+    guest.sh("ufw delete allow 80,443/tcp")
+    (problem,) = closed_ports(cluster)
+    assert f"The firewall of {guest.name} keeps visitors from the ports 80, 443" in problem["text"]
+    assert not cluster.write("refused", guest.address)
+    guest.sh(advised_commands(problem["next"])[0])
+    assert not closed_ports(cluster) and cluster.write("admitted", guest.address)
+
+
+def test_a_service_in_the_hosts_network_behind_ufw_is_told_of(cluster: Cluster):
+    web = {"build": ".", "command": "httpd -f -p 8123 -h /bin", "init": True, "network_mode": "host", "x-faering": {"machines": ["m3"]}}
+    visit = f"curl -fskI --max-time 8 --resolve home.test:443:{cluster.guests[0].address} https://home.test/busybox"
+    cluster.sh(f"cp -r book home; echo {shlex.quote(json.dumps({'services': {'web': web}}))} >home/compose.yaml")
+    said = cluster.sh("cd home; faering deploy --yes --publish web:8123=home.test 2>&1")
+    (problem,) = closed_ports(cluster)
+    assert "the port 8123 of web of home on m3" in problem["text"] and f"warning: {problem['text']}" in said
+    cluster.guests[2].sh(advised_commands(problem["next"])[0])
+    assert not closed_ports(cluster)
+    cluster.clock.wait_until("another server's entrance serves it", lambda: cluster.run(visit).returncode == 0)
 
 
 def test_a_deploy_key_deploys_a_change_and_has_no_shell(cluster: Cluster):
