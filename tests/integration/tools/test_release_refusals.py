@@ -130,7 +130,7 @@ def test_candidate_that_does_not_count_for_a_later_commit(passed, monkeypatch, c
 def test_which_steps_are_exact():
     exact = {step.name for step in full.all_steps() if not step.owns}
     assert exact == {"unit-sanitizers", "unit-release", "unit-gcc-sanitizers", "simulations", "simulations-sanitizers", "full-packages", "full-upgrades",
-                     "full-readme", "image-release", *features.all_names()}
+                     "full-readme", "full-rehearsals", "image-release", *features.all_names()}
 
 
 def test_architectures_that_disagree_on_a_shared_package(tmp_path):
