@@ -78,6 +78,12 @@ class Site(abc.ABC):
     def exec(self, service: str, script: str) -> str:
         return self.person.cluster.ask(self.person.cluster.names[0], f"faering app exec -T {self.name} {service} -- sh -c '{script}' </dev/null")
 
+    def suit_last_release(self) -> None:
+        """In 0.4.0 the stored variables do not stand in for an env_file."""
+        for service in self.compose["services"].values():
+            if ".env" not in self.files and service.pop("env_file", None):
+                service["environment"] = {"DB_PASSWORD": "${DB_PASSWORD:?}"}
+
     def set_edition(self, edition: str) -> None:
         self.web["environment"]["EDITION"] = edition
 

@@ -167,6 +167,7 @@ class Upkeep:
         self.inspection.await_service()
         changed = [site for site in self.visitors.sites if site.files]
         for site in changed:
+            site.suit_last_release()
             self.changes.change(site)
         before = self.containers()
         self.setup(self.cluster.names)
