@@ -9,10 +9,10 @@
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
-#include "containers/engine/oom-watch.h"
 #include "containers/network/port-set.h"
 #include "containers/network/resolver.h"
 #include "containers/network/store-port.h"
+#include "containers/runtime/oom-watch.h"
 #include "containers/runtime/json-fields.h"
 
 const char *container_application(const Container *container) {
@@ -125,7 +125,7 @@ void container_free(Container *container) {
         container->store_port = store_port_free(container->store_port);
         container->resolver = resolver_free(container->resolver);
         health_stop(container);
-        oom_watch_stop(container);
+        container->oom_watch = oom_watch_free(container->oom_watch);
         attachable_over(&container->attach);
         uv_close((uv_handle_t *)&container->timer, on_timer_closed);
 }

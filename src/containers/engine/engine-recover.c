@@ -11,7 +11,7 @@
 #include "containers/engine/engine.h"
 #include "containers/engine/network-care.h"
 #include "containers/engine/health.h"
-#include "containers/engine/oom-watch.h"
+#include "containers/engine/memory-kills.h"
 #include "containers/runtime/rootfs.h"
 #include "os/file.h"
 
@@ -44,7 +44,7 @@ static void on_found(void *owner, pid_t pid) {
         health_start(container);
         if (endpoints_claim(container, &error) < 0)
                 container->engine->settings->note(error.text);
-        oom_watch_start(container);
+        memory_kills_watch(container);
         shim_link_set_events(container->link, &container_link_events);
         if (container->removing)
                 (void)shim_link_signal(container->link, SIGKILL);

@@ -8,7 +8,7 @@
 
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
-#include "containers/engine/oom-watch.h"
+#include "containers/engine/memory-kills.h"
 #include "containers/engine/runtime-reason.h"
 #include "containers/engine/second-writer.h"
 #include "containers/engine/volume-fill.h"
@@ -153,7 +153,7 @@ static void on_started(void *owner, pid_t pid) {
                 engine_emit(container, "restart", NULL, NULL);
         container->restart_asked = false;
         if (container->link)
-                oom_watch_start(container);
+                memory_kills_watch(container);
         if (container->removing && container->link)
                 (void)container_signal(container, SIGKILL); /* a shim ignores an undo that comes after the start */
         else if (container->early_stop.wanted && container->link)
@@ -309,7 +309,7 @@ void container_ended(Container *container, const ShimExit *exit) {
         container_release(container);
         container_emit_volumes(container, false);
         execs_drop_unstarted(container);
-        oom_watch_end(container, exit->oom_kills);
+        memory_kills_end(container, exit->oom_kills);
         if (container->stop_sent)
                 engine_emit(container, "stop", NULL, NULL);
         container->stop_sent = false;

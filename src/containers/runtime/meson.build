@@ -10,6 +10,7 @@ container_runtime_sources = files(
   'host-devices.c',
   'json-fields.c',
   'log-driver.c',
+  'oom-watch.c',
   'place.c',
   'rootfs.c',
   'seccomp-custom.c',
