@@ -42,3 +42,18 @@ def test_planted_faults_still_apply():
     patches = sorted(ROOT.glob("tests/sim*/mutants/*.patch"))
     stale = [one.name for one in patches if subprocess.run(["git", "apply", "--check", one], cwd=ROOT, check=False).returncode]
     assert patches and not stale
+
+
+@pytest.mark.parametrize("compiler", ["gcc", "clang"])
+@pytest.mark.parametrize("precompiles", [False, True])
+def test_the_compiler_that_ccache_names_is_not_looked_up_again(tmp_path: Path, compiler: str, precompiles: bool):
+    """With Debian's /usr/lib/ccache in the path, the bare name is ccache, which would call back without end."""
+    for folder, script in (("real", 'echo "$@"'), ("links", "exit 1")):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / compiler).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / folder / compiler).chmod(0o755)
+    (tmp_path / "with.h.gch").touch()
+    settings = {"PATH": f"{tmp_path}/links:{os.environ['PATH']}", "FAERING_PRECOMPILED": str(tmp_path) if precompiles else ""}
+    words = subprocess.check_output([ROOT / "tools/checks/compile", tmp_path / "real" / compiler, "-MD", "a.c"], env=settings, text=True).split()
+    assert words[-2:] == ["-MD", "a.c"]
+    assert ("-include-pch" in words) == (precompiles and compiler == "clang")
