@@ -150,18 +150,6 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
         return 0;
 }
 
-bool app_explain_web_ports(App *app, const Version *version, const Service *service) {
-        const char *port = app_port_of_entrance(service, NULL);
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-        if (!port || json_array_size(app->routes) == 0)
-                return false;
-        if (write_advice(app, version, version, &text) == 0)
-                ui_complain(app->ui, "%s wants the port %s, and the entrance has 80 and 443 on its machines. %s",
-                            service->name, port, text_of(&text));
-        return true;
-}
-
 /* ---- the proxy came first ---- */
 
 /* 1: the version has one. -ENOMEM. */
@@ -215,7 +203,17 @@ static bool holds_port(const App *app, const Version *version, const char *machi
         return false;
 }
 
+static const Service *find_proxy(const App *app, const Version *version) {
+        version_foreach (version, service)
+                if (app_port_of_entrance(service, NULL) && app_replicas(app, service) > 0)
+                        return service;
+        return NULL;
+}
+
+/* Without `blocked`, each machine counts. */
 static bool is_in_the_way(const App *app, const Version *version, const StringList *blocked) {
+        if (!blocked)
+                return find_proxy(app, version);
         for (size_t i = 0; i < blocked->length; i++)
                 if (holds_port(app, version, blocked->items[i]))
                         return true;
@@ -233,7 +231,7 @@ static int advise_on_other(App *app, const char *name, const Version *wanted, co
         return write_advice(app, other.state.current, wanted, to);
 }
 
-static int advise_on_holders(App *app, const Version *version, const StringList *blocked, Buffer *to) {
+static int advise_on_others(App *app, const Version *version, const StringList *blocked, Buffer *to) {
         _cleanup_heads_ Heads heads = {0};
 
         if (app_read_heads(app, &heads) != 0)
@@ -242,6 +240,12 @@ static int advise_on_holders(App *app, const Version *version, const StringList 
                 if (!str_equals(heads.names.items[i], app->name) &&
                     advise_on_other(app, heads.names.items[i], version, blocked, to) != 0)
                         return UI_FAILED;
+        return 0;
+}
+
+static int advise_on_holders(App *app, const Version *version, const StringList *blocked, Buffer *to) {
+        if (advise_on_others(app, version, blocked, to) != 0)
+                return UI_FAILED;
         if (!is_in_the_way(app, version, blocked))
                 return 0;
         (void)buffer_append_byte(to, '\n');
@@ -286,4 +290,31 @@ int app_check_entrance_places(App *app, const Version *version, const json_t *pl
         app_warn(app, "the names of %s are not served on %s, since the entrance cannot run there: %s.%s", app->name,
                  text_of(&names), why, text_of(&advice));
         return 0;
+}
+
+/* ---- the proxy comes second ---- */
+
+/* Without a published name there is no entrance, so the rival is the proxy of another application. */
+static bool explain_rivals(App *app, const Version *version) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (advise_on_others(app, version, NULL, &text) != 0 || buffer_length(&text) == 0)
+                return false;
+        (void)buffer_printf(&text, "\nThen deploy %s again, which prints its own options.", app->name);
+        ui_complain(app->ui, "several proxies can share the ports 80 and 443 through the entrance.%s", text_of(&text));
+        return true;
+}
+
+bool app_explain_web_ports(App *app, const Version *version, const Service *service) {
+        const char *port = app_port_of_entrance(service, NULL);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (!port)
+                return false;
+        if (json_array_size(app->routes) == 0)
+                return !app->key && explain_rivals(app, version);
+        if (write_advice(app, version, version, &text) == 0)
+                ui_complain(app->ui, "%s wants the port %s, and the entrance has 80 and 443 on its machines. %s",
+                            service->name, port, text_of(&text));
+        return true;
 }

@@ -77,6 +77,7 @@ def test_a_name_after_a_proxy_is_refused_with_the_command_that_makes_room(one):
     del first.services["web"]
     first.deploy()
     typed, _ = advice(blog.try_deploy("--publish", "web:80=blog.test"))
+    assert advice(proxied(one, "second", "second.test").try_deploy())[0] == typed
     assert typed == "faering deploy --name first --publish 'proxy:8443=own.test passthrough' --publish 'proxy:8443=*.wild.test passthrough'"
     one.sh(f"cd {first.folder}; {typed} --yes")
     blog.deploy("--publish", "web:80=blog.test")
