@@ -266,7 +266,7 @@ int app_global_machines(const App *app, const char *service, StringList *ids) {
         return 0;
 }
 
-/* Also says which units of other applications would move, because they share a bridge with this one. */
+/* Also says which units of other applications would move, because they share a bridge with this one, or give way to it. */
 static int read_rows(const Forecast *forecast, const json_t *rows) {
         App *app = forecast->app;
         const json_t *row;
@@ -275,16 +275,21 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
         json_array_foreach (rows, i, row) {
                 const char *unit = json_text(row, "unit");
                 const bool is_own = json_object_get(forecast->units, unit);
+                const bool gives_way = !is_own && !json_has_text(forecast->destroy, unit) && !*json_text(row, "to") &&
+                                       *json_text(row, "from");
 
                 if (is_own && json_flag(row, "homeless") && !was_homeless(forecast, unit))
                         return refuse_homeless(forecast, row);
                 if (is_own && *json_text(row, "to") && pairs_set(&app->planned, unit, json_text(row, "to")) < 0)
                         return app_out_of_memory(app);
-                if (!is_own && !json_has_text(forecast->destroy, unit) && !*json_text(row, "to") &&
-                    *json_text(row, "from") && find_global(forecast))
+                if (gives_way && find_global(forecast))
                         return ui_fail(app->ui,
                                        "%s would stop on %s: %s. Nothing was changed: choose other ports for %s", unit,
                                        json_text(row, "from"), json_text(row, "why"), app->name);
+                if (gives_way && !str_equals(unit, ENTRANCE_UNIT)) /* check_entrance() tells of that one */
+                        app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .script = SCRIPT_WARNING),
+                                 "%s would stop on %s: %s", unit, fleet_machine_label(json_text(row, "from")).text,
+                                 json_text(row, "why"));
                 if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
                         app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .script = SCRIPT_WARNING), "%s would move to %s",
                                  unit, fleet_machine_label(json_text(row, "to")).text);
@@ -328,10 +333,10 @@ static int find_crowded(Forecast *forecast) {
 }
 
 /* Asks again with the entrance, which may not exist before the first name. */
-static int check_entrance(Forecast *forecast) {
+static int check_entrance(Forecast *forecast, const json_t *rows) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *unit;
-        int code = app_describe_entrance_unit(forecast->app, forecast->version, &unit);
+        int code = app_describe_entrance_unit(forecast->app, forecast->version, rows, &unit);
 
         if (code != 0 || !unit)
                 return code;
@@ -341,7 +346,8 @@ static int check_entrance(Forecast *forecast) {
         (void)json_object_del(forecast->units, ENTRANCE_UNIT);
         if (code != 0)
                 return code;
-        return app_check_entrance_places(forecast->app, forecast->version, json_object_get(answer.json, "places"));
+        return app_check_entrance_places(forecast->app, forecast->version, rows,
+                                         json_object_get(answer.json, "places"));
 }
 
 int app_forecast(App *app, const Version *version, bool *ret_differs) {
@@ -362,7 +368,8 @@ int app_forecast(App *app, const Version *version, bool *ret_differs) {
                 return 0;
         if (choose_homes(&forecast) != 0 || ask(&forecast, NULL, &answer) != 0 ||
             read_places(&forecast, json_object_get(answer.json, "places")) != 0 ||
-            read_rows(&forecast, json_object_get(answer.json, "units")) != 0 || check_entrance(&forecast) != 0)
+            read_rows(&forecast, json_object_get(answer.json, "units")) != 0 ||
+            check_entrance(&forecast, json_object_get(answer.json, "units")) != 0)
                 return UI_FAILED;
         return find_crowded(&forecast);
 }

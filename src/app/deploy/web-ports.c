@@ -164,16 +164,46 @@ static int has_new_name(const App *app, const Version *version) {
         return 0;
 }
 
+static const Service *find_proxy(const App *app, const Version *version) {
+        version_foreach (version, service)
+                if (app_port_of_entrance(service, NULL) && app_replicas(app, service) > 0)
+                        return service;
+        return NULL;
+}
+
+static bool leaves_names(const App *app, const Version *version) {
+        version_foreach (version, service)
+                if (service->publish.keys.length > 0)
+                        return true;
+        for (size_t i = 0; i < json_array_size(app->routes); i++)
+                if (!str_equals(json_text(json_array_get(app->routes, i), "owner"), app->name))
+                        return true;
+        return false;
+}
+
+/* A unit that changes in its place keeps its machine, and a global one gives way to its new ports. */
+static bool displaces_entrance(const App *app, const Version *version, const json_t *rows) {
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row)
+                if (str_equals(json_text(row, "unit"), ENTRANCE_UNIT) && *json_text(row, "from"))
+                        return find_proxy(app, version) && leaves_names(app, version);
+        return false;
+}
+
 /* The text has what decides where the real unit runs. Before the cluster has a key, no machine would take Files=. */
-int app_describe_entrance_unit(App *app, const Version *version, json_t **ret) {
+int app_describe_entrance_unit(App *app, const Version *version, const json_t *rows, json_t **ret) {
         json_auto_t *entrance = NULL, *options = NULL;
         _cleanup_free_ char *text = NULL;
         const int r = has_new_name(app, version);
         const char *machines;
 
         *ret = NULL;
-        if (r <= 0)
-                return r < 0 ? app_out_of_memory(app) : 0;
+        if (r < 0)
+                return app_out_of_memory(app);
+        if (r == 0 && !displaces_entrance(app, version, rows))
+                return 0;
         entrance = entrance_read(app->fleet);
         machines = json_text(json_object_get(entrance, "settings"), "machines");
         text = str_printf("[X-Fleet]\nGlobal=true\nPort=80\nPort=443\n%s%s%s\n",
@@ -201,13 +231,6 @@ static bool holds_port(const App *app, const Version *version, const char *machi
                 }
         }
         return false;
-}
-
-static const Service *find_proxy(const App *app, const Version *version) {
-        version_foreach (version, service)
-                if (app_port_of_entrance(service, NULL) && app_replicas(app, service) > 0)
-                        return service;
-        return NULL;
 }
 
 /* Without `blocked`, each machine counts. */
@@ -252,7 +275,24 @@ static int advise_on_holders(App *app, const Version *version, const StringList 
         return write_advice(app, version, version, to);
 }
 
-int app_check_entrance_places(App *app, const Version *version, const json_t *places) {
+static int refuse_displacing(App *app, const Version *version) {
+        const Service *proxy = find_proxy(app, version), *old = version_service(app->state.current, proxy->name);
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+
+        if (!app->draft)
+                (void)buffer_printf(&advice, "Deploy the files of that version instead, with a published name for %s",
+                                    proxy->name);
+        else if (old && old->replaced.length > 0)
+                (void)buffer_printf(&advice, "Keep a published name for %s, or give it other ports", proxy->name);
+        else if (write_advice(app, version, version, &advice) != 0)
+                return UI_FAILED;
+        return ui_fail(app->ui,
+                       "%s would take the port %s from the entrance, and no machine would serve the published names. "
+                       "Nothing was changed. %s",
+                       proxy->name, app_port_of_entrance(proxy, NULL), text_of(&advice));
+}
+
+int app_check_entrance_places(App *app, const Version *version, const json_t *rows, const json_t *places) {
         _cleanup_buffer_ Buffer advice = BUFFER_INIT, names = BUFFER_INIT;
         _cleanup_string_list_ StringList blocked = {0};
         const char *why = "";
@@ -277,6 +317,15 @@ int app_check_entrance_places(App *app, const Version *version, const json_t *pl
         }
         if (blocked.length == 0)
                 return 0;
+        app_name_machines(&blocked, &names);
+        if (displaces_entrance(app, version, rows)) {
+                if (!runs)
+                        return refuse_displacing(app, version);
+                app_note(app, NOTE(.kind = NOTE_INTERRUPTION, .script = SCRIPT_WARNING),
+                         "no published name would be served on %s, since the entrance gives way there: %s",
+                         text_of(&names), why);
+                return 0;
+        }
         /* The names in the settings of other applications are not for a deploy key. */
         if (!app->key && advise_on_holders(app, version, &blocked, &advice) != 0)
                 return UI_FAILED;
@@ -286,7 +335,6 @@ int app_check_entrance_places(App *app, const Version *version, const json_t *pl
                                "changed.%s",
                                app->name, why,
                                buffer_length(&advice) > 0 ? text_of(&advice) : " Give that unit other ports");
-        app_name_machines(&blocked, &names);
         app_warn(app, "the names of %s are not served on %s, since the entrance cannot run there: %s.%s", app->name,
                  text_of(&names), why, text_of(&advice));
         return 0;

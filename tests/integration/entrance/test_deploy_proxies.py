@@ -80,11 +80,34 @@ def test_a_name_after_a_proxy_is_refused_with_the_command_that_makes_room(one):
     assert advice(proxied(one, "second", "second.test").try_deploy())[0] == typed
     assert typed == "faering deploy --name first --publish 'proxy:8443=own.test passthrough' --publish 'proxy:8443=*.wild.test passthrough'"
     one.sh(f"cd {first.folder}; {typed} --yes")
+    one.sh("faering app rollback first --dry-run")  # no other name needs the entrance yet
     blog.deploy("--publish", "web:80=blog.test")
     await_caddy(one, "own.test")
     one.wait("https://blog.test/")
+
+
+def test_no_change_of_a_running_service_takes_the_last_entrance_away(one):
+    first = proxied(one, "first", SITES)
+    assert "Deploy the files of that version instead" in one.refused("faering app rollback first --yes")
+    done = first.try_deploy("--unpublish", "own.test", "--unpublish", "*.wild.test")
+    assert advice(done) == [] and "Keep a published name for proxy" in done.stderr
+    with proxied(one, "late", ":8080", ports=["8090:8080"]) as late:
+        late.deploy()
+        late.services["proxy"]["ports"] = ["80:8080"]
+        late.deploy(*shlex.split(advice(late.try_deploy())[0]))
+        await_caddy(one, "site.test")
+    assert one.curl("https://blog.test/")[0] == 200
     one.sh("faering app remove first --yes")
     wait_for("the entrance ends all TLS itself again", lambda: "tls.map" not in one.sh("ls /run/faering/entrance/current/"))
+
+
+def test_the_plan_names_a_global_unit_that_gives_way_to_a_new_port(one):
+    one.start("agent", "[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nGlobal=true\nPort=9100\n")
+    with proxied(one, "mover", ":8080", ports=["9101:8080"]) as app:
+        assert "would stop" not in app.deploy()
+        app.services["proxy"]["ports"] = ["9100:8080"]
+        assert "agent.service would stop on m1" in app.deploy("--dry-run")
+    one.sh("faering fleet destroy agent.service")
 
 
 def test_a_proxy_after_a_name_is_refused_with_the_options_that_deploy_it(one):
@@ -226,6 +249,7 @@ def test_a_proxy_on_one_of_two_machines_brings_a_warning(tmp_path, image):
         entrance.sh(f"cd {first.folder}; {re.search('^  (faering .*)', output, re.M)[1]} --yes")
         for host in ("own.test", "blog.test"):
             entrance.wait(f"https://{host}/", through=("m1", "m2"))
+        assert f"no published name would be served on {first.home()}" in entrance.sh("faering app rollback first --dry-run 2>&1")
 
 
 @pytest.mark.full
