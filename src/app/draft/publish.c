@@ -327,9 +327,19 @@ int app_read_published(const AppInput *input, json_t *targets, Error *error) {
         return r < 0 ? r : overlay(input->known.publish, targets);
 }
 
+static bool has_passthrough(const Service *record) {
+        for (size_t i = 0; i < record->publish_options.values.length; i++)
+                if (app_publish_passes_through(record->publish_options.values.items[i]))
+                        return true;
+        return false;
+}
+
+/* A proxy has 443/udp for HTTP/3. It would get that on one machine only, and no second proxy could run there. */
 bool app_is_port_replaced(const Service *record, const char *published, const char *protocol) {
         const bool is_for_names = str_equals(published, "80") || str_equals(published, "443");
 
+        if (str_equals(protocol, "udp"))
+                return str_equals(published, "443") && has_passthrough(record);
         if (*protocol && !str_equals(protocol, "tcp"))
                 return false;
         for (size_t i = 0; i < record->publish.keys.length; i++) {
@@ -352,7 +362,8 @@ static int drop_replaced_ports(Drafting *service, json_t *bindings) {
 
                         if (!app_is_port_replaced(service->record, published, strchr(port, '/') + 1))
                                 continue;
-                        if (list_add_once(&service->record->replaced, published) < 0)
+                        if (list_add_once(&service->record->replaced,
+                                          str_ends_with(port, "/udp") ? APP_HTTP3_PORT : published) < 0)
                                 return -ENOMEM;
                         (void)json_array_remove(list, i);
                 }

@@ -7,6 +7,8 @@
 #include "app/draft/draft.h"
 #include "app/model/head.h"
 
+#define APP_HTTP3_PORT "443/udp" /* among a service's replaced ports */
+
 typedef enum PublishWish {
         WISH_PUBLISH,   /* SERVICE:PORT=NAME [OPTION…] */
         WISH_REDIRECT,  /* HOST=TARGET */

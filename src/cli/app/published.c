@@ -182,6 +182,15 @@ static void describe_replaced(const App *app, const Service *service) {
         if (ports->length > 0)
                 app_note(app, note, "The entrance replaces the port%s %s of %s.", ports->length > 1 ? "s" : "",
                          text_of(&list), service->name);
+        if (string_list_contains(ports, APP_HTTP3_PORT))
+                app_note(app, note,
+                         "The entrance passes no UDP on, so the visitors of %s use HTTP/2 in place of HTTP/3.",
+                         service->name);
+        if (old && old->ports.length > 0 && !note.is_known)
+                app_advise(app,
+                           "The ports of %s have bypassed a firewall such as ufw. Those of the entrance must be open "
+                           "in it.",
+                           service->name);
 }
 
 /* A rollback leaves the remembered options as they are, as it does the Compose file. `names` are those of its version. */

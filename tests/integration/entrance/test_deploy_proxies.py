@@ -79,7 +79,7 @@ def test_a_name_after_a_proxy_is_refused_with_the_command_that_makes_room(one):
     typed, _ = advice(blog.try_deploy("--publish", "web:80=blog.test"))
     assert advice(proxied(one, "second", "second.test").try_deploy())[0] == typed
     assert typed == "faering deploy --name first --publish 'proxy:8443=own.test passthrough' --publish 'proxy:8443=*.wild.test passthrough'"
-    one.sh(f"cd {first.folder}; {typed} --yes")
+    assert "must be open" in one.sh(f"cd {first.folder}; {typed} --yes")
     one.sh("faering app rollback first --dry-run")  # no other name needs the entrance yet
     blog.deploy("--publish", "web:80=blog.test")
     await_caddy(one, "own.test")
@@ -120,6 +120,12 @@ def test_a_proxy_after_a_name_is_refused_with_the_options_that_deploy_it(one):
         await_caddy(one, "own.test")
     assert visits["lost"] == []
     assert "1 service, unchanged" in app.deploy()
+
+
+def test_a_second_proxy_with_a_port_for_http_3_deploys_as_advised(one):
+    with proxied(one, "staging", "staging.test") as app:
+        assert "HTTP/2 in place of HTTP/3" in app.deploy(*shlex.split(advice(app.try_deploy())[0]))
+        await_caddy(one, "staging.test")
 
 
 def test_each_name_reaches_its_own_end_of_tls(one):
