@@ -50,6 +50,12 @@ class Disk:
         dead.unlink()
         self.mount()
 
+    def discard(self) -> None:
+        """Frees the image's memory for good, also if another machine's mount namespace holds the file system."""
+        self.lose_power()
+        self.unmount()
+        os.truncate(self.image, 0)
+
     def fill(self) -> None:
         with open(self.seen / "filler", "wb") as file:
             try:

@@ -36,6 +36,7 @@ def one_server(person: Person) -> list[Site]:
     old.ok("faering", "offsite", "run")  # as it would within the hour
     reader.computer.write(f"{CLONE}/offsite.env", old.read("/root/offsite.env"))
     reader.switch_off("m1")
+    cluster.cancel("m1")
     cluster.names = reader.rent(1)
     reader.point_names("m2")
     reader.follow("one-server", "If the server is lost")

@@ -56,6 +56,12 @@ class Provider(HostCluster):
             self.install_basics(self.machines.hosts[name])
         return names
 
+    def cancel(self, *names: str) -> None:
+        """These servers never come back."""
+        assert self.off.issuperset(names)
+        for name in names:
+            self.disks[name].discard()
+
     def restart_those_that_reboot(self) -> None:
         for name, host in self.machines.hosts.items():
             with self.power[name]:

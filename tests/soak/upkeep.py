@@ -99,10 +99,12 @@ class Upkeep:
         self.cluster.names, self.person.seat = [new], new
         self.person.must("faering cluster leave", old)
         self.cluster.shut_down(old)
+        self.cluster.cancel(old)
 
     def replace_lost_machine(self) -> None:
         lost = self.victim()
         self.cut_power(lost)
+        self.cluster.cancel(lost)
         self.await_recovery()
         self.cluster.names = [name for name in self.cluster.names if name != lost]
         self.recover_as_advised(advised(self.status_that_says(f"faering machine remove {lost}"), "volume recover"))
@@ -136,6 +138,7 @@ class Upkeep:
         old = self.cluster.names
         self.person.must("faering offsite run")  # as it would within the hour
         self.cut_power(*old)
+        self.cluster.cancel(*old)
         first, *others = new = self.rent(len(old))
         self.person.seat = first
         self.setup(new, "--install-only")
