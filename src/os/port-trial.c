@@ -112,6 +112,16 @@ void port_trials_knock(PortTrial *trials, size_t count) {
                 cleanup_close(&sockets[i].fd);
 }
 
+/* UDP reports a packet that a rule has dropped. TCP would only send it again. */
+bool port_trial_is_barred(const char *address) {
+        _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        struct sockaddr_in target = {.sin_family = AF_INET, .sin_port = htons(IPPORT_DISCARD)};
+
+        if (fd < 0 || inet_pton(AF_INET, address, &target.sin_addr) != 1)
+                return false;
+        return sendto(fd, "", 0, 0, (const struct sockaddr *)&target, sizeof(target)) < 0 && errno == EPERM;
+}
+
 /* ---- visits ---- */
 
 typedef struct Frame {

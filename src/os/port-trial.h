@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Finds out whether new TCP connections get through to a port. The program that listens there notices nothing: MariaDB,
- * for one, locks out a host after a hundred connections that have not logged in. Both functions block, and any thread may
+ * for one, locks out a host after a hundred connections that have not logged in. The trials block, and any thread may
  * call them.
  */
 #include <netinet/in.h>
@@ -28,6 +28,9 @@ const char *port_result_name(PortResult result);
 
 /* Knocks at each address and port, all at once. It takes 1.4 s if one is silent. */
 void port_trials_knock(PortTrial *trials, size_t count);
+
+/* Whether this machine's own rules stop an empty datagram for the discard port of that IPv4 address. It does not wait. */
+bool port_trial_is_barred(const char *address);
 
 /*
  * Asks this machine's own firewall whether it admits a visitor who has that address, at that port. The result is PORT_OPEN

@@ -1,6 +1,6 @@
 /*
  * ufw and firewalld say whether they are on. Other rules are read, and count only if they can stop a new connection from any
- * address. So nobody is told to put an "accept" in front of the bans of fail2ban.
+ * address. So no advice puts an "accept" in front of the bans of fail2ban.
  */
 #include "fleet/api/firewalls.h"
 
@@ -23,7 +23,7 @@ bool firewalls_iptables_may_close(Slice rules) {
         Slice line;
 
         while (rules.length > 0 && slice_split(&rules, '\n', &line)) {
-                if (slice_equals(line, slice_from("-P INPUT DROP")))
+                if (slice_equals(line, slice_from("-P INPUT DROP")) || slice_equals(line, slice_from("-P OUTPUT DROP")))
                         return true;
                 if (has_words(line, " -s ") || has_words(line, " --match-set ") || has_words(line, " INVALID "))
                         continue;
@@ -96,15 +96,19 @@ static bool has_firewalld(void) {
                ask((const char *[]){"systemctl", "is-active", "firewalld.service", NULL}, &said);
 }
 
-static bool has_iptables(const char *program) {
+static bool has_iptables(const char *program, const char *chain) {
         _cleanup_buffer_ Buffer said = BUFFER_INIT;
 
-        return ask((const char *[]){program, "-S", "INPUT", NULL}, &said) &&
+        return ask((const char *[]){program, "-S", chain, NULL}, &said) &&
                firewalls_iptables_may_close(buffer_text(&said));
 }
 
 static int add_tool(json_t *found, const char *tool, const char *family) {
         return json_array_append_new(found, json_pack("{s:s, s:s}", "tool", tool, "family", family)) < 0 ? -ENOMEM : 0;
+}
+
+static bool is_among(const char *words, const char *word) {
+        return slice_find_word(slice_from(words), ' ', slice_from(word)) >= 0;
 }
 
 /* ufw and iptables keep their rules in the tables "ip filter" and "ip6 filter". */
@@ -114,7 +118,7 @@ static bool belongs_to_a_tool(const json_t *found, const json_t *chain) {
         if (str_starts_with(table, OWN_TABLE "-") || (str_equals(table, OWN_TABLE) && str_equals(family, "ip")) ||
             str_starts_with(table, "firewalld"))
                 return true;
-        if (!str_equals(table, "filter") || !str_equals(json_text(chain, "name"), "INPUT"))
+        if (!str_equals(table, "filter") || !is_among("INPUT OUTPUT", json_text(chain, "name")))
                 return false;
         return json_find(found, "tool", "ufw") ||
                json_find(found, "tool", str_equals(family, "ip6") ? "ip6tables" : "iptables");
@@ -122,14 +126,12 @@ static bool belongs_to_a_tool(const json_t *found, const json_t *chain) {
 
 static int add_chain(json_t *found, const json_t *chain) {
         const char *family = json_text(chain, "family"), *table = json_text(chain, "table");
-        const char *name = json_text(chain, "name"), *hook = json_text(chain, "hook");
+        const char *name = json_text(chain, "name");
         _cleanup_free_ char *command = NULL;
         json_auto_t *listing = NULL;
         json_t *row;
 
-        if (slice_find_word(slice_from("ip ip6 inet"), ' ', slice_from(family)) < 0 ||
-            !str_equals(json_text(chain, "type"), "filter") ||
-            (!str_equals(hook, "input") && !str_equals(hook, "prerouting")) || belongs_to_a_tool(found, chain))
+        if (!str_equals(json_text(chain, "type"), "filter") || belongs_to_a_tool(found, chain))
                 return 0;
         command = str_printf("list chain %s %s %s", family, table, name);
         if (!command)
@@ -146,20 +148,41 @@ static int add_tools(json_t *found) {
                 return add_tool(found, "ufw", "inet");
         if (has_firewalld())
                 return add_tool(found, "firewalld", "inet");
-        if (has_iptables("iptables") && add_tool(found, "iptables", "ip") < 0)
+        if (has_iptables("iptables", "INPUT") && add_tool(found, "iptables", "ip") < 0)
                 return -ENOMEM;
-        return has_iptables("ip6tables") ? add_tool(found, "ip6tables", "ip6") : 0;
+        return has_iptables("ip6tables", "INPUT") ? add_tool(found, "ip6tables", "ip6") : 0;
 }
 
-json_t *firewalls_list(void) {
-        json_auto_t *found = json_array(), *chains = ask_nft("list chains");
+static int add_chains(json_t *found, const char *families, const char *hooks) {
+        json_auto_t *chains = ask_nft("list chains");
         const json_t *entry;
         size_t i;
 
-        if (add_tools(found) < 0)
+        json_array_foreach (chains, i, entry) {
+                const json_t *chain = json_object_get(entry, "chain");
+
+                if (is_among(families, json_text(chain, "family")) && is_among(hooks, json_text(chain, "hook")) &&
+                    add_chain(found, chain) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+json_t *firewalls_list(void) {
+        json_auto_t *found = json_array();
+
+        if (add_tools(found) < 0 || add_chains(found, "ip ip6 inet", "input prerouting") < 0)
                 return NULL;
-        json_array_foreach (chains, i, entry)
-                if (add_chain(found, json_object_get(entry, "chain")) < 0)
-                        return NULL;
         return take_ptr(found);
+}
+
+/* ufw has a policy to drop for both "deny outgoing" and "reject outgoing". */
+json_t *firewalls_list_outgoing(void) {
+        json_auto_t *found = json_array();
+
+        if (has_iptables("iptables", "OUTPUT") && add_tool(found, has_ufw() ? "ufw" : "iptables", "ip") < 0)
+                return NULL;
+        if (json_array_size(found) == 0 && has_ufw())
+                return take_ptr(found); /* its chains have jumps, which would count */
+        return add_chains(found, "ip inet", "output") < 0 ? NULL : take_ptr(found);
 }

@@ -7,7 +7,10 @@
 /* A new array, as docs/formats/network.md has it. It runs programs, so it blocks. NULL without memory. */
 json_t *firewalls_list(void);
 
-/* Whether rules as "iptables -S INPUT" prints them can close a port to everybody. Pure. */
+/* The same for those that may stop the machine's own connections over IPv4. */
+json_t *firewalls_list_outgoing(void);
+
+/* Whether rules as "iptables -S CHAIN" prints them can close a port to everybody. Pure. */
 bool firewalls_iptables_may_close(Slice rules);
 
 /* The same for one base chain. `listing` is what "nft -j list chain" has below "nftables". Pure. */

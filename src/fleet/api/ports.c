@@ -46,7 +46,8 @@ struct Look {
         json_t *answer;
         json_t *rows; /* of the answer: one for each of `knocks` */
         Trials visits, knocks;
-        size_t strangers; /* so many visits come first. Those of proxies follow */
+        size_t strangers;    /* so many visits come first. Those of proxies follow */
+        PortTrial near, far; /* one container of this machine, and one of another. The port is 0 if there is none */
         int r;
 };
 
@@ -238,6 +239,14 @@ static int add_side(const Look *look, const char *outside, json_t *sides) {
         return 0;
 }
 
+/* The knock may wait, so the datagram comes first. That alone proves nothing, since a rule may pass only TCP. */
+static bool is_kept_from(PortTrial *container) {
+        if (container->port == 0 || !port_trial_is_barred(container->address))
+                return false;
+        port_trials_knock(container, 1);
+        return container->result != PORT_OPEN;
+}
+
 static int run_ports(Look *look) {
         json_auto_t *sides = json_array();
         Error lack = ERROR_NONE;
@@ -247,6 +256,9 @@ static int run_ports(Look *look) {
                 return -ENOMEM;
         if (add_side(look, ROUTES_OUTSIDE_IPV4, sides) < 0 || add_side(look, ROUTES_OUTSIDE_IPV6, sides) < 0 ||
             json_object_set(look->answer, "sides", sides) < 0)
+                return -ENOMEM;
+        if ((is_kept_from(&look->near) || is_kept_from(&look->far)) &&
+            json_object_set_new(look->answer, "barring", firewalls_list_outgoing()) < 0)
                 return -ENOMEM;
         return knock(look, "backends");
 }
@@ -286,7 +298,7 @@ static bool is_known(const Look *look, const char *address, json_int_t port) {
         return false;
 }
 
-/* Instances in the cluster network are many, and depend on the tunnel alone. So they count only for one owner's routes. */
+/* Instances in the cluster network are many, and share their way. So all are tried only for one owner's routes. */
 static int add_backends(Look *look, const FleetApi *api, const json_t *route, bool with_containers) {
         const RegistryMachine *self = registry_machine(api->registry, api->machine);
         const json_t *backend;
@@ -298,7 +310,12 @@ static int add_backends(Look *look, const FleetApi *api, const json_t *route, bo
                 const bool is_container = address_plan_contains(&registry_network(api->registry)->plan, number);
                 const bool is_own = is_container ? registry_machine_owns(api->registry, api->machine, number)
                                                  : self && str_equals(self->record.address ?: "", address);
+                PortTrial *sample = is_own ? &look->near : &look->far;
 
+                if (is_container) {
+                        TEXT_COPY(sample->address, address);
+                        sample->port = (uint16_t)json_int(backend, "port");
+                }
                 if ((is_container && !with_containers) || is_known(look, address, json_int(backend, "port")))
                         continue;
                 if (add_knock(look, address, (uint16_t)json_int(backend, "port"),

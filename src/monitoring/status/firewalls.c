@@ -113,11 +113,15 @@ static void write_iptables(const char *program, const json_t *ports, const char 
         }
 }
 
-static void write_nft(const json_t *firewall, const json_t *ports, const char *sender, Buffer *to) {
+static void begin_nft(const json_t *firewall, Buffer *to) {
         begin_command(to);
         (void)buffer_printf(to, "nft insert rule %s %s %s", shell_word(json_text(firewall, "family")).text,
                             shell_word(json_text(firewall, "table")).text,
                             shell_word(json_text(firewall, "chain")).text);
+}
+
+static void write_nft(const json_t *firewall, const json_t *ports, const char *sender, Buffer *to) {
+        begin_nft(firewall, to);
         if (sender)
                 (void)buffer_printf(to, " %s saddr %s", strchr(sender, ':') ? "ip6" : "ip", sender);
         (void)buffer_append_string(to, " tcp dport '{ ");
@@ -125,8 +129,7 @@ static void write_nft(const json_t *firewall, const json_t *ports, const char *s
         (void)buffer_append_string(to, " }' accept");
 }
 
-/* Returns where the rule must be saved, or NULL if the tool does that. */
-static const char *write_commands(const json_t *firewall, const Opening *opening, Buffer *to) {
+static void write_commands(const json_t *firewall, const Opening *opening, Buffer *to) {
         const char *tool = json_text(firewall, "tool");
 
         for (size_t i = 0; i < max_of(json_array_size(opening->senders), (size_t)1); i++) {
@@ -144,9 +147,22 @@ static const char *write_commands(const json_t *firewall, const Opening *opening
         }
         if (str_equals(tool, "firewalld"))
                 (void)buffer_append_string(to, " && firewall-cmd --reload");
+}
+
+/* Returns where a rule must be saved, or NULL if the tool does that. */
+static const char *saving_of(const json_t *firewall) {
+        const char *tool = json_text(firewall, "tool");
+
         if (str_equals(tool, "nft"))
                 return "add the rule to /etc/nftables.conf";
         return str_ends_with(tool, "tables") ? "save the rules, as \"netfilter-persistent save\" does" : NULL;
+}
+
+static void advise_commands(const Judge *judge, const char *id, const char *commands, const char *saving, Buffer *to) {
+        (void)buffer_printf(to, "Run \"%s\" on %s", commands, machine_names_label(&judge->names, id).text);
+        if (saving)
+                (void)buffer_printf(to, ", and %s for the next boot", saving);
+        (void)buffer_append_string(to, ".");
 }
 
 /* False: the machine has no firewall that is known to close ports, and nothing is written. */
@@ -161,14 +177,12 @@ static bool advise_opening(const Judge *judge, const char *id, const Opening *op
 
                 if ((str_equals(family, "ip") && !opening->ipv4) || (str_equals(family, "ip6") && !opening->ipv6))
                         continue;
-                saving = write_commands(firewall, opening, &commands) ?: saving;
+                write_commands(firewall, opening, &commands);
+                saving = saving_of(firewall) ?: saving;
         }
         if (buffer_length(&commands) == 0)
                 return false;
-        (void)buffer_printf(to, "Run \"%s\" on %s", text_of(&commands), machine_names_label(&judge->names, id).text);
-        if (saving)
-                (void)buffer_printf(to, ", and %s for the next boot", saving);
-        (void)buffer_append_string(to, ".");
+        advise_commands(judge, id, text_of(&commands), saving, to);
         return true;
 }
 
@@ -317,6 +331,45 @@ static bool has_tunnel_problem(const Judge *judge) {
         return false;
 }
 
+static const json_t *barring_of(const Judge *judge, const char *id) {
+        return json_object_get(answer_of(judge, id), "barring");
+}
+
+static void write_way_out(const json_t *firewall, const char *range, Buffer *to) {
+        const char *tool = json_text(firewall, "tool");
+
+        if (str_equals(tool, "nft")) {
+                begin_nft(firewall, to);
+                (void)buffer_printf(to, " ip daddr %s accept", range);
+                return;
+        }
+        begin_command(to);
+        (void)buffer_printf(to, str_equals(tool, "ufw") ? "ufw allow out to %s" : "iptables -I OUTPUT -d %s -j ACCEPT",
+                            range);
+}
+
+/* The entrance's connections to containers pass the machine's rules for outgoing traffic. */
+static void judge_way_out(Judge *judge, const char *id) {
+        const ShellWord range = shell_word(json_text(json_object_get(judge->facts, "network"), "range"));
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT, next = BUFFER_INIT;
+        const char *saving = NULL;
+        const json_t *firewall;
+        size_t i;
+
+        json_array_foreach (barring_of(judge, id), i, firewall) {
+                write_way_out(firewall, range.text, &commands);
+                saving = saving_of(firewall) ?: saving;
+        }
+        if (buffer_length(&commands) == 0)
+                return;
+        advise_commands(judge, id, text_of(&commands), saving, &next);
+        judge_add_problem(judge, PROBLEM_FIREWALL, id,
+                          str_printf("The firewall of %s stops outgoing connections to the services, so published "
+                                     "names do not answer there.",
+                                     id),
+                          buffer_steal_string(&next, NULL));
+}
+
 /* `backend` answers on its own machine `home`. One that does not is a problem of its unit. */
 static void judge_backend(Judge *judge, const json_t *machines, const char *home, const json_t *backend) {
         const char *address = json_text(backend, "address");
@@ -332,6 +385,8 @@ static void judge_backend(Judge *judge, const json_t *machines, const char *home
                 const json_t *row = find_row(rows, address, port);
 
                 if (!is_up(machine) || (!has_result(row, "silent") && !has_result(row, "refused")))
+                        continue;
+                if (json_flag(backend, "container") && json_array_size(barring_of(judge, json_text(machine, "id"))) > 0)
                         continue;
                 text_list(&cut_off, json_text(machine, "id"));
                 judge->lacks_memory |= json_array_append(senders, json_object_get(machine, "address")) < 0;
@@ -366,6 +421,7 @@ void judge_firewalls(Judge *judge) {
                 id = json_text(machine, "id");
                 judge_own_firewall(judge, id);
                 judge_outer_firewall(judge, machine);
+                judge_way_out(judge, id);
         }
         json_object_foreach (json_object_get(judge->facts, "ports"), id, answer)
                 json_array_foreach (json_object_get(answer, "backends"), i, backend)

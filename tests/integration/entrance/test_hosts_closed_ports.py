@@ -44,6 +44,10 @@ def is_served(host: Host, name: str = "site.test") -> bool:
     return subprocess.run(host.hosts.inside(*visit), capture_output=True, check=False).stdout == b"hello\n"
 
 
+def between(host: Host) -> list[str]:
+    return [f"allow proto {kind} from {host.address} to any port {ports}" for kind, ports in (("tcp", "2374,2378,2379,2380,49154"), ("udp", "2372"))]
+
+
 def follow(host: Host, problem: dict) -> None:
     host.ok("bash", "-ec", advised_commands(problem["next"])[0])
 
@@ -80,6 +84,34 @@ def test_iptables(host: Host, program: str) -> None:
         assert not closed(host) and is_served(host)
     finally:
         host.sh("iptables -F INPUT; ln -sf /usr/sbin/iptables-nft /etc/alternatives/iptables")
+
+
+def expect_closed_way_out(host: Host, beginning: str) -> None:
+    (problem,) = closed(host)
+    assert "stops outgoing connections to the services" in problem["text"] and problem["next"].startswith(f'Run "{beginning}')
+    follow(host, problem)
+    assert not closed(host)
+    wait_until("a visitor is served", lambda: is_served(host))
+
+
+@needs_ufw
+@pytest.mark.parametrize("policy", ["deny", "reject"])
+def test_ufw_that_stops_outgoing_connections(host: Host, policy: str) -> None:
+    with ufw(host, "allow 80,443/tcp", f"default {policy} outgoing"):
+        expect_closed_way_out(host, "ufw allow out to 10.210.0.0/16")
+
+
+def test_other_rules_that_stop_outgoing_connections(host: Host) -> None:
+    host.nft("table inet wall { chain out { type filter hook output priority 0; oifname != lo meta l4proto udp drop; }; }")
+    assert not closed(host)
+    host.nft("add rule inet wall out oifname != lo ct state new drop")
+    expect_closed_way_out(host, "nft insert rule inet wall out")
+    host.nft("delete table inet wall")
+    try:
+        host.sh("iptables -A OUTPUT -d 10.210.0.0/16 -j REJECT")
+        expect_closed_way_out(host, "iptables -I OUTPUT")
+    finally:
+        host.sh("iptables -F OUTPUT")
 
 
 def test_ports_that_are_open_only_on_the_public_link_are_no_problem(host: Host) -> None:
@@ -198,8 +230,7 @@ def test_another_machine_sees_the_providers_firewall(app: Application, host: Hos
 @needs_ufw
 def test_a_service_in_the_hosts_network_behind_ufw(app: Application, host: Host, second: Host) -> None:
     web = service(SERVE.format(8123), network_mode="host", **{"x-faering": {"machines": ["m1"]}})
-    rules = [f"allow proto {kind} from {second.address} to any port {ports}" for kind, ports in (("tcp", "2374,2378,2379,2380,49154"), ("udp", "2372"))]
-    with Application(app.machines, "home", {"web": web}) as home, ufw(host, "allow 80,443/tcp", *rules):
+    with Application(app.machines, "home", {"web": web}) as home, ufw(host, "allow 80,443/tcp", *between(second)):
         said = home.deploy("--publish", "web:8123=home.test")
         (problem,) = closed(second)
         assert problem["text"] == "home.test fails at the entrance of m2, since a firewall closes the way to the port 8123 of web of home on m1."
@@ -207,3 +238,10 @@ def test_a_service_in_the_hosts_network_behind_ufw(app: Application, host: Host,
         follow(host, problem)
         assert not closed(second)
         wait_until("the second entrance serves it", lambda: is_served(second, "home.test"))
+
+
+@needs_ufw
+def test_an_entrance_that_is_kept_from_another_machines_service(app: Application, host: Host, second: Host) -> None:
+    with ufw(second, "allow 80,443/tcp", *between(host), f"allow out to {host.address}", "default deny outgoing"):
+        assert app.deploy().count("warning") == 1
+        expect_closed_way_out(second, "ufw allow out")
