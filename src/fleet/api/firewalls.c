@@ -143,9 +143,20 @@ static int add_chain(json_t *found, const json_t *chain) {
         return json_array_append_new(found, row) < 0 ? -ENOMEM : 0;
 }
 
+static int add_ufw(json_t *found) {
+        _cleanup_buffer_ Buffer rules = BUFFER_INIT;
+        json_t *row;
+
+        (void)ask((const char *[]){"iptables", "-S", "ufw-user-input", NULL}, &rules);
+        row = json_pack("{s:s, s:s, s:b, s:b}", "tool", "ufw", "family", "inet", "denies",
+                        firewalls_iptables_may_close(buffer_text(&rules)), "limits",
+                        has_words(buffer_text(&rules), " -j ufw-user-limit"));
+        return json_array_append_new(found, row) < 0 ? -ENOMEM : 0;
+}
+
 static int add_tools(json_t *found) {
         if (has_ufw())
-                return add_tool(found, "ufw", "inet");
+                return add_ufw(found);
         if (has_firewalld())
                 return add_tool(found, "firewalld", "inet");
         if (has_iptables("iptables", "INPUT") && add_tool(found, "iptables", "ip") < 0)

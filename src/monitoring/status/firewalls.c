@@ -24,6 +24,10 @@ static const json_t *side_of(const Judge *judge, const char *id, size_t at) {
         return json_array_get(json_object_get(answer_of(judge, id), "sides"), at);
 }
 
+static const json_t *ufw_of(const Judge *judge, const char *id) {
+        return json_find(json_object_get(answer_of(judge, id), "firewalls"), "tool", "ufw");
+}
+
 static const char *closed_on_purpose(const Judge *judge) {
         return json_text(json_object_get(judge->facts, "network"), "closedPorts");
 }
@@ -183,6 +187,9 @@ static bool advise_opening(const Judge *judge, const char *id, const Opening *op
         if (buffer_length(&commands) == 0)
                 return false;
         advise_commands(judge, id, text_of(&commands), saving, to);
+        if (json_flag(ufw_of(judge, id), "denies")) /* a rule at the top would also admit banned addresses */
+                (void)buffer_append_string(
+                        to, " If \"ufw status numbered\" has an earlier rule that denies the port, delete that.");
         return true;
 }
 
@@ -260,6 +267,8 @@ static Testimony hear_witness(const Judge *judge, const char *witness, const jso
                 return TESTIMONY_NONE;
         if (has_result(row, "open") || (has_result(row, "refused") && !listens))
                 return TESTIMONY_OPEN;
+        if (has_result(row, "refused") && json_flag(ufw_of(judge, json_text(machine, "id")), "limits"))
+                return TESTIMONY_NONE; /* "ufw limit" rejects a witness that has knocked six times within 30 s */
         if (json_flag(first, "control"))
                 return has_result(first, "open") ? TESTIMONY_CLOSED : TESTIMONY_NONE;
         return !*witness || json_flag(side_of(judge, witness, 0), "public") ? TESTIMONY_CLOSED : TESTIMONY_NONE;

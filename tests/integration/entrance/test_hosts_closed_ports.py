@@ -71,6 +71,8 @@ def test_ufw_that_is_switched_on_later(host: Host) -> None:
         assert advised_commands(problem["next"])[0] == "ufw allow 80,443/tcp" and not is_served(host)
         follow(host, problem)
         assert not closed(host) and is_served(host)
+        host.sh("ufw prepend deny 443")
+        assert "an earlier rule" in closed(host)[0]["next"] and "an earlier rule" not in problem["next"]
 
 
 @pytest.mark.parametrize("program", ["iptables-nft", pytest.param("iptables-legacy", marks=pytest.mark.variant)])
@@ -245,3 +247,10 @@ def test_an_entrance_that_is_kept_from_another_machines_service(app: Application
     with ufw(second, "allow 80,443/tcp", *between(host), f"allow out to {host.address}", "default deny outgoing"):
         assert app.deploy().count("warning") == 1
         expect_closed_way_out(second, "ufw allow out")
+
+
+@needs_ufw
+def test_knocks_that_exceed_the_limit_of_ufw_accuse_no_provider(host: Host, second: Host) -> None:
+    with ufw(second, "allow 80/tcp", "limit 443/tcp", *between(host)):
+        wait_until("ufw rejects the witness", lambda: host.run("bash", "-c", f": </dev/tcp/{second.address}/443").returncode != 0)
+        assert not closed(host) and is_served(second)
