@@ -185,7 +185,25 @@ static void explain_apart(const App *app, const Version *version, const Service 
                         count, text_of(&names));
 }
 
-static int refuse_homeless(const Forecast *forecast, const json_t *row) {
+/* Services that share a machine with a proxy find no place either, and may be named first. */
+static bool explain_web_ports(const Forecast *forecast, const json_t *rows) {
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row) {
+                const char *unit = json_text(row, "unit");
+                const Service *service;
+
+                if (!json_flag(row, "homeless") || !json_object_get(forecast->units, unit))
+                        continue;
+                service = version_service(forecast->version, instance_service_of(forecast->app->name, unit, NULL).text);
+                if (app_explain_web_ports(forecast->app, forecast->version, service))
+                        return true;
+        }
+        return false;
+}
+
+static int refuse_homeless(const Forecast *forecast, const json_t *rows, const json_t *row) {
         App *app = forecast->app;
         const Service *service =
                 version_service(forecast->version, instance_service_of(app->name, json_text(row, "unit"), NULL).text);
@@ -196,7 +214,7 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         app_explain_paths(app, service);
         if (service->is_apart)
                 explain_apart(app, forecast->version, service);
-        if (!app_explain_web_ports(app, forecast->version, service) && replicas > 1 && service->ports.length > 0)
+        if (!explain_web_ports(forecast, rows) && replicas > 1 && service->ports.length > 0)
                 ui_complain(app->ui,
                             "each of the %u instances of %s needs a machine of its own, because it publishes the port "
                             "%s. Run fewer, or use --publish instead of the port",
@@ -279,7 +297,7 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
                                        *json_text(row, "from");
 
                 if (is_own && json_flag(row, "homeless") && !was_homeless(forecast, unit))
-                        return refuse_homeless(forecast, row);
+                        return refuse_homeless(forecast, rows, row);
                 if (is_own && *json_text(row, "to") && pairs_set(&app->planned, unit, json_text(row, "to")) < 0)
                         return app_out_of_memory(app);
                 if (gives_way && find_global(forecast))

@@ -128,6 +128,15 @@ def test_a_second_proxy_with_a_port_for_http_3_deploys_as_advised(one):
         await_caddy(one, "staging.test")
 
 
+def test_the_options_are_also_advised_if_another_service_of_the_proxys_group_is_refused_first(one):
+    app = proxied(one, "grouped", "grouped.test")
+    app.services["proxy"]["volumes"].append("/var/run/docker.sock:/var/run/docker.sock:ro")
+    app.services["app"] = page_server("app")
+    done = app.try_deploy()
+    assert "app of grouped could not run" in done.stderr
+    app.deploy("--dry-run", *shlex.split(advice(done)[0]))
+
+
 def test_each_name_reaches_its_own_end_of_tls(one):
     await_caddy(one, "a.wild.test")
     assert "Caddy" in issuer(one, "OWN.test") and "Faering" in issuer(one, "exact.wild.test") and "Faering" in issuer(one, "a.b.wild.test")
