@@ -18,6 +18,7 @@ typedef struct Advice {
         Buffer without_tls; /* the same for proxies that have port 443, but serve nothing there */
         bool has_choice;    /* the two differ, and both are complete */
         bool has_example;   /* a name is made up */
+        bool has_address;   /* a port is bound to one, such as 127.0.0.1 */
         bool is_incomplete; /* no option helps some service */
 } Advice;
 
@@ -123,9 +124,13 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
                 return UI_FAILED;
         if (list_taken(app->routes, wanted, &advice.taken) < 0)
                 return app_out_of_memory(app);
-        version_foreach (version, service)
-                if (app_port_of_entrance(service, NULL) && add_service(&advice, bundles, service->name) < 0)
+        version_foreach (version, service) {
+                const char *port = app_port_of_entrance(service, NULL);
+
+                if (port && add_service(&advice, bundles, service->name) < 0)
                         return app_out_of_memory(app);
+                advice.has_address |= port && strchr(port, ':');
+        }
         if (advice.is_incomplete) {
                 (void)buffer_printf(to, "Give that service of %s other ports, and publish it with --publish.",
                                     version->name);
@@ -143,6 +148,9 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
         if (advice.has_choice)
                 (void)buffer_printf(to, "If that proxy has no certificates, and serves only plain HTTP:\n %s%s\n",
                                     text_of(&command), text_of(&advice.without_tls));
+        if (advice.has_address)
+                (void)buffer_append_string(
+                        to, "The file binds its port to one address, but everybody can reach a published name.\n");
         (void)buffer_append_string(to, advice.has_example
                                                ? "The name under .test is an example: give one --publish for each name "
                                                  "that the proxy serves."

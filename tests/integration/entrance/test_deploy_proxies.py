@@ -137,6 +137,12 @@ def test_the_options_are_also_advised_if_another_service_of_the_proxys_group_is_
     app.deploy("--dry-run", *shlex.split(advice(done)[0]))
 
 
+@pytest.mark.parametrize("address, warns", [("127.0.0.1:", True), ("0.0.0.0:", False), ("", False)])
+def test_the_advice_says_when_it_makes_a_private_port_public(one, address, warns):
+    done = proxied(one, "private", ":8080", ports=[f"{address}80:8080"]).try_deploy()
+    assert advice(done) and ("everybody can reach" in done.stderr) == warns
+
+
 def test_each_name_reaches_its_own_end_of_tls(one):
     await_caddy(one, "a.wild.test")
     assert "Caddy" in issuer(one, "OWN.test") and "Faering" in issuer(one, "exact.wild.test") and "Faering" in issuer(one, "a.b.wild.test")
