@@ -7,7 +7,9 @@
 #include "base/text.h"
 #include "cli/confirm.h"
 #include "cli/entrance/verbs.h"
+#include "client/fleet/entrance.h"
 #include "fleet/entrance/rules/host.h"
+#include "fleet/entrance/rules/route.h"
 #include "fleet/entrance/rules/settings.h"
 #include "os/user-file.h"
 
@@ -118,6 +120,16 @@ int entrance_verb_renew(void *group, VerbCall *call) {
                        ?: await_order(group, host);
 }
 
+static void warn_of_passthrough(FleetGroup *group, const json_t *names) {
+        json_auto_t *entrance = entrance_read(&group->client);
+
+        for (size_t i = 0; i < json_array_size(names); i++)
+                if (entrance_find_passthrough(json_object_get(entrance, "routes"), json_item(names, i)))
+                        fleet_complain(group,
+                                       "warning: %s has passthrough, so its visitors get the service's own certificate",
+                                       json_item(names, i));
+}
+
 int entrance_verb_add_cert(void *group, VerbCall *call) {
         _cleanup_secret_ Buffer chain = BUFFER_INIT, key = BUFFER_INIT, names = BUFFER_INIT, day = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -146,6 +158,7 @@ int entrance_verb_add_cert(void *group, VerbCall *call) {
         cli_flush();
         if (*json_text(answer.json, "warning"))
                 fleet_complain(group, "warning: %s", json_text(answer.json, "warning"));
+        warn_of_passthrough(group, json_object_get(answer.json, "names"));
         return CLI_OK;
 }
 

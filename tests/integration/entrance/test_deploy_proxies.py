@@ -171,6 +171,8 @@ def test_lists_and_status_tell_who_has_the_certificate(one):
     assert re.search(r"own\.test +proxy +8443 passthrough=8080 +passthrough", one.sh("faering app ps own"))
     assert "own.test" not in one.state()["certificates"]
     assert "its service looks after the certificate" in one.refused("faering entrance renew own.test")
+    one.sh("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=own -addext subjectAltName=DNS:own.test -keyout - >/root/own.pem")
+    assert "warning: own.test has passthrough" in one.sh("faering entrance add-cert /root/own.pem 2>&1; faering entrance remove-cert own.test")
     wait_for("nothing is wrong", lambda: problems(one), lambda found: found == [])
 
 
