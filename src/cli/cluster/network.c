@@ -153,6 +153,24 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         return ask(group, change, &answer);
 }
 
+/* A machine needs a moment for a new range. Until then its problem is about the old one, and it counts as starting. */
+static void forget_outdated_problems(const json_t *before, json_t *after) {
+        json_t *machine;
+        size_t i;
+
+        if (str_equals(json_text(before, "range"), json_text(after, "range")))
+                return;
+        json_array_foreach (json_object_get(after, "machines"), i, machine) {
+                const json_t *earlier = json_find(json_object_get(before, "machines"), "id", json_text(machine, "id"));
+
+                if (!*json_text(machine, "problem") ||
+                    !str_equals(json_text(machine, "problem"), json_text(earlier, "problem")))
+                        continue;
+                (void)json_object_del(machine, "problem");
+                (void)json_object_del(machine, "address");
+        }
+}
+
 int cluster_verb_network(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(options_deinit) NetworkOptions given = {0};
@@ -188,6 +206,7 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
         network = after.json ?: before.json;
         if (given.as_json)
                 return cli_print_json(network, JSON_COMPACT);
+        forget_outdated_problems(before.json, after.json);
         print_network(network);
         return CLI_OK;
 }

@@ -63,6 +63,9 @@ def test_setup_and_a_deploy_with_wide_routes_and_a_blocked_tunnel(tmp_path: Path
         done = computer.run("faering", "cluster", *invitation(one, "--worker"))
         assert done.returncode == 0 and "overlaps this machine's route to 198.18.5.0/24" in done.stderr and "restarts the units" in done.stderr
         assert advised_commands(done.stderr) == ["faering cluster network --range 100.120.0.0/16"] and range_of(one) == "198.18.0.0/16"
+        wait_until("the machine reports the overlap", lambda: "overlaps" in one.run("faering", "cluster", "network", "--try").stdout)
+        assert "overlaps" not in one.sh(f"{advised_commands(done.stderr)[0]} --yes")
+        wait_until("the new range works", lambda: "works between 3 machines" in one.run("faering", "cluster", "network", "--try").stdout)
 
 
 def test_a_server_with_only_ipv6(tmp_path: Path) -> None:
