@@ -119,11 +119,14 @@ static json_t *to_value(const char *text) {
                                                                       : json_integer((json_int_t)value);
 }
 
+static bool changes_range(const json_t *network, const NetworkOptions *options) {
+        return options->range && !str_equals(options->range, json_text(network, "range"));
+}
+
 static int confirm_change(const json_t *network, const NetworkOptions *options, Error *error) {
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
 
-        if (options->range && !str_equals(options->range, json_text(network, "range")) &&
-            json_int(network, "units") > 0)
+        if (changes_range(network, options) && json_int(network, "units") > 0)
                 (void)buffer_printf(&facts,
                                     "All containers of the cluster network get new addresses, so fleet starts "
                                     "their units again, all at once. There are %lld such units. ",
@@ -148,6 +151,8 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
 
                 (void)json_object_set_new(change, "closedPorts", json_string(ports) ?: json_null());
         }
+        if (changes_range(network, options) && network_check_range(group, options->range) != 0)
+                return CLI_FAILED;
         if (!change || confirm_change(network, options, &error) < 0)
                 return fleet_fail(group, "%s", error.text);
         return ask(group, change, &answer);
@@ -208,5 +213,8 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
                 return cli_print_json(network, JSON_COMPACT);
         forget_outdated_problems(before.json, after.json);
         print_network(network);
+        if (changes_range(before.json, &given) && json_int(before.json, "names") > 0)
+                fleet_complain(group,
+                               "an application that uses ${FAERING_PROXIES} keeps the old range until its next deploy");
         return CLI_OK;
 }

@@ -1,4 +1,4 @@
-/* Fits the cluster network to the networks of a new machine. Nearly always they have nothing in common, and fleet is not asked. */
+/* Fits the cluster network to the machines' own networks. For a new machine, fleet is asked only if they overlap. */
 #include <errno.h>
 
 #include "base/fleet-keys.h"
@@ -28,23 +28,32 @@ static int read_plan(System *system, AddressPlan *ret, Error *error) {
         return address_plan_change(ret, settings, error);
 }
 
-/* A machine that does not answer adds only its address. If it has a route in the new range, the status says so. */
-static int add_others(FleetClient *fleet, const json_t *machines, StringList *taken) {
-        json_auto_t *answers = fleet_ask_machines(fleet, "ranges", machines);
+static int add_ranges(const json_t *answers, const json_t *machine, StringList *to) {
+        const json_t *ranges = json_object_get(json_object_get(answers, json_text(machine, "id")), "ranges");
+
+        for (size_t i = 0; i < json_array_size(ranges); i++)
+                if (string_list_add(to, json_item(ranges, i)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static const json_t *machines_of(const json_t *facts, const char *part) {
+        return json_object_get(json_object_get(facts, part), "machines");
+}
+
+/* A machine that has not answered adds only its address. If it has a route in the new range, the status says so. */
+static int add_taken(const json_t *facts, const json_t *answers, StringList *taken) {
         const json_t *machine;
         size_t i;
 
-        json_array_foreach (machines, i, machine) {
-                const json_t *ranges = json_object_get(json_object_get(answers, json_text(machine, "id")), "ranges");
-
-                if (string_list_take(taken, str_printf("%s/32", json_text(machine, "ip"))) < 0)
+        json_array_foreach (machines_of(facts, "fleet"), i, machine)
+                if (string_list_take(taken, str_printf("%s/32", json_text(machine, "ip"))) < 0 ||
+                    add_ranges(answers, machine, taken) < 0)
                         return -ENOMEM;
-                for (size_t k = 0; k < json_array_size(ranges); k++)
-                        if (string_list_add(taken, json_item(ranges, k)) < 0)
-                                return -ENOMEM;
-        }
         return 0;
 }
+
+/* ---- a new machine ---- */
 
 /* A daemon that has just started knows the names before it has counted the units. */
 static bool is_in_use(const json_t *network) {
@@ -56,7 +65,7 @@ static int move_range(StringList *taken, AddressPlan *plan, Error *error) {
         const bool is_our_choice = address_plan_is_candidate(plan);
         _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_auto_t *facts = NULL, *change = NULL;
+        json_auto_t *facts = NULL, *answers = NULL, *change = NULL;
         int r = fleet_client_init(&fleet);
 
         if (r < 0)
@@ -69,7 +78,8 @@ static int move_range(StringList *taken, AddressPlan *plan, Error *error) {
         r = ways_begin_facts(&fleet, &facts, error);
         if (r < 0)
                 return r;
-        if (add_others(&fleet, json_object_get(json_object_get(facts, "fleet"), "machines"), taken) < 0)
+        answers = fleet_ask_machines(&fleet, "ranges", machines_of(facts, "fleet"));
+        if (add_taken(facts, answers, taken) < 0)
                 return -ENOMEM;
         if (!address_plan_choose(plan, taken))
                 return error_set(error, -ENOSPC, "the machines have routes to all ranges that Faering chooses from");
@@ -122,4 +132,91 @@ void network_fit_machine(const ClusterGroup *group) {
                 ui_remark(&ui,
                           "This machine has only IPv6. Containers have only IPv4, so its services and builds reach "
                           "nothing outside the cluster.\n");
+}
+
+/* ---- a range that the user chooses ---- */
+
+static bool read_range(const char *text, AddressPlan *ret) {
+        json_auto_t *change = json_pack("{s:s}", "range", text);
+
+        *ret = address_plan_default;
+        return change && address_plan_change(ret, change, NULL) >= 0;
+}
+
+static void advise_free_range(const StringList *taken, Buffer *to) {
+        AddressPlan plan = address_plan_default;
+
+        if (address_plan_choose(&plan, taken))
+                (void)buffer_printf(
+                        to, "For a range that is free on all machines, run \"faering cluster network --range %s\"",
+                        address_text(plan.start, plan.prefix).text);
+        else
+                (void)buffer_append_string(to, "The machines have routes to all ranges that Faering chooses from");
+}
+
+static bool has_a_machine(const AddressPlan *plan, const json_t *facts) {
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (machines_of(facts, "fleet"), i, machine)
+                if (address_plan_contains(plan, address_from_text(json_text(machine, "ip"))))
+                        return true;
+        return false;
+}
+
+/* A machine without a block may never need the network, so it brings only a warning. */
+static int check_machine(FleetGroup *group, const AddressPlan *plan, const json_t *machine, const json_t *answers,
+                         const char *advice) {
+        _cleanup_string_list_ StringList ranges = {0};
+        const char *route;
+
+        if (add_ranges(answers, machine, &ranges) < 0)
+                return fleet_fail(group, "out of memory");
+        route = address_plan_find_overlap(plan, &ranges);
+        if (!route)
+                return 0;
+        if (json_array_size(json_object_get(machine, "blocks")) > 0)
+                return fleet_fail(group,
+                                  "that range overlaps the route of %s to %s, so services would stop there. Nothing "
+                                  "was changed. %s",
+                                  json_text(machine, "id"), route, advice);
+        fleet_complain(group, "warning: that range overlaps the route of %s to %s, so services cannot run there. %s",
+                       json_text(machine, "id"), route, advice);
+        return 0;
+}
+
+int network_check_range(FleetGroup *group, const char *range) {
+        _cleanup_string_list_ StringList taken = {0};
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+        json_auto_t *facts = NULL, *answers = NULL;
+        const json_t *machine;
+        AddressPlan plan;
+        size_t i;
+        const int r = ways_begin_facts(&group->client, &facts, &group->error);
+
+        if (r < 0)
+                return fleet_check(group, r);
+        if (!read_range(range, &plan) || has_a_machine(&plan, facts)) /* fleet refuses these itself */
+                return 0;
+        answers = fleet_ask_machines(&group->client, "ranges", machines_of(facts, "fleet"));
+        if (add_taken(facts, answers, &taken) < 0)
+                return fleet_fail(group, "out of memory");
+        advise_free_range(&taken, &advice);
+        json_array_foreach (machines_of(facts, "network"), i, machine)
+                if (check_machine(group, &plan, machine, answers, text_of(&advice)) != 0)
+                        return CLI_FAILED;
+        return 0;
+}
+
+void network_advise_range(FleetGroup *group, const json_t *facts) {
+        json_auto_t *answers = fleet_ask_machines(&group->client, "ranges", machines_of(facts, "fleet"));
+        _cleanup_string_list_ StringList taken = {0};
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+        AddressPlan plan;
+
+        if (!read_range(json_text(json_object_get(facts, "network"), "range"), &plan) ||
+            add_taken(facts, answers, &taken) < 0 || !address_plan_find_overlap(&plan, &taken))
+                return;
+        advise_free_range(&taken, &advice);
+        printf("%s.\n", text_of(&advice));
 }

@@ -126,6 +126,8 @@ int network_try_tunnel(FleetGroup *group) {
         tried = name_untried(facts);
         for (size_t i = 0; i < json_array_size(obstacles); i++)
                 printf("! %s\n", json_item(obstacles, i));
+        if (has_problem(machines))
+                network_advise_range(group, facts);
         if (json_array_size(obstacles) > 0)
                 return CLI_FAILED;
         if (tried > 1)

@@ -63,8 +63,13 @@ def test_setup_and_a_deploy_with_wide_routes_and_a_blocked_tunnel(tmp_path: Path
         done = computer.run("faering", "cluster", *invitation(one, "--worker"))
         assert done.returncode == 0 and "overlaps this machine's route to 198.18.5.0/24" in done.stderr and "restarts the units" in done.stderr
         assert advised_commands(done.stderr) == ["faering cluster network --range 100.120.0.0/16"] and range_of(one) == "198.18.0.0/16"
-        wait_until("the machine reports the overlap", lambda: "overlaps" in one.run("faering", "cluster", "network", "--try").stdout)
-        assert "overlaps" not in one.sh(f"{advised_commands(done.stderr)[0]} --yes")
+        (cure,) = advised_commands(done.stderr)
+        wait_until("the machine reports the overlap", lambda: cure in one.run("faering", "cluster", "network", "--try").stdout)
+        done = one.run("faering", "cluster", "network", "--range", "172.16.0.0/16", "--yes")
+        assert done.returncode == 1 and "the route of m2 to 172.16.0.0/12" in done.stderr and range_of(one) == "198.18.0.0/16"
+        assert advised_commands(done.stderr) == [cure]
+        said = one.sh(f"{cure} --yes 2>&1")
+        assert "overlaps" not in said and "FAERING_PROXIES" in said
         wait_until("the new range works", lambda: "works between 3 machines" in one.run("faering", "cluster", "network", "--try").stdout)
 
 
