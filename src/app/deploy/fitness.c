@@ -96,11 +96,33 @@ void app_warn_of_missing_ipv4(App *app) {
                          buffer_string(&names) ?: "");
 }
 
+static bool needs_network_on(App *app, const Version *version, const char *machine) {
+        version_foreach (version, service)
+                if (service->n_cluster > 0 && is_planned_on(app, service->name, machine))
+                        return true;
+        return false;
+}
+
+static void check_network(App *app, const Version *version) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error ignored = ERROR_NONE; /* the end of the deploy asks again */
+        const json_t *machine;
+        size_t i;
+
+        if (fleet_client_call(app->fleet, "GET", NULL, &answer, &ignored, "/faering/v1/network") < 0)
+                return;
+        json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
+                if (*json_text(machine, "problem") && needs_network_on(app, version, json_text(machine, "id")))
+                        app_warn(app, "services are planned for %s, where the cluster network does not work: %s",
+                                 fleet_machine_label(json_text(machine, "id")).text, json_text(machine, "problem"));
+}
+
 void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {
         json_auto_t *machines = NULL;
         const char *service;
         const json_t *work;
 
+        check_network(app, draft->version);
         json_object_foreach (draft->work, service, work) {
                 const json_t *create = json_object_get(json_object_get(work, "container"), "create");
                 const bool has_limit = json_int(json_object_get(create, "HostConfig"), "Memory") > 0;

@@ -65,6 +65,9 @@ def test_setup_and_a_deploy_with_wide_routes_and_a_blocked_tunnel(tmp_path: Path
         assert advised_commands(done.stderr) == ["faering cluster network --range 100.120.0.0/16"] and range_of(one) == "198.18.0.0/16"
         (cure,) = advised_commands(done.stderr)
         wait_until("the machine reports the overlap", lambda: cure in one.run("faering", "cluster", "network", "--try").stdout)
+        one.sh("faering machine allow-secrets m3")
+        assert "planned for" not in app.deploy("--dry-run")
+        assert "planned for m3, where the cluster network does not work" in Application(machines, "late", {"web": on("m3")}).deploy("--dry-run")
         done = one.run("faering", "cluster", "network", "--range", "172.16.0.0/16", "--yes")
         assert done.returncode == 1 and "the route of m2 to 172.16.0.0/12" in done.stderr and range_of(one) == "198.18.0.0/16"
         assert advised_commands(done.stderr) == [cure]
