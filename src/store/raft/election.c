@@ -251,9 +251,11 @@ int raft_handle_vote_response(Raft *raft, const RaftMessage *message) {
 void raft_check_quorum(Raft *raft) {
         if (!raft_tracker_quorum_is_active(&raft->tracker))
                 raft_become_follower(raft, raft->term, RAFT_ID_NONE);
-        for (size_t i = 0; i < raft->tracker.length; i++)
+        for (size_t i = 0; i < raft->tracker.length; i++) {
+                raft->tracker.members[i].was_active = raft->tracker.members[i].active;
                 if (raft->tracker.members[i].id != raft->config.id)
                         raft->tracker.members[i].active = false;
+        }
 }
 
 static int tick_follower(Raft *raft) {

@@ -157,6 +157,7 @@ void raft_status(const Raft *raft, RaftStatus *ret_status) {
                         .learner = progress->learner,
                         .paused = raft_progress_is_paused(progress),
                         .active = progress->active,
+                        .was_active = progress->was_active,
                 };
         }
 }

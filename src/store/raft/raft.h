@@ -222,8 +222,22 @@ typedef struct RaftPeerStatus {
         bool inflight_full;
         bool learner;
         bool paused;
-        bool active; /* heard from lately */
+        bool active;     /* heard from since the last quorum check. Just after one, that holds for nobody */
+        bool was_active; /* and between the last two */
 } RaftPeerStatus;
+
+/* Whether the leader can count on `a` more than on `b`: it has heard from it later, or else `a` has more of the log. */
+static inline bool raft_peer_is_fitter(const RaftPeerStatus *a, const RaftPeerStatus *b) {
+        if (a->active != b->active)
+                return a->active;
+        if (!a->active && a->was_active != b->was_active)
+                return a->was_active;
+        return a->match > b->match;
+}
+
+static inline bool raft_peer_answers(const RaftPeerStatus *peer) {
+        return peer->active || peer->was_active;
+}
 
 typedef struct RaftStatus {
         RaftBasicStatus basic;

@@ -52,6 +52,7 @@ typedef struct RaftProgress {
         uint64_t pending_snapshot; /* index of the snapshot on the way */
         uint64_t read_ack;         /* highest read round that the member has confirmed */
         bool active;               /* heard from since the last quorum check */
+        bool was_active;           /* and between the last two */
         bool paused;               /* nothing more until something is heard */
         bool learner;
         RaftInflights inflights;

@@ -85,7 +85,7 @@ static bool waits_for_heir(const Replica *replica, const Held *held) {
                 return false;
         raft_status(replica->raft, &status);
         for (size_t i = 0; i < status.length; i++)
-                if (status.peers[i].learner && status.peers[i].active)
+                if (status.peers[i].learner && raft_peer_answers(&status.peers[i]))
                         return true;
         return false;
 }
@@ -329,8 +329,7 @@ static uint64_t find_surplus(const Replica *replica, const RaftStatus *status) {
 
                 if (peer->learner || peer->id == replica->config.id)
                         continue;
-                if (!found || (found->active && !peer->active) ||
-                    (found->active == peer->active && peer->match < found->match))
+                if (!found || raft_peer_is_fitter(found, peer))
                         found = peer;
         }
         return found ? found->id : RAFT_ID_NONE;

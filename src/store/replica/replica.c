@@ -452,7 +452,8 @@ bool replica_hand_over(Replica *replica) {
         for (size_t i = 0; i < status.length; i++) {
                 const RaftPeerStatus *peer = &status.peers[i];
 
-                if (peer->id != replica->config.id && !peer->learner && peer->active && (!best || peer->match > best->match))
+                if (peer->id != replica->config.id && !peer->learner && raft_peer_answers(peer) &&
+                    (!best || raft_peer_is_fitter(peer, best)))
                         best = peer;
         }
         return best && raft_transfer_leader(replica->raft, best->id) >= 0;

@@ -671,6 +671,66 @@ static void test_last_voter_stays(void **state) {
         cluster_deinit(&cluster);
 }
 
+/* Ends just after a quorum check, before any member has answered the leader again. */
+static void pass_to_quorum_check(Cluster *cluster, Member *leader) {
+        for (int ticks = 0; ticks < 100; ticks++) {
+                RaftStatus status;
+                size_t active = 0;
+
+                cluster_settle(cluster);
+                cluster->now += TICK;
+                replica_tick(leader->replica, cluster->now, member_wall(leader));
+                raft_status(replica_raft(leader->replica), &status);
+                for (size_t i = 0; i < status.length; i++)
+                        active += status.peers[i].active;
+                if (active == 1)
+                        return;
+        }
+        fail();
+}
+
+static void test_only_voter_can_leave_just_after_a_quorum_check_unless_the_copy_is_dead(void **state) {
+        Cluster cluster;
+        Member *first = &cluster.members[0], *second = &cluster.members[1];
+
+        (void)state;
+        cluster_init(&cluster, 1, 0, 0);
+        cluster.odd_voters = true;
+        member_stop(first, true);
+        member_start(first);
+        cluster_pass(&cluster, 3 * USEC_PER_SEC);
+        add_and_start(&cluster, 2);
+        member_stop(second, true);
+        cluster_pass(&cluster, USEC_PER_SEC);
+        assert_int_equal(cluster_change(&cluster, first, REPLICA_CHANGE_REMOVE, 1).code, STORE_MEMBER_CHANGE_REFUSED);
+        member_start(second);
+        cluster_pass(&cluster, 3 * USEC_PER_SEC);
+
+        pass_to_quorum_check(&cluster, first);
+        remove_and_wait(&cluster, first, 1);
+        assert_int_equal(cluster_set(&cluster, second, "/1/a", "x").r, 0);
+        cluster_deinit(&cluster);
+}
+
+static void test_leader_hands_over_to_a_live_member_just_after_a_quorum_check(void **state) {
+        (void)state;
+        for (size_t dead = 0; dead < 2; dead++) {
+                Cluster cluster;
+                Member *leader;
+
+                cluster_init(&cluster, 3, 0, 0);
+                cluster_pass(&cluster, 4 * USEC_PER_SEC);
+                leader = cluster_leader(&cluster);
+                member_stop(&cluster.members[(leader->id + dead) % 3], true);
+                cluster_pass(&cluster, 3 * USEC_PER_SEC);
+                pass_to_quorum_check(&cluster, leader);
+                assert_true(replica_hand_over(leader->replica));
+                cluster_settle(&cluster);
+                assert_ptr_equal(cluster_leader(&cluster), &cluster.members[(leader->id + 1 - dead) % 3]);
+                cluster_deinit(&cluster);
+        }
+}
+
 /* Changes that come at once are carried out one after the other. */
 static void test_changes_wait_for_each_other(void **state) {
         Cluster cluster;
@@ -923,6 +983,8 @@ int main(void) {
                 cmocka_unit_test(test_new_member_gets_a_snapshot_that_was_made_after_it_was_added),
                 cmocka_unit_test(test_changes_that_make_no_sense_are_refused_by_all_alike),
                 cmocka_unit_test(test_last_voter_stays),
+                cmocka_unit_test(test_only_voter_can_leave_just_after_a_quorum_check_unless_the_copy_is_dead),
+                cmocka_unit_test(test_leader_hands_over_to_a_live_member_just_after_a_quorum_check),
                 cmocka_unit_test(test_changes_wait_for_each_other),
                 cmocka_unit_test(test_removed_leader_hands_over_and_leaves),
                 cmocka_unit_test(test_one_of_two_leaves_only_when_the_other_knows),
