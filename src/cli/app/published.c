@@ -104,10 +104,10 @@ static void remark_on_name(const App *app, const Service *service, const char *n
                 return;
         if (app_publish_passes_through(options))
                 app_advise(app, "%s has the certificate of %s, and also gets its plain HTTP.%s", service->name, name,
-                           strstr(options, "proxy-protocol")
-                                   ? ""
-                                   : " It sees the entrance's address and not the "
-                                     "visitor's. If it can read the PROXY protocol, add the word proxy-protocol.");
+                           strstr(options, "proxy-protocol") ? ""
+                                                             : " It sees the entrance's address and not the "
+                                                               "visitor's, unless you set it up for the PROXY protocol "
+                                                               "and add the word proxy-protocol.");
         else if (name[0] == '*')
                 app_advise(app, "A wildcard gets a trusted certificate only by DNS: see \"faering entrance dns\".");
         if (app_publish_is_tcp(name) && !*options)
@@ -118,6 +118,18 @@ static void remark_on_name(const App *app, const Service *service, const char *n
         if (str_equals(name, ":22"))
                 app_warn(app, "the port 22 usually belongs to the machines' sshd, and the entrance "
                               "cannot open it there. Publish another, such as :2222, or move sshd first");
+}
+
+static void warn_of_tls_port(const App *app, const Service *service, const char *name) {
+        const char *port = pairs_get(&service->publish, name), *options = pairs_get(&service->publish_options, name);
+
+        if ((!str_equals(port, "443") && !str_equals(port, "8443")) || app_publish_is_tcp(name) ||
+            app_publish_passes_through(options) || slice_find_word(slice_from(options), ' ', slice_from("https")) >= 0)
+                return;
+        app_warn(app,
+                 "the entrance sends plain HTTP for %s to the port %s of %s. If that port expects TLS, add the word "
+                 "passthrough or https",
+                 name, port, service->name);
 }
 
 static Note rate_name(const App *app, const Service *service, const char *name) {
@@ -139,6 +151,8 @@ static void describe_names(const App *app, const Service *service) {
                          app_publish_prefix(name), app_publish_shown(name), service->publish.values.items[i],
                          service->name, *options ? ", with " : "", options);
                 remark_on_name(app, service, name);
+                if (!rate_name(app, service, name).is_known)
+                        warn_of_tls_port(app, service, name);
         }
         for (size_t i = 0; i < service->redirects.keys.length; i++) {
                 app_note(app, rate_name(app, service, service->redirects.keys.items[i]),

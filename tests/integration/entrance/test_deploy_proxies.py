@@ -143,6 +143,12 @@ def test_the_advice_says_when_it_makes_a_private_port_public(one, address, warns
     assert advice(done) and ("everybody can reach" in done.stderr) == warns
 
 
+@pytest.mark.parametrize("word", ["", " https", " passthrough"])
+def test_the_plan_warns_of_plain_http_to_a_port_for_tls(one, word):
+    plan = proxied(one, "own", SITES).deploy("--dry-run", "--publish", f"proxy:8443=own.test{word}")
+    assert ("If that port expects TLS" in plan) == (not word)
+
+
 def test_each_name_reaches_its_own_end_of_tls(one):
     await_caddy(one, "a.wild.test")
     assert "Caddy" in issuer(one, "OWN.test") and "Faering" in issuer(one, "exact.wild.test") and "Faering" in issuer(one, "a.b.wild.test")
