@@ -59,6 +59,7 @@ class Changes:
     def second(self) -> Site:
         site = Guestbook(self.person, "guestbook", "guests.example.org").read_project(Path(__file__).with_name("guestbook"))
         site.files[".env"] = f"DB_PASSWORD={secrets.token_hex(16)}\n"
+        site.history.clear()
         self.deploy(site)
         self.visitors.sites.append(site)
         return site
