@@ -184,6 +184,20 @@ static int read_regular_file(void *userdata, const char *path, Buffer *content) 
         return read_file(userdata, path, content);
 }
 
+json_t *project_peek_services(const ComposeRequest *request, json_t *stored) {
+        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_compose_project_ ComposeProject found = {0};
+        ComposeRequest own = *request;
+        ComposeDisk regular = disk;
+
+        own.directory = directory;
+        own.stored = stored;
+        regular.read = read_regular_file;
+        if (!directory || compose_load(&own, &regular, &found, &(Error){0}) < 0)
+                return NULL;
+        return json_incref(json_object_get(found.model, "services"));
+}
+
 int project_find_name(Project *project, Error *error) {
         _cleanup_free_ char *directory = get_current_dir_name();
 

@@ -20,6 +20,9 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project);
 /* The name that project_read() will find, which the caller frees. NULL: that will fail, and say why. */
 char *project_peek_name(const ComposeRequest *request);
 
+/* Compose's model of the services, if the project can be read with these stored variables; or NULL. The caller releases it. */
+json_t *project_peek_services(const ComposeRequest *request, json_t *stored);
+
 /* Reads a file like .env into an object, which the caller releases. */
 int project_read_variables(const Ui *ui, const char *path, json_t *stored, IfStored if_stored, json_t **ret);
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 
 /* Of two entries with the same name, the later one counts. */
 static int list_own(const FleetGroup *group, const StringList *given, StringList *entries) {
@@ -19,6 +20,39 @@ void deploy_variables_deinit(DeployVariables *variables) {
         app_variables_deinit(&variables->stored);
         string_list_deinit(&variables->waiting);
         string_list_deinit(&variables->for_dns);
+}
+
+/* Whether the project can be read with that application's variables, and then has all of its services. */
+static bool resembles(FleetGroup *group, const ComposeRequest *request, const char *name) {
+        _cleanup_app_ App app = {.fleet = &group->client, .ui = &group->ui, .name = name};
+        _cleanup_app_variables_ AppVariables stored = {0};
+        json_auto_t *services = NULL;
+
+        if (app_variables_load(app.fleet, name, &stored, &(Error){0}) < 0 || json_object_size(stored.values) == 0)
+                return false;
+        services = project_peek_services(request, stored.values);
+        if (!services || app_read(&app, false) != 0 || !app.state.current)
+                return false;
+        version_foreach (app.state.current, service)
+                if (!json_object_get(services, service->name))
+                        return false;
+        return true;
+}
+
+/* A project in another folder has another name, and so lacks its variables. Storing them again would lead to empty data. */
+static void advise_name(FleetGroup *group, const ComposeRequest *request, const char *name) {
+        const App reader = {.fleet = &group->client, .ui = &group->ui};
+        json_auto_t *services = project_peek_services(request, request->stored);
+        _cleanup_heads_ Heads heads = {0};
+
+        if (services || app_read_heads(&reader, &heads) != 0 || string_list_contains(&heads.names, name))
+                return;
+        for (size_t i = 0; i < heads.names.length; i++)
+                if (resembles(group, request, heads.names.items[i]))
+                        fleet_complain(
+                                group,
+                                "%s would be a new application: if it is %s in another folder, add \"--name %s\"", name,
+                                heads.names.items[i], shell_word(heads.names.items[i]).text);
 }
 
 int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
@@ -51,6 +85,8 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         request->if_unset = storing;
         request->if_missing = advice;
         code = project_read(&group->ui, request, project); /* a mistake in the file is named also without a cluster */
+        if (code != 0 && name && r == 0 && !request->name && !group->key)
+                advise_name(group, request, name);
         request->environment = NULL;
         request->if_missing = request->if_unset = NULL;
         if (code != 0)

@@ -57,6 +57,18 @@ def test_variables_from_a_file_and_mistakes(one):
     assert "has no variable C" in refusal(one, "faering app env unset file A C") and names(one, "file") == ["A", "B"]
 
 
+@pytest.mark.parametrize("keys", [{"environment": {"WORD": "${WORD:?}"}}, {"env_file": ".env"}])
+def test_a_project_that_lacks_its_variables_in_another_folder_is_advised_to_give_its_name(one, keys):
+    with Application(one, "moved", {"front": service(**keys)}) as app:
+        one.sh("m1", "faering app env set moved WORD=x")
+        app.deploy()
+        download = Application(one, "moved-main", app.services)
+        assert 'if it is moved in another folder, add "--name moved"' in download.try_deploy().stderr
+        assert "1 service, unchanged" in download.deploy("--name", "moved")
+        assert "--name moved" not in download.try_deploy("--name", "chosen").stderr
+        assert "--name moved" not in Application(one, "stranger", {"back": service(**keys)}).try_deploy().stderr
+
+
 def test_a_forgotten_variable_and_a_mistyped_application_get_advice(one):
     with Application(one, "staging", {"web": service(environment={"WORD": "${WORD:?}"})}) as app:
         assert 'To store it in the cluster instead, run "faering app env set staging NAME"' in app.try_deploy().stderr
