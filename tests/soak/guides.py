@@ -47,7 +47,8 @@ class GuideReader(HostsReader):
     def start_services(self) -> None:
         shutil.copy(program("ntfy"), self.computer.path("/usr/bin/ntfy"))
         self.computer.write("/etc/ntfy/server.yml", "listen-http: :2586\n")
-        self.computer.sh("mkdir /srv/bucket; systemd-run ntfy serve; systemd-run rclone serve restic --addr :8000 /srv/bucket")
+        # In a folder, rclone would list files that are still arriving. S3 does not.
+        self.computer.sh("systemd-run ntfy serve; systemd-run rclone serve restic --addr :8000 :memory:bucket")
         for port in (2586, 8000):
             wait_until(f"port {port} answers", lambda port=port: self.computer.run("curl", "-s", f"127.0.0.1:{port}").returncode == 0)
         self.provider.trust(self.computer, self.computer.read(Pebble.ROOT))
