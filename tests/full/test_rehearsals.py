@@ -38,7 +38,8 @@ def test_advice_is_found_in_quotes_and_at_the_end_of_a_line():
             '    faering cluster join 10.0.0.1 FJ1-7c\nfaering deploy: it has failed. "faering app logs shop db" says why')
     assert advised(text) == ["faering app logs shop db", "faering volume rewind a --to b", "faering cluster join 10.0.0.1 FJ1-7c"]
     assert advised(text, "volume") == ["faering volume rewind a --to b"]
-    assert [advised_options(one) for one in ('add "--name a"', 'with "faering deploy --name a --yes"', '"--name NAME"', text)] == ["--name a", "--name a --yes", "", ""]
+    refusals = ('add "--name a"', 'with "faering deploy --name a --yes"', '"--name NAME"', text)
+    assert [advised_options(one) for one in refusals] == ["--name a", "--name a --yes", "", ""]
 
 
 # ---- planted violations ----
