@@ -596,6 +596,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         };
         list_init(&server->api.waiters);
         list_init(&server->api.tunnels);
+        list_init(&server->api.waiting_looks);
         server->workers = (WorkerCheck){.client = server->client, .pass = fleet_api_handle, .refuse = fleet_fail, .userdata = &server->api};
         server->http = http_server_new(server->loop, &http_ops, server, NULL);
         if (!server->http)

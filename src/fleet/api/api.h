@@ -41,6 +41,7 @@ typedef struct FleetApi {
         void *userdata;
         bool measuring;             /* a worker thread adds up the sizes of volumes */
         unsigned looks;             /* threads that try ports */
+        List waiting_looks;         /* requests that wait for such a thread; list_init() it */
         bool events_asked;          /* a client has read the events, so a new one counts as a change */
         uint64_t changes;           /* counts them, from 1: see fleet_api_changed() */
         List waiters;               /* clients that wait for the next; list_init() it */

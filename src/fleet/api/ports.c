@@ -6,7 +6,8 @@
  *     knocks       whether it reaches the entrance of other machines
  *     firewalls    which firewalls it has
  *
- * A closed port shows only by silence, so each request has a thread. Those of libuv's pool are too few to wait in.
+ * A closed port shows only by silence, so each request has a thread. Those of libuv's pool are too few to wait in. Beyond
+ * LOOKS_MAX threads, requests wait for their turn.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -40,6 +41,7 @@ typedef struct Look Look;
 struct Look {
         FleetApi *api;
         HttpRequest *request; /* NULL: the client is gone */
+        ListNode node;        /* in api->waiting_looks, until it gets its thread */
         uv_thread_t thread;
         uv_async_t ended;
         int (*run)(Look *look);
@@ -65,6 +67,7 @@ static Look *look_new(int (*run)(Look *look)) {
 
         if (!look)
                 return NULL;
+        list_init(&look->node);
         look->run = run;
         look->answer = json_object();
         look->rows = json_array();
@@ -77,6 +80,8 @@ static void on_closed(uv_handle_t *handle) {
         look_free(handle->data);
 }
 
+static void start_waiting(FleetApi *api);
+
 static void on_ended(uv_async_t *ended) {
         Look *look = ended->data;
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
@@ -85,6 +90,7 @@ static void on_ended(uv_async_t *ended) {
         (void)uv_thread_join(&look->thread);
         look->api->looks--;
         uv_close((uv_handle_t *)ended, on_closed);
+        start_waiting(look->api);
         if (!look->request)
                 return;
         http_request_set_gone(look->request, NULL, false);
@@ -105,7 +111,44 @@ static void run_thread(void *userdata) {
 }
 
 static void on_gone(HttpRequest *request) {
-        ((Look *)http_request_data(request))->request = NULL;
+        Look *look = http_request_data(request);
+
+        look->request = NULL;
+        if (!list_is_linked(&look->node))
+                return;
+        list_unlink(&look->node);
+        look_free(look);
+}
+
+/* After an error, `look` is freed. */
+static int start_thread(Look *look) {
+        int r = uv_async_init(http_request_loop(look->request), &look->ended, on_ended);
+
+        if (r < 0) {
+                look_free(look);
+                return r;
+        }
+        look->ended.data = look;
+        r = uv_thread_create(&look->thread, run_thread, look);
+        if (r < 0) {
+                uv_close((uv_handle_t *)&look->ended, on_closed);
+                return r;
+        }
+        look->api->looks++;
+        return 0;
+}
+
+static void start_waiting(FleetApi *api) {
+        while (api->looks < LOOKS_MAX && !list_is_empty(&api->waiting_looks)) {
+                Look *look = container_of(api->waiting_looks.next, Look, node);
+                HttpRequest *request = look->request;
+
+                list_unlink(&look->node);
+                if (start_thread(look) >= 0)
+                        continue;
+                http_request_set_gone(request, NULL, false);
+                fleet_fail(request, 503, "cannot start a thread; try again");
+        }
 }
 
 /* Takes `look`, which is NULL without memory. */
@@ -114,22 +157,12 @@ static void start(FleetApi *api, HttpRequest *request, Look *look) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
-        if (api->looks == LOOKS_MAX || uv_async_init(http_request_loop(request), &look->ended, on_ended) < 0) {
-                look_free(look);
-                fleet_fail(request, 503, "too many clients have ports tried; try again");
-                return;
-        }
         look->api = api;
         look->request = request;
-        look->ended.data = look;
-        if (uv_thread_create(&look->thread, run_thread, look) < 0) {
-                uv_close((uv_handle_t *)&look->ended, on_closed);
-                fleet_fail(request, 503, "cannot start a thread; try again");
-                return;
-        }
-        api->looks++;
         http_request_set_data(request, look);
-        http_request_set_gone(request, on_gone, false);
+        http_request_set_gone(request, on_gone, true);
+        list_append(&api->waiting_looks, &look->node);
+        start_waiting(api);
 }
 
 /* ---- what is tried ---- */

@@ -129,6 +129,13 @@ def test_a_trial_sends_nothing_and_reaches_no_program(host: Host) -> None:
     assert "198.51.100." not in host.sh("ss -tan")
 
 
+def test_more_trials_at_once_than_threads_wait_for_their_turn(host: Host) -> None:
+    wall(host)
+    ask = "curl --parallel --parallel-immediate --unix-socket /run/faering/fleet.sock 'http://fleet/faering/v1/ports?n=[1-48]' -s"
+    host.run("sh", "-c", f"{ask} --max-time 0.1")  # these clients leave while most of them wait
+    assert host.sh(ask).count('"closed":[80,443]') >= 48
+
+
 def test_a_firewall_that_admits_only_the_trusted_proxies(host: Host) -> None:
     wall(host, "ip saddr 203.0.113.64/26 tcp dport { 80, 443 } accept")
     assert closed(host)
