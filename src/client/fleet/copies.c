@@ -134,6 +134,12 @@ bool copies_depend_on(const json_t *volume, const StringList *machines) {
 }
 
 json_t *copies_find(const json_t *copies, const char *id) {
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (copies, i, copy)
+                if (str_equals(json_text(copy, "id"), id) && json_flag(copy, "present"))
+                        return copy;
         return json_find(copies, "id", id);
 }
 
@@ -162,7 +168,7 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
                 if (!copies_is_regular(copy))
                         continue;
                 if (second_of(copy) <= last) {
-                        *ret_copy = copy;
+                        *ret_copy = copies_find(copies, json_text(copy, "id"));
                         return 0;
                 }
                 oldest = copy;

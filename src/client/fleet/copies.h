@@ -54,7 +54,7 @@ bool copies_go_only_to(const json_t *volume, const char *machine);
 /* Whether those machines hold a copy of the volume, and it has no spare one without them. */
 bool copies_depend_on(const json_t *volume, const StringList *machines);
 
-/* The entry of `copies` with that ID, or NULL. Borrowed. */
+/* The entry of `copies` with that ID, or NULL. Borrowed. A restored copy may lie on several machines, and one that is up wins. */
 json_t *copies_find(const json_t *copies, const char *id);
 
 /*

@@ -103,6 +103,18 @@ static void test_choice(void **state) {
         }
 }
 
+static void test_a_restored_copy_wins_over_its_original_on_a_dead_machine(void **state) {
+        json_t *original = copy_at("ten", "schedule", 10 * HOUR), *restored = json_deep_copy(original), *chosen;
+        json_auto_t *volume = json_pack("{s:s, s:[oo]}", "name", "db", "copies", original, restored);
+
+        (void)state;
+        assert_ptr_equal(copies_find(json_object_get(volume, "copies"), "ten"), original);
+        assert_int_equal(json_object_set_new(restored, "present", json_true()), 0);
+        assert_ptr_equal(copies_find(json_object_get(volume, "copies"), "ten"), restored);
+        assert_int_equal(copies_choose(volume, "latest", NOON * (WallUsec)USEC_PER_SEC, &chosen, NULL), 0);
+        assert_ptr_equal(chosen, restored);
+}
+
 static void test_spans(void **state) {
         (void)state;
         assert_string_equal(copies_span(59).text, "59 s");
@@ -122,9 +134,13 @@ static void test_data_of_a_lost_home_is_dated_by_its_recovery(void **state) {
 }
 
 int main(void) {
-        const struct CMUnitTest tests[] = {cmocka_unit_test(test_times), cmocka_unit_test(test_refused_times),
-                                           cmocka_unit_test(test_choice), cmocka_unit_test(test_spans),
-                                           cmocka_unit_test(test_data_of_a_lost_home_is_dated_by_its_recovery)};
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_times),
+                cmocka_unit_test(test_refused_times),
+                cmocka_unit_test(test_choice),
+                cmocka_unit_test(test_spans),
+                cmocka_unit_test(test_a_restored_copy_wins_over_its_original_on_a_dead_machine),
+                cmocka_unit_test(test_data_of_a_lost_home_is_dated_by_its_recovery)};
 
         (void)setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
         tzset();

@@ -337,6 +337,25 @@ static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapsh
                        ?: announce(reading, all, snapshot, id, outcome);
 }
 
+/* Whoever recovered these volumes now would get an older copy than the repository has. */
+static void name_left_out(const OffsiteReading *reading, json_t *chosen, const char *failed) {
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+        const json_t *snapshot, *value;
+        const char *id, *name;
+        bool is_later = false;
+
+        json_object_foreach (chosen, id, snapshot) {
+                json_object_foreach (is_later ? json_object_get(snapshot, "volumes") : NULL, name, value)
+                        text_list(&volumes, name);
+                is_later |= str_equals(id, failed);
+        }
+        if (buffer_length(&volumes) > 0)
+                ui_complain(reading->offsite.ui,
+                            "warning: these volumes were left out after the failure below: %s. Give their names to "
+                            "restore them",
+                            text_of(&volumes));
+}
+
 static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
         const json_t *snapshot;
         const char *id;
@@ -348,8 +367,10 @@ static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, 
                 return r;
         json_object_foreach (chosen, id, snapshot) {
                 r = bring_back(reading, all, snapshot, copies, error);
-                if (r < 0)
+                if (r < 0) {
+                        name_left_out(reading, chosen, id);
                         return r;
+                }
         }
         if (json_object_size(chosen) == 0)
                 ui_say(reading->offsite.ui, "No copy was restored. For a volume that has its data, give its name.\n");
