@@ -157,3 +157,16 @@ def test_the_advised_recoveries_work_in_their_order(three: Machines) -> None:
             three.sh("m1", f"{command} --yes")
         assert app.states() == {"db.1": "running", "web.1": "running"}
         three.up("m3")
+
+
+@needs_root
+@pytest.mark.variant
+def test_the_first_copy_after_a_rewind_has_what_the_service_writes_at_its_start(three: Machines) -> None:
+    check = {**QUICK_CHECK, "test": ["CMD", "test", "-e", "/dev/shm/well"]}  # unlike /tmp, that folder is empty at each start
+    db = service("sleep 3; echo started >>/rows/log; touch /dev/shm/well", volumes=["rows:/rows"], healthcheck=check)
+    with Application(three, "slow", {"db": db}, volumes={"rows": {}}) as app:
+        app.deploy("--copy-every", "1h")
+        first = rows(app)["copy"]["id"]
+        three.sh("m1", f"faering volume rewind slow_rows --to {first} --yes")
+        wait_for("the next copy is made", lambda: rows(app)["copy"]["id"] != first)
+        assert three.sh("m1", "faering volume export slow_rows --from latest | tar -xO ./log").split() == ["started"] * 2

@@ -406,15 +406,16 @@ static bool has_launched_user(const CopyGroup *group) {
 }
 
 /* A database that is only placed, or still being set up, would miss its CopyBefore=, and the copy would be worth nothing.
- * A guarded group also waits after a recovery, since a full copy and its pause would slow its start. */
+ * A group also waits after a recovery or a rewind: a unit that starts during the pause makes the copy fail. */
 static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *group) {
         Copying *copying = task->copying;
         const RegistryVolume *first = registry_volume(view->registry, group->volumes.items[0]);
-        const RegistryNote *copy = group->recover_after > 0 ? job_current_copy(view, group)
-                                                            : registry_best_copy(view->registry, first->name, true);
+        const bool is_stopped_with_copy = group->recover_after == 0 && !has_launched_user(group) &&
+                                          registry_best_copy(view->registry, first->name, true);
 
         task->due_since = task->due_since ?: copying->now;
-        if (copy || task->failures > 0 || copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
+        if (is_stopped_with_copy || job_current_copy(view, group) || task->failures > 0 ||
+            copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
             (has_launched_user(group) && registry_prove(view->registry, group, view->machine) != PROOF_PENDING))
                 return false;
         wake_at(copying, copying->now + USEC_PER_SEC);
@@ -436,6 +437,10 @@ static Usec time_to_copy(Task *task, const JobView *view, const CopyGroup *group
         return due > now ? min_of(left, due - now) : without;
 }
 
+static bool has_holder(const json_t *job) {
+        return json_array_size(json_object_get(job, "holders")) > 0;
+}
+
 static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup *group) {
         _cleanup_free_ char *key = registry_group_key(REGISTRY_JOB_SCHEDULE, group);
         Task *task = key && job_group_is_here(view, group) ? want_task(copying, key, 0) : NULL;
@@ -453,9 +458,11 @@ static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup
                 wake_at(copying, copying->now + left);
                 return;
         }
+        job = job_for_schedule(view, group);
+        if (task->failures > 0 && !has_holder(task->job) && has_holder(job)) /* the cause of the failure is gone */
+                task->not_before = 0;
         if (may_try(task) && is_warming_up(task, view, group))
                 return;
-        job = job_for_schedule(view, group);
         if (job)
                 try_copy(task, job, view);
 }
