@@ -1,6 +1,7 @@
 /* Each step begins with a new look at the volumes and keeps nothing of its own, so a repeated command simply continues. */
 #include "cli/fleet/drain-data.h"
 
+#include "app/deploy/app.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/fleet/drain-order.h"
@@ -263,7 +264,40 @@ static void print_list(const char *what, const json_t *names) {
                 printf("  %s: %s\n", what, buffer_string(&text) ?: "");
 }
 
-static void print_left_on(const json_t *volumes, const StringList *machines, const char *id) {
+static bool writes_on_each_machine(const Service *service) {
+        return service && service->is_global && service->writes_data && service->data.keys.length > 0;
+}
+
+static void add_global_data(FleetGroup *group, const char *name, json_t *by_machine) {
+        _cleanup_app_ App app = {.fleet = &group->client, .ui = &group->ui, .name = name};
+
+        if (app_read(&app, false) != 0)
+                return;
+        instances_foreach (&app.state.instances, instance) {
+                _cleanup_free_ char *label = str_printf("%s of %s", instance->service.text, name);
+                json_auto_t *entry = NULL;
+
+                if (!writes_on_each_machine(version_service(app.state.current, instance->service.text)))
+                        continue;
+                entry = json_pack("{s:{s:b}}", instance->machine, label, true);
+                if (json_object_update_recursive(by_machine, entry) < 0)
+                        (void)app_out_of_memory(&app);
+        }
+}
+
+/* fleet has no record of a global service's volumes. `by_machine` gets an object of such services for each machine's ID.
+ * An application that cannot be read is reported, but does not make the drain fail. */
+static void find_global_data(FleetGroup *group, json_t *by_machine) {
+        const App reader = {.fleet = &group->client, .ui = &group->ui};
+        _cleanup_heads_ Heads heads = {0};
+
+        if (app_read_heads(&reader, &heads) != 0)
+                return;
+        for (size_t i = 0; i < heads.names.length; i++)
+                add_global_data(group, heads.names.items[i], by_machine);
+}
+
+static void print_left_on(const json_t *volumes, const json_t *global, const StringList *machines, const char *id) {
         json_auto_t *homes = json_object(), *unused = json_object(), *only = json_object(), *older = json_object(),
                     *leftovers = json_object();
         const json_t *volume, *item;
@@ -285,12 +319,13 @@ static void print_left_on(const json_t *volumes, const StringList *machines, con
                                 (void)json_object_set(copies_spare(volume, machines) ? older : only, name, json_true());
         }
         printf(json_object_size(homes) + json_object_size(unused) + json_object_size(only) + json_object_size(older) +
-                                       json_object_size(leftovers) ==
+                                       json_object_size(leftovers) + json_object_size(global) ==
                                0
                        ? "No volume and no copy is left on %s\n"
                        : "Left on %s:\n",
                fleet_machine_label(id).text);
         print_list("the volumes", homes);
+        print_list("the data that these global services have there, which never moves", global);
         print_list("the only copies, apart from their home, of", only);
         print_list("copies, of which another machine has one too, of", older);
         print_list("old files that are not in use, of", unused);
@@ -298,10 +333,14 @@ static void print_left_on(const json_t *volumes, const StringList *machines, con
 }
 
 int drain_print_left(FleetGroup *group, const StringList *machines) {
-        json_auto_t *all = NULL;
-        int code = fleet_get_volumes(group, &all);
+        json_auto_t *all = NULL, *global = json_object();
+        const int code = fleet_get_volumes(group, &all);
 
-        for (size_t i = 0; code == 0 && i < machines->length; i++)
-                print_left_on(json_object_get(all, "volumes"), machines, machines->items[i]);
-        return code;
+        if (code != 0)
+                return code;
+        find_global_data(group, global);
+        for (size_t i = 0; i < machines->length; i++)
+                print_left_on(json_object_get(all, "volumes"), json_object_get(global, machines->items[i]), machines,
+                              machines->items[i]);
+        return 0;
 }
