@@ -567,8 +567,8 @@ static int call_write_head(HttpCall *call, const HttpCallSpec *spec) {
         const char *method = spec->method ?: "GET";
 
         (void)buffer_printf(to, "%s %s HTTP/1.1\r\nHost: ", method, spec->target);
-        if (spec->url->scheme == URL_UNIX)
-                (void)buffer_append_string(to, "localhost");
+        if (spec->host || spec->url->scheme == URL_UNIX)
+                (void)buffer_append_string(to, spec->host ?: "localhost");
         else
                 (void)buffer_printf(to, strchr(spec->url->host, ':') ? "[%s]:%u" : "%s:%u", spec->url->host, spec->url->port);
         (void)buffer_append_string(to, "\r\n");

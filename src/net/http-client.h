@@ -48,6 +48,7 @@ typedef struct HttpCallOps {
 
 typedef struct HttpCallSpec {
         const Url *url;       /* the endpoint; its path is not used */
+        const char *host;     /* for the header Host; NULL: the endpoint */
         const char *method;   /* NULL: GET */
         const char *target;   /* "/path?query", encoded; "http://host/path?query" when `url` is a proxy's */
         const char *headers;  /* "Name: value\r\n"…; NULL: none. Host and framing are the client's */

@@ -58,6 +58,7 @@ typedef enum TlsFailure {
         TLS_FAILURE_OWN_EXPIRED, /* says the peer of this side's certificate */
         TLS_FAILURE_OWN_REVOKED,
         TLS_FAILURE_OWN_REFUSED, /* the peer knows its CA, and does not accept it for another reason */
+        TLS_FAILURE_OWN_MISSING, /* the peer wants a certificate of this side */
 } TlsFailure;
 
 struct StreamFilter {

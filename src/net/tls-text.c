@@ -189,6 +189,7 @@ static int tell_alert(TlsFilter *filter, int alert, Error *error) {
 
         switch (alert) {
         case ALERT_CERTIFICATE_REQUIRED:
+                filter->filter.failure = TLS_FAILURE_OWN_MISSING;
                 return error_set(error, -EPROTO, "the %s wants a client's certificate, and this side has none%s", peer,
                                  own ? " that it takes" : " (a certificate and its key can be given)");
         case ALERT_HANDSHAKE_FAILURE:

@@ -158,6 +158,45 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
         return 0;
 }
 
+/* ---- names that the options lack ---- */
+
+static bool is_behind_entrance(const Service *service) {
+        return service &&
+               (string_list_contains(&service->replaced, "80") || string_list_contains(&service->replaced, "443"));
+}
+
+static bool is_taken(const Pairs *taken, const char *host) {
+        _cleanup_free_ char *wildcard = str_printf("*%s", strchrnul(host, '.'));
+
+        return pairs_has(taken, host) || (wildcard && pairs_has(taken, wildcard));
+}
+
+static void warn_of_hosts(App *app, const Version *version, const Service *proxy) {
+        _cleanup_string_list_ StringList hosts = {0};
+        _cleanup_buffer_ Buffer lacking = BUFFER_INIT;
+        json_auto_t *bundles = json_object();
+        _cleanup_pairs_ Pairs taken = {0};
+
+        if (read_bundles(app, version, bundles) != 0 || list_taken(app->routes, version, &taken) < 0 ||
+            own_proxy_find_hosts(bundles, proxy->name, &hosts) < 0)
+                return;
+        for (size_t i = 0; i < hosts.length; i++)
+                if (!is_taken(&taken, hosts.items[i]))
+                        text_list(&lacking, hosts.items[i]);
+        if (buffer_length(&lacking) > 0)
+                app_warn(app,
+                         "the settings of %s also name %s. Visitors reach only published names, so add a --publish for "
+                         "each that they need",
+                         proxy->name, text_of(&lacking));
+}
+
+void app_warn_of_unpublished_hosts(App *app, const Version *version) {
+        version_foreach (version, service)
+                if (app->draft && is_behind_entrance(service) &&
+                    !is_behind_entrance(version_service(app->state.current, service->name)))
+                        warn_of_hosts(app, version, service);
+}
+
 /* ---- the proxy came first ---- */
 
 /* 1: the version has one. -ENOMEM. */

@@ -5,6 +5,9 @@
 /* If the entrance has a port of that service, says with which options the version's services leave both to it. Returns whether. */
 bool app_explain_web_ports(App *app, const Version *version, const Service *service);
 
+/* For a plan in which the entrance first stands before a proxy: warns of the proxy's names that nobody publishes. */
+void app_warn_of_unpublished_hosts(App *app, const Version *version);
+
 /*
  * The entrance's unit as a part of a question for the scheduler, if the version has a name that is not published yet, or
  * takes a machine from the entrance. `rows` are the scheduler's for the version alone. Otherwise *ret is NULL. The caller

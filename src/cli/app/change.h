@@ -94,6 +94,11 @@ json_t *app_list_published(const App *app, const Version *version);
 /* A name as lists have it: "https://shop.example.org", or ":2222". NULL without memory. */
 json_t *app_address_of(const char *name);
 
+/* ---- own-proxy.c ---- */
+
+/* Visits the current version's names that lead to a proxy of its own. `entrance` is what entrance_read() has returned. */
+void app_warn_of_own_proxies(App *app, const json_t *entrance);
+
 /* ---- reach.c ---- */
 
 /* Tries the tunnel and the ways of the current version's names. Adds the names to `unserved` if no entrance runs. */

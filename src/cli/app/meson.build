@@ -12,6 +12,7 @@ cli_sources += files(
   'losses.c',
   'naming.c',
   'outdated.c',
+  'own-proxy.c',
   'own-volumes.c',
   'placement.c',
   'plan.c',

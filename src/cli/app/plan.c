@@ -2,6 +2,7 @@
 #include "cli/volume/plan.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
+#include "app/deploy/web-ports.h"
 #include "app/deploy/writers.h"
 #include "app/draft/diff.h"
 #include "app/model/units.h"
@@ -513,6 +514,7 @@ static int print_remarks(App *app, const AppPlan *plan) {
                 app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = is_known), "%s", remark);
         }
         app_describe_losses(app, plan);
+        app_warn_of_unpublished_hosts(app, version);
         return app_print_remarks(app, plan);
 }
 

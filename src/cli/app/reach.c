@@ -93,6 +93,7 @@ int app_warn_of_obstacles(App *app, StringList *unserved) {
         }
         entrance = await_entrance(app);
         warn(app, app->state.current, entrance);
+        app_warn_of_own_proxies(app, entrance);
         /* An entrance with a problem goes on with its last configuration. */
         if (entrance && !is_up(entrance) && !has_state(entrance, "failed") &&
             string_list_add_all(unserved, &names.keys) < 0)

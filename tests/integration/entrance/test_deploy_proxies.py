@@ -116,7 +116,8 @@ def test_a_proxy_after_a_name_is_refused_with_the_options_that_deploy_it(one):
     app = proxied(one, "own", SITES)
     typed, _ = advice(app.try_deploy())
     with one.load("shop.test", 50) as visits:
-        assert "own is running: https://*.wild.test, https://own.test" in app.deploy(*shlex.split(typed))
+        said = app.deploy(*shlex.split(typed))
+        assert "own is running: https://*.wild.test, https://own.test" in said and "does not work" not in said
         await_caddy(one, "own.test")
     assert visits["lost"] == []
     assert "1 service, unchanged" in app.deploy()
@@ -147,6 +148,24 @@ def test_the_advice_says_when_it_makes_a_private_port_public(one, address, warns
 def test_the_plan_warns_of_plain_http_to_a_port_for_tls(one, word):
     plan = proxied(one, "own", SITES).deploy("--dry-run", "--publish", f"proxy:8443=own.test{word}")
     assert ("If that port expects TLS" in plan) == (not word)
+
+
+def test_the_plan_names_a_host_of_the_proxy_that_nobody_publishes(one):
+    app = proxied(one, "partly", "partly.test, www.partly.test, b.wild.test, shop.test")
+    assert "the settings of proxy also name www.partly.test. " in app.deploy("--dry-run", "--publish", "proxy:8443=partly.test passthrough")
+
+
+@pytest.mark.parametrize("publish, inner, warning", [
+    ("8080=odd.test", "", "https://odd.test does not work at m1, since proxy redirects each visitor to that same URL"),
+    ("8443=other.test passthrough", "", "https://other.test does not work at m1, since the TLS handshake with proxy fails"),
+    pytest.param("8443=odd.test passthrough proxy-protocol", "", "the TLS handshake with proxy fails", marks=pytest.mark.variant),
+    pytest.param("8443=odd.test passthrough", "route {\nreverse_proxy 127.0.0.1:9\n}", "answers with the status 502 at m1", marks=pytest.mark.variant),
+    pytest.param("8443=odd.test passthrough", "redir https://odd.test/login", "", marks=pytest.mark.variant),
+    pytest.param("8443=odd.test passthrough", "tls {\nclient_auth {\nmode require\n}\n}", "", marks=pytest.mark.variant)])
+def test_a_deploy_visits_the_name_of_a_proxy(one, publish, inner, warning):
+    with proxied(one, "odd", "odd.test", ports=["80:8080", "443:8443"], inner=inner) as app:
+        said = app.deploy("--publish", f"proxy:{publish}")
+        assert said.count("warning: https://") == bool(warning) and warning in said, said
 
 
 def test_each_name_reaches_its_own_end_of_tls(one):
