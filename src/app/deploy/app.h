@@ -50,6 +50,7 @@ typedef struct App {
         json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
         json_t *foreign_names; /* "NETWORK NAME" → another application that has the name there; NULL likewise */
+        bool is_named;         /* --name has given the name, and not the project */
         bool lacks_key;        /* the cluster has none for secrets yet, and a dry run makes none */
         bool lacks_bundles;    /* a comparison has said that it could not read them */
 } App;

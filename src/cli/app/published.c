@@ -61,7 +61,7 @@ static int check_passthrough(App *app, const Service *service, const char *name)
 static int refuse_taken(App *app, const char *name, const char *owner) {
         _cleanup_buffer_ Buffer same = BUFFER_INIT;
 
-        if (!app->state.current && !app->key && !strchr(owner, '.')) /* a unit's name has a dot */
+        if (!app->state.current && !app->key && !app->is_named && !strchr(owner, '.')) /* a unit's name has a dot */
                 (void)buffer_printf(&same,
                                     ". %s would be a new application: if it is %s in another folder, add \"--name %s\"",
                                     app->name, owner, shell_word(owner).text);

@@ -668,6 +668,7 @@ static int run_deploy(void *userdata, VerbCall *call) {
         if (deploy_only_check(&deploy.only, &group->ui, &deploy.project, &deploy.scale) != 0)
                 return CLI_FAILED;
         deploy.app = app_of_group(group, deploy.project.compose.name);
+        deploy.app.is_named = deploy.name;
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;
         app_begin_plan(&deploy.app);

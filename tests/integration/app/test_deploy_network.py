@@ -109,6 +109,7 @@ def test_a_name_is_published_remembered_guarded_and_taken_back(three: Machines) 
         done = rival.try_deploy("--publish", "web:80=site.test")
         assert done.returncode == 1 and "site.test is published by site. Nothing was changed" in done.stderr, done.stderr
         assert 'in another folder, add "--name site"' in done.stderr
+        assert "another folder" not in rival.try_deploy("--name", "staging", "--publish", "web:80=site.test").stderr
         assert "rival" not in three.sh("m1", "faering fleet list-unit-files; faering app list")
         rival.services["web"]["ports"] = ["443:80"]
         assert "the entrance has 80 and 443" in rival.try_deploy().stderr
