@@ -207,8 +207,24 @@ static void describe_replaced(const App *app, const Service *service) {
                            service->name);
 }
 
+static bool has_same_target(const Service *one, const Service *other, const char *name) {
+        return str_equals(one->name, other->name) &&
+               str_equals(pairs_get(&one->publish, name), pairs_get(&other->publish, name)) &&
+               str_equals(pairs_get(&one->publish_options, name), pairs_get(&other->publish_options, name));
+}
+
+/* Whether going back to the version undoes a change of where the name leads, or of its options. */
+static bool undoes_target(const App *app, const Version *version, const Pairs *names, const char *name) {
+        const Service *earlier = version_service(version, pairs_get(names, name));
+
+        version_foreach (app->state.current, service)
+                if (earlier && pairs_has(&service->publish, name))
+                        return version->number < app->state.current->number && !has_same_target(service, earlier, name);
+        return false;
+}
+
 /* A rollback leaves the remembered options as they are, as it does the Compose file. `names` are those of its version. */
-static void warn_of_remembered(const App *app, const Pairs *names) {
+static void warn_of_remembered(const App *app, const Version *version, const Pairs *names) {
         const Pairs *options = &app->state.head.options.publish;
 
         for (size_t i = 0; i < options->keys.length; i++) {
@@ -219,6 +235,12 @@ static void warn_of_remembered(const App *app, const Pairs *names) {
                                  "the cluster remembers the option that publishes %s%s. The next deploy publishes it "
                                  "again, unless it has --unpublish %s, and until then a deploy key cannot push",
                                  app_publish_prefix(name), app_publish_shown(name), shell_word(name).text);
+                else if (*options->values.items[i] && undoes_target(app, version, names, name))
+                        app_warn(
+                                app,
+                                "the cluster remembers that %s%s leads to \"%s\". The next deploy or push applies that "
+                                "again, so first deploy with another --publish for that name",
+                                app_publish_prefix(name), app_publish_shown(name), options->values.items[i]);
         }
 }
 
@@ -250,7 +272,7 @@ void app_describe_published(const App *app, const Version *version) {
                         app_note(app, NOTE(.kind = NOTE_INTERRUPTION), "%s%s is no longer published.",
                                  app_publish_prefix(before.keys.items[i]), app_publish_shown(before.keys.items[i]));
         if (!app->draft)
-                warn_of_remembered(app, &names);
+                warn_of_remembered(app, version, &names);
 }
 
 /* A name of the labels may lead to the project's own Traefik already. */

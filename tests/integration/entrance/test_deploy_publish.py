@@ -121,7 +121,8 @@ def test_each_form_is_served_remembered_shown_and_rolled_back(three):
         wait_for_answer(three, "https://shop.test/api/x", "83 1.1 /api/x ")
         wait_for_answer(three, "https://www.shop.test/", "81 2.0 / ")
         wait_for("the port is closed", lambda: visit(three, "http://tcp.test:2223/") == "")
-        assert "remembers" not in three.sh("m1", "faering app rollback shop --yes 2>&1")
+        (remembered,) = re.findall("remembers .*", three.sh("m1", "faering app rollback shop --yes 2>&1"))
+        assert 'that https://shop.test/api leads to "web:83 https". The next deploy or push applies that again' in remembered
         check_forms(three)
         assert "publishes it again, unless it has --unpublish :2222" in three.sh("m1", "faering app rollback shop 1 --dry-run 2>&1")
 
