@@ -10,6 +10,16 @@
 #include "base/json.h"
 #include "base/text.h"
 
+#define RUNS_AGAIN "runs again"
+#define NEW_CONTAINERS "new containers"
+#define NEW_DATA "new data, so it runs again"
+#define FILES_GO "deleted files go"
+
+bool app_diff_is_event(const char *phrase) {
+        return str_equals(phrase, RUNS_AGAIN) || str_equals(phrase, NEW_CONTAINERS) || str_equals(phrase, NEW_DATA) ||
+               str_equals(phrase, FILES_GO);
+}
+
 json_t *app_container_of(const json_t *files) {
         for (size_t i = 0; i < json_array_size(files); i++) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
@@ -193,14 +203,14 @@ int app_diff(AppSide from, AppSide to, json_t *phrases) {
                                                                                                   : " (removed)")) < 0)
                         return -ENOMEM;
         if (from.service->recreated != to.service->recreated &&
-            app_list_add(phrases, to.service->kind == SERVICE_JOB ? "runs again" : "new containers") < 0)
+            app_list_add(phrases, to.service->kind == SERVICE_JOB ? RUNS_AGAIN : NEW_CONTAINERS) < 0)
                 return -ENOMEM;
         if (json_array_size(phrases) > before || str_equals(from.service->unit, to.service->unit))
                 return 0;
         if (only_runs_again(from.service, to.service))
-                return app_list_add(phrases, "new data, so it runs again");
+                return app_list_add(phrases, NEW_DATA);
         if (!str_equals(from.service->cleaned, to.service->cleaned) && *to.service->cleaned)
-                return app_list_add(phrases, "deleted files go");
+                return app_list_add(phrases, FILES_GO);
         return app_list_add(phrases, with_bundles || str_equals(from.service->bundle, to.service->bundle)
                                              ? "its unit file"
                                              : "settings or files");

@@ -14,5 +14,8 @@ typedef struct AppSide {
 /* Appends a phrase for each difference to the array, such as "variable GREETING" or "file /etc/app.conf (new)". -ENOMEM. */
 int app_diff(AppSide from, AppSide to, json_t *phrases);
 
+/* Whether the phrase names something that happens once, and that no other version can undo. */
+bool app_diff_is_event(const char *phrase);
+
 /* container.json among the entries of a bundle, which the caller releases. NULL: there is none. */
 json_t *app_container_of(const json_t *files);

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/table.h"
+#include "client/fleet/volumes.h"
 #include "fleet/unit/volume-name.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
@@ -119,22 +120,30 @@ static const char *key_of_volume(const App *app, const char *source) {
         return source + length + 1;
 }
 
+static bool is_known_volume(const App *app, const char *source) {
+        json_auto_t *all = NULL;
+
+        return fleet_client_get_volumes(app->fleet, &all, &(Error){0}) >= 0 && fleet_find_volume(all, source);
+}
+
 static void warn_of_other_data(const App *app, const Service *from, const Service *to) {
         for (size_t i = 0; i < from->data.keys.length; i++) {
                 const char *target = from->data.keys.items[i], *old = from->data.values.items[i];
                 const char *new = pairs_get(&to->data, target);
                 _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+                bool may_be_new;
 
                 if (str_equals(old, new))
                         continue;
-                if (key_of_volume(app, old) && key_of_volume(app, new))
+                may_be_new = *new && !is_known_volume(app, new);
+                if (app->draft && may_be_new && key_of_volume(app, old) && key_of_volume(app, new))
                         (void)buffer_printf(&advice,
                                             ". If you have only renamed the volume, write \"name: %s\" under %s", old,
                                             key_of_volume(app, new));
                 app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
                          "%s no longer gets the data of %s at %s%s%s%s. The old data is kept%s", to->name,
                          name_source(old), target, *new ? ", but " : "", name_source(new),
-                         *new ? ", which is empty if it is new" : "", text_of(&advice));
+                         may_be_new ? ", which is empty if it is new" : "", text_of(&advice));
         }
 }
 
@@ -505,6 +514,7 @@ static int print_remarks(App *app, const AppPlan *plan) {
                         "If a machine has this data already, its services go there. So the plan names no machine for "
                         "them.");
         app_describe_published(app, version);
+        app_warn_of_unpublished_hosts(app, version);
         app_describe_copies(app, version);
         app_describe_recovery(app, plan);
         for (size_t i = 0; i < plan->sharing.after.length; i++) {
@@ -514,7 +524,6 @@ static int print_remarks(App *app, const AppPlan *plan) {
                 app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = is_known), "%s", remark);
         }
         app_describe_losses(app, plan);
-        app_warn_of_unpublished_hosts(app, version);
         return app_print_remarks(app, plan);
 }
 

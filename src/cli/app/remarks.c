@@ -263,7 +263,7 @@ static int find_undone(App *app, const AppPlan *plan, const Service *before, con
                 return CLI_FAILED;
         for (size_t i = 0; i < json_array_size(theirs); i++) {
                 const Slice subject = subject_of(json_item(theirs, i));
-                bool is_kept = false;
+                bool is_kept = app_diff_is_event(json_item(theirs, i));
 
                 for (size_t k = 0; k < json_array_size(ours); k++)
                         is_kept |= slice_equals(subject, subject_of(json_item(ours, k)));
