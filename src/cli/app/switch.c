@@ -9,8 +9,9 @@
 #include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/app/tcp-ports.h"
+#include "client/fleet/names.h"
 
-enum { LINKS_MAX = 3 };
+enum { LINKS_MAX = 3, RECENT_KILL_SEC = 600 };
 
 /* What was true before the switch. */
 typedef struct Before {
@@ -157,6 +158,18 @@ static int report_undoing(App *app, bool is_well) {
         return CLI_FAILED;
 }
 
+/* A service can pass its health check although one of its workers has not survived the start. */
+static void warn_of_memory_kills(const App *app) {
+        const uint64_t now = (uint64_t)clock_wall() / USEC_PER_SEC;
+
+        instances_foreach (&app->state.instances, instance)
+                if (instance->state.memory_kills > 0 && instance->state.memory_killed + RECENT_KILL_SEC > now)
+                        ui_complain(app->ui,
+                                    "warning: the kernel has just killed a process of %s on %s for lack of memory. "
+                                    "\"faering status\" says what to do",
+                                    instance->service.text, fleet_machine_label(instance->machine).text);
+}
+
 static int report_success(App *app, const Before *before, const RolloutStep *result) {
         _cleanup_string_list_ StringList unserved = {0};
         int code;
@@ -175,6 +188,7 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
         code = app_await_ports(app, before->version, &unserved);
         if (app_warn_of_obstacles(app, &unserved) != 0)
                 return CLI_FAILED;
+        warn_of_memory_kills(app);
         print_running(app, &unserved);
         if (before->copies_begin)
                 app_report_first_copy(app);

@@ -36,6 +36,7 @@ def test_a_killed_worker_is_a_problem_until_its_service_is_restarted(one: Machin
         assert "32M" in follow_advice(one, problem)
         assert [(row["state"], row["memoryKills"]) for row in app.ps().values()] == [("running", 0), ("running", 1)]
         assert "a process was killed for lack of memory" in app.app("ps")
+        assert "warning: the kernel has just killed a process of web on m1" in app.deploy()
         wait_for("an event says so", lambda: recorded(one, "shop"))
 
         restart_fleet(one)  # the next one hears of the first kill again
