@@ -146,6 +146,8 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = {"out of memory"};
 
+        if (options->closed_ports && !*options->closed_ports) /* as from a variable that is not set */
+                return fleet_refuse(group, "--closed-ports is empty: give ports, or none to empty the list");
         if (options->closed_ports && change) {
                 const char *ports = str_equals(options->closed_ports, "none") ? "" : options->closed_ports;
 

@@ -157,6 +157,7 @@ def test_a_port_can_be_closed_on_purpose(app: Application, host: Host) -> None:
     wall(host)
     assert advised_commands(closed(host)[0]["next"])[1].endswith("--closed-ports 80,443")
     assert "neither a port" in host.run("faering", "cluster", "network", "--closed-ports", "80;443").stderr
+    assert "is empty" in host.run("faering", "cluster", "network", "--closed-ports", "").stderr
     host.sh("faering cluster network --closed-ports none")
 
 
