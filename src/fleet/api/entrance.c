@@ -70,9 +70,16 @@ static int compare_names(const void *a, const void *b) {
                           (*(const RegistryMachine *const *)b)->record.hostname ?: "");
 }
 
+/* The leader makes the unit with one write and launches it with the next. In between, nobody has stopped it. */
+static bool is_unit_made(const FleetApi *api) {
+        const RegistryUnit *unit = registry_unit(api->registry, ENTRANCE_UNIT);
+
+        return unit && unit->desired_index > 0;
+}
+
 static json_t *describe_machines(FleetApi *api, const json_t *reports) {
         const Picture *picture = api->picture(api->userdata);
-        const PictureUnit *unit = picture ? picture_unit(picture, ENTRANCE_UNIT) : NULL;
+        const PictureUnit *unit = picture && is_unit_made(api) ? picture_unit(picture, ENTRANCE_UNIT) : NULL;
         size_t count = 0;
         _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(api->registry, &count);
         json_t *list = json_array();
