@@ -160,7 +160,6 @@ def test_the_advised_recoveries_work_in_their_order(three: Machines) -> None:
 
 
 @needs_root
-@pytest.mark.variant
 def test_the_first_copy_after_a_rewind_has_what_the_service_writes_at_its_start(three: Machines) -> None:
     check = {**QUICK_CHECK, "test": ["CMD", "test", "-e", "/dev/shm/well"]}  # unlike /tmp, that folder is empty at each start
     db = service("sleep 3; echo started >>/rows/log; touch /dev/shm/well", volumes=["rows:/rows"], healthcheck=check)

@@ -3,9 +3,8 @@ import json
 import re
 from pathlib import Path
 
-import pytest
 from fleets import wait_for
-from machines import Machines
+from machines import Machines, needs_root
 from repositories import PASSWORD, PORT, STORE, put, stock_folder
 
 UNIT = "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/notes\nCopyEvery=1d\nCopyTo={}\n"
@@ -20,7 +19,7 @@ def volume(machines: Machines, asked: str) -> dict:
     return next(iter(json.loads(machines.sh(asked, "faering volume list -o json"))), {})
 
 
-@pytest.mark.variant
+@needs_root
 def test_the_restored_copy_counts_and_not_its_original(tmp_path: Path) -> None:
     with Machines(tmp_path) as machines:
         home, _, heir = wait_for("all are listed", lambda: by_id(machines), lambda names: len(names) == 3)
