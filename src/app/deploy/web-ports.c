@@ -160,7 +160,7 @@ static int write_advice(App *app, const Version *version, const Version *wanted,
 
 /* ---- names that the options lack ---- */
 
-static bool is_behind_entrance(const Service *service) {
+bool app_is_behind_entrance(const Service *service) {
         return service &&
                (string_list_contains(&service->replaced, "80") || string_list_contains(&service->replaced, "443"));
 }
@@ -192,8 +192,8 @@ static void warn_of_hosts(App *app, const Version *version, const Service *proxy
 
 void app_warn_of_unpublished_hosts(App *app, const Version *version) {
         version_foreach (version, service)
-                if (app->draft && is_behind_entrance(service) &&
-                    !is_behind_entrance(version_service(app->state.current, service->name)))
+                if (app->draft && app_is_behind_entrance(service) &&
+                    !app_is_behind_entrance(version_service(app->state.current, service->name)))
                         warn_of_hosts(app, version, service);
 }
 

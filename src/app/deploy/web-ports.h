@@ -5,6 +5,9 @@
 /* If the entrance has a port of that service, says with which options the version's services leave both to it. Returns whether. */
 bool app_explain_web_ports(App *app, const Version *version, const Service *service);
 
+/* Whether the entrance has replaced the service's port 80 or 443. `service` may be NULL. */
+bool app_is_behind_entrance(const Service *service);
+
 /* For a plan in which the entrance first stands before a proxy: warns of the proxy's names that nobody publishes. */
 void app_warn_of_unpublished_hosts(App *app, const Version *version);
 

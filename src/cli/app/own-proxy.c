@@ -196,16 +196,14 @@ static void warn_of_visit(const App *app, const Visit *visit) {
                 ui_complain(
                         app->ui,
                         "warning: https://%s does not work at %s, since the TLS handshake with %s fails. It may still "
-                        "be "
-                        "ordering its certificate. Otherwise it does not serve that name by TLS, or only one side has "
-                        "the PROXY protocol. \"faering app logs %s %s\" may say why",
+                        "be ordering its certificate. Otherwise it does not serve that name by TLS, or only one side "
+                        "has the PROXY protocol. \"faering app logs %s %s\" may say why",
                         name, machine.text, service, app->name, service);
                 return;
         case VISIT_LOOP:
                 ui_complain(app->ui,
                             "warning: https://%s does not work at %s, since %s redirects each visitor to that same "
-                            "URL. If it "
-                            "has its own certificates, publish its port for TLS with the word passthrough",
+                            "URL. If it has its own certificates, publish its port for TLS with the word passthrough",
                             name, machine.text, service);
                 return;
         case VISIT_ERROR:

@@ -1,4 +1,5 @@
 /* What the commands check and say about an application's published names. */
+#include "app/deploy/web-ports.h"
 #include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/shell-word.h"
@@ -282,9 +283,7 @@ static void drop_published(const Version *version, json_t *arguments) {
                 _cleanup_free_ char *host = strndup(name, strcspn(name, "/ "));
 
                 version_foreach (version, service)
-                        if (host && pairs_has(&service->publish, host) &&
-                            (string_list_contains(&service->replaced, "80") ||
-                             string_list_contains(&service->replaced, "443"))) {
+                        if (host && pairs_has(&service->publish, host) && app_is_behind_entrance(service)) {
                                 (void)json_array_remove(arguments, i);
                                 break;
                         }
