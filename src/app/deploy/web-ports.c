@@ -171,14 +171,17 @@ static bool is_taken(const Pairs *taken, const char *host) {
         return pairs_has(taken, host) || (wildcard && pairs_has(taken, wildcard));
 }
 
+/* The labels of other services count only for a real Traefik, and the plan has advice of its own about them. */
 static void warn_of_hosts(App *app, const Version *version, const Service *proxy) {
         _cleanup_string_list_ StringList hosts = {0};
         _cleanup_buffer_ Buffer lacking = BUFFER_INIT;
-        json_auto_t *bundles = json_object();
+        json_auto_t *bundles = json_object(), *own = NULL;
         _cleanup_pairs_ Pairs taken = {0};
 
-        if (read_bundles(app, version, bundles) != 0 || list_taken(app->routes, version, &taken) < 0 ||
-            own_proxy_find_hosts(bundles, proxy->name, &hosts) < 0)
+        if (read_bundles(app, version, bundles) != 0)
+                return;
+        own = json_pack("{s:O*}", proxy->name, json_object_get(bundles, proxy->name));
+        if (list_taken(app->routes, version, &taken) < 0 || own_proxy_find_hosts(own, proxy->name, &hosts) < 0)
                 return;
         for (size_t i = 0; i < hosts.length; i++)
                 if (!is_taken(&taken, hosts.items[i]))
