@@ -228,8 +228,8 @@ static Ports list_ports(const json_t *routes) {
 
 /* A client may name addresses only if it has shown a certificate, or is on this machine. False after it was answered. */
 static bool read_addresses(HttpRequest *request, const char *name, Buffer *to) {
-        if (url_query_get(http_request_query(request), name, to) <= 0 || !http_request_listener_data(request) ||
-            http_request_is_tls(request))
+        (void)url_query_get(http_request_query(request), name, to);
+        if (buffer_length(to) == 0 || !http_request_listener_data(request) || http_request_is_tls(request))
                 return true;
         fleet_fail(request, 403, "only a client with a certificate may name addresses");
         return false;
