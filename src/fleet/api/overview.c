@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleet/api/conditions.h"
+#include "fleet/api/unserved.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/network/role-report.h"
 #include "fleet/registry/disks.h"
@@ -208,6 +209,19 @@ static int write_roles(JsonWriter *json, const Registry *registry, const Directo
         return 0;
 }
 
+static int write_cluster(JsonWriter *json, const FleetApi *api, const Picture *picture, bool has_list) {
+        const Directory *directory = api->networking ? networking_directory(api->networking) : NULL;
+
+        if (write_machines(json, api->registry) < 0 || write_units(json, api->registry, picture, has_list) < 0 ||
+            write_memory_kills(json, api->registry) < 0)
+                return -ENOMEM;
+        if (!directory)
+                return 0;
+        if (write_roles(json, api->registry, directory) < 0)
+                return -ENOMEM;
+        return unserved_write(json, directory, picture);
+}
+
 void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const bool is_readable = registry_is_readable(api->registry);
         const Picture *picture = is_readable ? api->picture(api->userdata) : NULL;
@@ -227,10 +241,7 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
         json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
         if (picture && picture->with_guards > 0) /* the status cannot list volumes without a majority */
                 json_field_u64(&json, "guarded", picture->with_guards);
-        if (is_readable &&
-            (!picture || write_machines(&json, api->registry) < 0 ||
-             write_units(&json, api->registry, picture, has_list) < 0 || write_memory_kills(&json, api->registry) < 0 ||
-             (api->networking && write_roles(&json, api->registry, networking_directory(api->networking)) < 0))) {
+        if (is_readable && (!picture || write_cluster(&json, api, picture, has_list) < 0)) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }

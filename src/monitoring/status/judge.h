@@ -83,5 +83,8 @@ void judge_entrance_addresses(Judge *judge);
 /* Adds those of names whose visitors keep getting errors, unless a problem of their units says why. */
 void judge_entrance_errors(Judge *judge);
 
+/* Adds those of names that nobody serves yet. */
+void judge_starts(Judge *judge);
+
 /* The report's "volumes". NULL without memory. */
 json_t *judge_list_volumes(const Judge *judge);

@@ -19,6 +19,7 @@ status_sources = files(
   'recovery.c',
   'resources.c',
   'roles.c',
+  'starts.c',
   'units.c',
   'ways.c',
   'writers.c',

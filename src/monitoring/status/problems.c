@@ -335,6 +335,7 @@ static void judge_all(Judge *judge) {
         judge_untried_firewalls(judge);
         judge_entrance_addresses(judge);
         judge_entrance_errors(judge);
+        judge_starts(judge);
         judge_unfinished(judge);
         judge_versions(judge);
         judge_vote_only(judge);

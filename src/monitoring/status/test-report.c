@@ -302,6 +302,37 @@ static void test_a_kill_for_lack_of_memory_is_a_problem_for_an_hour(void **state
         expect_only(facts, "");
 }
 
+static void test_a_name_whose_instances_are_starting_is_a_problem(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+        json_t *fleet = json_object_get(facts, "fleet");
+
+        (void)state;
+        set(fleet, "unserved",
+            json_pack("[{s:s, s:s, s:s, s:s}, {s:s, s:s}]", "name", "a.test/api", "unit", "api.service", "machine",
+                      ids[1], "why", "pulling image a", "name", ":2222", "unit", "git.service"));
+        report = expect(facts, "starting(api.service) starting(git.service)");
+        assert_string_equal(
+                json_text(item(report, "problems", 0), "text"),
+                "The name a.test/api is not served yet, since api.service is still starting on m2: pulling image a.");
+        assert_string_equal(json_text(item(report, "problems", 1), "text"),
+                            "The published port 2222 is not served yet, since git.service is still starting.");
+        set(fleet, "current", json_false());
+        expect_only(facts, "daemon(fleet)");
+}
+
+static void test_a_starting_entrance_is_a_problem_until_one_serves(void **state) {
+        json_auto_t *facts = healthy(3);
+        json_t *other = json_pack("{s:s, s:s}", "name", "m2", "state", "starting");
+
+        (void)state;
+        set(facts, "entrance",
+            json_pack("{s:[{s:s}], s:[{s:s, s:s}, o]}", "routes", "host", "a.test", "machines", "name", "m1", "state",
+                      "starting", other));
+        expect_only(facts, "starting(faering-entrance.service)");
+        set(other, "state", json_string("serving"));
+        expect_only(facts, "");
+}
+
 static void test_advice_on_units_can_be_typed(void **state) {
         static const struct {
                 const char *trouble, *text, *next;
@@ -656,6 +687,8 @@ int main(void) {
                 cmocka_unit_test(test_units_disks_updates_and_versions),
                 cmocka_unit_test(test_the_first_problem_is_the_cause_of_the_others),
                 cmocka_unit_test(test_a_kill_for_lack_of_memory_is_a_problem_for_an_hour),
+                cmocka_unit_test(test_a_name_whose_instances_are_starting_is_a_problem),
+                cmocka_unit_test(test_a_starting_entrance_is_a_problem_until_one_serves),
                 cmocka_unit_test(test_advice_on_units_can_be_typed),
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),

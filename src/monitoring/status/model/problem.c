@@ -44,6 +44,8 @@ static const ProblemInfo table[PROBLEM_KIND_COUNT] = {
         [PROBLEM_UNPLACED] = {"unplaced", .topic = "unit", .excuse = EXCUSE_ANY_REBOOT, .is_announced = true},
         [PROBLEM_WAITING] = {"waiting", .topic = "unit", .excuse = EXCUSE_ANY_REBOOT, .is_announced = true},
         [PROBLEM_HELD] = {"held", .topic = "unit", .excuse = EXCUSE_ALWAYS, .is_announced = true},
+        [PROBLEM_STARTING] = {"starting", .why_silent = "a start that takes too long becomes a problem of its unit",
+                              .rests_on = FACT_BIT(FACT_ENTRANCE)},
         [PROBLEM_ENTRANCE] = {"entrance", .topic = "entrance", .rests_on = FACT_BIT(FACT_ENTRANCE),
                               .excuse = EXCUSE_ANY_REBOOT},
         [PROBLEM_FIREWALL] = {"firewall", .topic = "entrance",

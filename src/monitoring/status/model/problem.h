@@ -34,6 +34,7 @@ typedef enum ProblemKind {
         PROBLEM_UNPLACED,
         PROBLEM_WAITING,
         PROBLEM_HELD,
+        PROBLEM_STARTING,
         PROBLEM_ENTRANCE,
         PROBLEM_FIREWALL,
         PROBLEM_CERTIFICATE,
