@@ -12,7 +12,7 @@ static int prove(Engine *engine, const Picture *picture, RegistryTransfer *known
 
         if (copy_group_of(picture, json_object_iter_key(json_object_iter(known->record.volumes)), &group) < 0)
                 return -ENOMEM;
-        *ret = registry_prove(engine->registry, &group, known->record.to);
+        *ret = registry_prove(engine->registry, &group, known->record.to, DEMAND_PORTS);
         engine->proving = true;
         known->well_since = *ret == PROOF_PASSED ? known->well_since ?: engine->now : 0;
         steady = known->well_since + STEADY_SEC * USEC_PER_SEC;

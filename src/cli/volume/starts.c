@@ -107,8 +107,7 @@ static bool is_blocked(const UnitVerdict *verdict) {
 
 static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Usec now, Buffer *why) {
         /* A member of a replicated database may be healthy only once the others have their data, too. */
-        const bool only_has_to_run = start->requirements.networking.n_roles > 0 ||
-                                     verdict.reason == REASON_PORT_CLOSED || verdict.reason == REASON_AT_WORK;
+        const bool only_has_to_run = start->requirements.networking.n_roles > 0 || verdict.reason == REASON_AT_WORK;
         WatchTerms own = terms;
 
         own.may_cycle = start->requirements.n_ports == 0 && start->requirements.networking.n_published == 0;

@@ -67,7 +67,8 @@ void lease_declare(const Registry *registry, const CopyGroup *group, const Regis
 
         fence->is_proven = before && before->is_proven;
         if (!fence->is_proven && recovery_is_wanted(group))
-                fence->is_proven = registry_prove(registry, group, volume->record.machine) != PROOF_PENDING;
+                fence->is_proven =
+                        registry_prove(registry, group, volume->record.machine, DEMAND_HEALTH) != PROOF_PENDING;
         if (copy && copy_age(&copy->manifest, now) <= copy_overdue_after(group->every))
                 fence->copy_rank = (uint64_t)copy_rank(&copy->manifest) / USEC_PER_MSEC;
 }

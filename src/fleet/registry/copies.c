@@ -151,7 +151,7 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
 
 /* ---- units ---- */
 
-static bool is_well(const Registry *registry, const RegistryUnit *unit, const char *machine) {
+static bool is_well(const Registry *registry, const RegistryUnit *unit, const char *machine, ProofDemand demand) {
         const RegistryState *known = registry_live_state(registry, machine, unit);
         const StateRecord *state = known ? &known->record : NULL;
         UnitVerdict verdict;
@@ -163,10 +163,12 @@ static bool is_well(const Registry *registry, const RegistryUnit *unit, const ch
         if (!str_equals(state->hash, registry_unit_hash_on(registry, unit, machine))) /* it is about to be replaced */
                 return false;
         verdict = registry_verdict(unit, state);
+        if (demand == DEMAND_PORTS && verdict.reason == REASON_PORT_CLOSED)
+                return false;
         return verdict_is_ready(&verdict) && verdict.reason != REASON_EXITED;
 }
 
-Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine) {
+Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine, ProofDemand demand) {
         Proof proof = PROOF_NOBODY;
 
         for (size_t i = 0; i < group->users.length; i++) {
@@ -176,7 +178,7 @@ Proof registry_prove(const Registry *registry, const CopyGroup *group, const cha
                 if (!unit || !registry_unit_is_complete(unit) || unit->desired != UNIT_LAUNCHED ||
                     (user->requirements->volumes.length == 0 && !user->team))
                         continue;
-                if (!is_well(registry, unit, machine))
+                if (!is_well(registry, unit, machine, demand))
                         return PROOF_PENDING;
                 if (user->requirements->volumes.length > 0 && !registry_is_done(registry, unit))
                         proof = PROOF_PASSED;

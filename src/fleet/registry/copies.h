@@ -58,8 +58,13 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
  */
 const RegistryNote *registry_best_copy(const Registry *registry, const char *volume, bool anywhere);
 
-/* Whether the group's units run on the machine and pass their health checks. */
-Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine);
+typedef enum ProofDemand {
+        DEMAND_HEALTH, /* a unit runs, and passes its health check */
+        DEMAND_PORTS,  /* it also accepts connections at the ports that it publishes */
+} ProofDemand;
+
+/* Whether the group's units meet the demand on that machine. */
+Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine, ProofDemand demand);
 
 /* Asks the store for the records of all applications' versions, which the mirror lacks. */
 int registry_read_versions(Registry *registry, RegistryDone done, void *userdata, StoreCall **ret_call);

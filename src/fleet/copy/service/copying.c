@@ -416,7 +416,8 @@ static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *grou
         task->due_since = task->due_since ?: copying->now;
         if (is_stopped_with_copy || job_current_copy(view, group) || task->failures > 0 ||
             copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
-            (has_launched_user(group) && registry_prove(view->registry, group, view->machine) != PROOF_PENDING))
+            (has_launched_user(group) &&
+             registry_prove(view->registry, group, view->machine, DEMAND_HEALTH) != PROOF_PENDING))
                 return false;
         wake_at(copying, copying->now + USEC_PER_SEC);
         return true;
