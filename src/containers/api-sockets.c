@@ -143,6 +143,10 @@ int api_sockets_serve(ApiSockets *sockets, const ContainersSettings *settings, H
                 if (is_held(held, url))
                         continue;
                 r = url->scheme == URL_UNIX ? make_own(held, url, error) : listen_by_tcp(settings, url, http, error);
+                if (r == -EADDRINUSE && url == settings->spare_url) { /* Docker may have been installed later */
+                        log_info("another program listens at %s, and keeps that socket", url->host);
+                        continue;
+                }
                 if (r < 0)
                         return r;
         }

@@ -141,9 +141,10 @@ static int parse_address(ContainersSettings *s, const char *text, Error *error) 
 }
 
 static int parse_listen(ContainersSettings *s, Error *error) {
+        const bool has_defaults = s->listen.length == 0;
         int r = 0;
 
-        if (s->listen.length == 0) {
+        if (has_defaults) {
                 r = string_list_add(&s->listen, LISTEN_DEFAULT);
                 if (r >= 0)
                         r = string_list_add(&s->listen, LISTEN_DOCKER);
@@ -160,6 +161,8 @@ static int parse_listen(ContainersSettings *s, Error *error) {
                 return error_set(error, -EINVAL, "--listen is given more than %d times", LISTEN_MAX);
         for (size_t i = 0; r >= 0 && i < s->listen.length; i++)
                 r = parse_address(s, s->listen.items[i], error);
+        if (r >= 0 && has_defaults)
+                s->spare_url = &s->listen_urls[1];
         return r;
 }
 

@@ -29,6 +29,7 @@ typedef struct ContainersSettings {
 
         Url *listen_urls;
         size_t n_listen;
+        const Url *spare_url; /* among those: Docker's socket, if it is only there by default */
         Url *store_urls;
         size_t n_store;
         Url serve_url;

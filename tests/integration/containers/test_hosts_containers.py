@@ -189,3 +189,17 @@ def test_the_journald_driver_writes_to_the_journal(tmp_path):
         assert {(one["MESSAGE"], one["PRIORITY"], one["SYSLOG_IDENTIFIER"], one["APP_TIER"]) for one in entries()} == {
             ("out", "6", "site", "front"), ("err", "3", "site", "front")}
         assert host.ok("docker", "logs", "web") == "out\n"
+
+
+def test_a_docker_that_is_installed_later_keeps_its_socket(tmp_path):
+    with Hosts(tmp_path, 1) as hosts:
+        host = hosts[0]
+        host.enable("faering-containers.service")
+        hosts.power_on()
+        import_image(host)
+        host.sh("systemd-run --unit other --socket-property ListenStream=/run/docker.sock sleep 1d")
+        other = host.sh("stat -c %i /run/docker.sock")
+        host.ok("systemctl", "restart", "faering-containers")
+        assert "bb" in host.ok("faering", "containers", "images")
+        host.ok("systemctl", "stop", "faering-containers")
+        assert host.sh("stat -c %i /run/docker.sock") == other
