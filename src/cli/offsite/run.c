@@ -110,7 +110,14 @@ static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         r = offsite_revive_unit(offsite, error) ?: offsite_request_run(offsite, NULL, error);
         if (r < 0 || no_block)
                 return r;
-        return wait_for_machines(offsite, error) ?: report(offsite, error);
+        r = wait_for_machines(offsite, error) ?: report(offsite, error);
+        if (r < 0)
+                return r;
+        if (json_array_size(json_object_get(json_object_get(offsite->notes, "cluster"), "away")) > 0)
+                return error_set(error, -EREMOTE,
+                                 "not everything is saved. Run it again when that machine is back, or after \"faering "
+                                 "volume copy\" has made a copy on another");
+        return 0;
 }
 
 int offsite_verb_run(void *group, VerbCall *call) {

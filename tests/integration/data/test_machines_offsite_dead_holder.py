@@ -35,6 +35,8 @@ def test_the_restored_copy_counts_and_not_its_original(tmp_path: Path) -> None:
         machines.pull_plug(home)
         wait_for("the home is away", lambda: machines.run(heir, "faering", "volume", "list", "-o", "json").stdout,
                  lambda said: said and not json.loads(said)[0]["present"])
+        unsaved = machines.run(heir, "faering", "offsite", "run")
+        assert unsaved.returncode == 1 and "not everything is saved" in unsaved.stderr, unsaved
         command = re.search("faering volume recover .*", machines.sh(heir, "faering offsite restore"))[0]
         assert f"on {home}" not in machines.sh(heir, f"{command} --yes")
         assert machines.sh(heir, "cat /srv/notes/note") == "first\n"
