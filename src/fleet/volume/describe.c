@@ -115,6 +115,9 @@ static void describe_unasked(const VolumeCase *volume, Buffer *to) {
                                       "data: ",
                             volume->name);
         volume_describe_unheard(volume, to);
+        if (volume->has_copy)
+                (void)buffer_printf(to, ". If the data is lost, \"faering volume recover %s\" starts from a copy",
+                                    shell_word(volume->name).text);
         (void)buffer_printf(to,
                             ". \"faering volume confirm %s\" goes on without asking; \"faering volume forget\" does so "
                             "for machines that are gone for good",
