@@ -1,4 +1,4 @@
-/* The input is read as the rules of iptables, and as a chain of nftables. */
+/* The input is read as the rules of iptables, as a chain of nftables, and as the zones of firewalld. */
 #include "fleet/api/firewalls.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
@@ -9,5 +9,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
 
         (void)firewalls_iptables_may_close(input);
         (void)firewalls_chain_may_close(listing);
+        (void)firewalls_find_zone(input, "eth0");
         return 0;
 }

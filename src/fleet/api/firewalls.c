@@ -4,7 +4,9 @@
  */
 #include "fleet/api/firewalls.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
 
 #include "base/json.h"
 #include "base/text.h"
@@ -64,6 +66,26 @@ bool firewalls_chain_may_close(const json_t *listing) {
                     rule_may_close(json_object_get(entry, "rule")))
                         return true;
         return false;
+}
+
+static Slice first_word(Slice line) {
+        const char *blank = line.length > 0 ? memchr(line.data, ' ', line.length) : NULL;
+
+        return blank ? (Slice){line.data, (size_t)(blank - line.data)} : line;
+}
+
+Slice firewalls_find_zone(Slice zones, const char *link) {
+        Slice line, zone = slice_from("");
+
+        while (zones.length > 0 && slice_split(&zones, '\n', &line)) {
+                const Slice word = first_word(line);
+
+                if (word.length > 0) /* firewalld 2 adds " (default)" */
+                        zone = word;
+                else if (has_words(line, " interfaces: ") && slice_find_word(line, ' ', slice_from(link)) >= 0)
+                        return zone;
+        }
+        return slice_from("");
 }
 
 /* ---- this machine ---- */
@@ -154,11 +176,44 @@ static int add_ufw(json_t *found) {
         return json_array_append_new(found, row) < 0 ? -ENOMEM : 0;
 }
 
+static bool write_address(const struct sockaddr *address, char ret[static INET6_ADDRSTRLEN]) {
+        if (address && address->sa_family == AF_INET)
+                return inet_ntop(AF_INET, &((const struct sockaddr_in *)address)->sin_addr, ret, INET6_ADDRSTRLEN);
+        if (address && address->sa_family == AF_INET6)
+                return inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)address)->sin6_addr, ret, INET6_ADDRSTRLEN);
+        return false;
+}
+
+/* Maps this machine's addresses to the zones of their links. It stays empty if firewalld does not answer. */
+static json_t *list_zones(void) {
+        _cleanup_buffer_ Buffer said = BUFFER_INIT;
+        json_t *zones = json_object();
+        struct ifaddrs *all;
+
+        if (!ask((const char *[]){"firewall-cmd", "--get-active-zones", NULL}, &said) || getifaddrs(&all) < 0)
+                return zones;
+        for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
+                const Slice zone = firewalls_find_zone(buffer_text(&said), one->ifa_name);
+                char address[INET6_ADDRSTRLEN];
+
+                if (zone.length > 0 && write_address(one->ifa_addr, address))
+                        (void)json_object_set_new(zones, address, json_stringn(zone.data, zone.length));
+        }
+        freeifaddrs(all);
+        return zones;
+}
+
+static int add_firewalld(json_t *found) {
+        json_t *row = json_pack("{s:s, s:s, s:o}", "tool", "firewalld", "family", "inet", "zones", list_zones());
+
+        return json_array_append_new(found, row) < 0 ? -ENOMEM : 0;
+}
+
 static int add_tools(json_t *found) {
         if (has_ufw())
                 return add_ufw(found);
         if (has_firewalld())
-                return add_tool(found, "firewalld", "inet");
+                return add_firewalld(found);
         if (has_iptables("iptables", "INPUT") && add_tool(found, "iptables", "ip") < 0)
                 return -ENOMEM;
         return has_iptables("ip6tables", "INPUT") ? add_tool(found, "ip6tables", "ip6") : 0;

@@ -15,3 +15,6 @@ bool firewalls_iptables_may_close(Slice rules);
 
 /* The same for one base chain. `listing` is what "nft -j list chain" has below "nftables". Pure. */
 bool firewalls_chain_may_close(const json_t *listing);
+
+/* The zone of a link in what "firewall-cmd --get-active-zones" prints. Empty: it has the default zone. Pure. */
+Slice firewalls_find_zone(Slice zones, const char *link);

@@ -253,6 +253,23 @@ static bool admits_a_proxy(const Look *look, uint16_t port) {
         return false;
 }
 
+/* Just after a power cut, the store still says that the entrance serves. NULL without memory. */
+static json_t *list_unused(const char *own, const json_t *ports) {
+        PortTrial trials[PORTS_MAX] = {0};
+        const size_t count = min_of(json_array_size(ports), (size_t)PORTS_MAX);
+        json_auto_t *unused = json_array();
+
+        for (size_t i = 0; i < count; i++) {
+                TEXT_COPY(trials[i].address, own);
+                trials[i].port = (uint16_t)json_integer_value(json_array_get(ports, i));
+        }
+        port_trials_knock(trials, count);
+        for (size_t i = 0; i < count; i++)
+                if (trials[i].result == PORT_REFUSED && json_array_append(unused, json_array_get(ports, i)) < 0)
+                        return NULL;
+        return take_ptr(unused);
+}
+
 static int add_side(const Look *look, const char *outside, json_t *sides) {
         json_auto_t *open = json_array(), *closed = json_array();
         char own[INET6_ADDRSTRLEN];
@@ -266,8 +283,9 @@ static int add_side(const Look *look, const char *outside, json_t *sides) {
                     json_array_append_new(is_closed ? closed : open, json_integer(visit->port)) < 0)
                         return -ENOMEM;
         }
-        if (json_array_append_new(sides, json_pack("{s:s, s:b, s:O, s:O}", "address", own, "public",
-                                                   routes_is_public(own), "passing", open, "closed", closed)) < 0)
+        if (json_array_append_new(sides, json_pack("{s:s, s:b, s:O, s:O, s:o}", "address", own, "public",
+                                                   routes_is_public(own), "passing", open, "closed", closed, "unused",
+                                                   list_unused(own, open))) < 0)
                 return -ENOMEM;
         return 0;
 }

@@ -31,10 +31,21 @@ static void test_bans_of_some_senders_do_not(void **state) {
         assert_false(chain_may_close("[{\"rule\":{\"expr\":[" SENDER ",{\"reject\":{}}]}}]"));
 }
 
+static void test_a_link_has_the_zone_that_lists_it(void **state) {
+        const Slice zones = slice_from("public (default)\n  interfaces: eth0 eth10\nwork\n  interfaces: eth1\n"
+                                       "  sources: 10.0.0.1\n");
+
+        (void)state;
+        assert_true(slice_equals(firewalls_find_zone(zones, "eth10"), slice_from("public")));
+        assert_true(slice_equals(firewalls_find_zone(zones, "eth1"), slice_from("work")));
+        assert_int_equal(firewalls_find_zone(zones, "eth2").length, 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_policy_or_a_last_rule_may_close),
                 cmocka_unit_test(test_bans_of_some_senders_do_not),
+                cmocka_unit_test(test_a_link_has_the_zone_that_lists_it),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@ enum { HTTP_PORT = 80, HTTPS_PORT = 443, UFW_PORTS_MAX = 15 };
 
 /* What a firewall is to let in. */
 typedef struct Opening {
+        const char *address; /* of the machine, at which they arrive */
         const json_t *ports;
         const json_t *senders; /* NULL: everybody */
         bool ipv4, ipv6;
@@ -93,9 +94,11 @@ static void write_ufw(const json_t *ports, const char *sender, Buffer *to) {
         }
 }
 
-static void write_firewalld(const json_t *ports, const char *sender, Buffer *to) {
+static void write_firewalld(const char *zone, const json_t *ports, const char *sender, Buffer *to) {
         begin_command(to);
         (void)buffer_append_string(to, "firewall-cmd --permanent");
+        if (*zone)
+                (void)buffer_printf(to, " --zone=%s", shell_word(zone).text);
         for (size_t i = 0; i < json_array_size(ports); i++) {
                 const json_int_t port = json_integer_value(json_array_get(ports, i));
 
@@ -135,6 +138,7 @@ static void write_nft(const json_t *firewall, const json_t *ports, const char *s
 
 static void write_commands(const json_t *firewall, const Opening *opening, Buffer *to) {
         const char *tool = json_text(firewall, "tool");
+        const char *zone = json_text(json_object_get(firewall, "zones"), opening->address);
 
         for (size_t i = 0; i < max_of(json_array_size(opening->senders), (size_t)1); i++) {
                 const ShellWord word = shell_word(json_item(opening->senders, i));
@@ -143,7 +147,7 @@ static void write_commands(const json_t *firewall, const Opening *opening, Buffe
                 if (str_equals(tool, "ufw"))
                         write_ufw(opening->ports, sender, to);
                 else if (str_equals(tool, "firewalld"))
-                        write_firewalld(opening->ports, sender, to);
+                        write_firewalld(zone, opening->ports, sender, to);
                 else if (str_equals(tool, "nft"))
                         write_nft(firewall, opening->ports, sender, to);
                 else if (str_equals(tool, "iptables") || str_equals(tool, "ip6tables"))
@@ -198,6 +202,14 @@ static void advise_silence(const Judge *judge, const char *words, Buffer *to) {
                             closed_on_purpose(judge), *closed_on_purpose(judge) ? "," : "", words);
 }
 
+static void advise_on_proxies(const Judge *judge, Buffer *to) {
+        const json_t *settings = json_object_get(json_object_get(judge->facts, "entrance"), "settings");
+
+        if (json_array_size(json_object_get(settings, "proxies")) > 0)
+                (void)buffer_append_string(to, " That admits everybody. If only your proxies may connect, admit their "
+                                               "ranges instead, which \"faering entrance show\" lists.");
+}
+
 static const char *harm_of(const json_t *ports) {
         if (has_port(ports, HTTPS_PORT))
                 return "so published names do not answer there";
@@ -215,7 +227,8 @@ static void judge_own_firewall(Judge *judge, const char *id) {
         const bool wants_second = json_array_size(closed6) > 0 && !is_meant(judge, IPV6_WORD);
         const bool is_ipv6 = strchr(json_text(first, "address"), ':');
         const bool is_problem = json_array_size(closed) > 0;
-        const Opening opening = {.ports = is_problem ? closed : closed6,
+        const Opening opening = {.address = json_text(is_problem ? first : second, "address"),
+                                 .ports = is_problem ? closed : closed6,
                                  .ipv4 = is_problem && !is_ipv6,
                                  .ipv6 = is_ipv6 || wants_second};
         _cleanup_buffer_ Buffer named = BUFFER_INIT, words = BUFFER_INIT, next = BUFFER_INIT;
@@ -226,6 +239,7 @@ static void judge_own_firewall(Judge *judge, const char *id) {
         write_ports(opening.ports, ",", &words);
         if (!advise_opening(judge, id, &opening, &next))
                 (void)buffer_printf(&next, "Open the TCP %s there.", text_of(&named));
+        advise_on_proxies(judge, &next);
         advise_silence(judge, is_problem ? text_of(&words) : IPV6_WORD, &next);
         /* Many servers have an IPv6 address that no name leads to, and browsers fall back to IPv4. */
         if (!is_problem)
@@ -257,10 +271,12 @@ typedef enum Testimony { TESTIMONY_NONE, TESTIMONY_CLOSED, TESTIMONY_OPEN } Test
 /* A witness counts if it reaches the machine at all: at fleet's port, or else over the Internet. */
 static Testimony hear_witness(const Judge *judge, const char *witness, const json_t *machine, json_int_t port) {
         const json_t *knocks = json_object_get(answer_of(judge, witness), "knocks");
-        const char *address = json_text(side_of(judge, json_text(machine, "id"), 0), "address");
+        const json_t *side = side_of(judge, json_text(machine, "id"), 0);
+        const char *address = json_text(side, "address");
         const json_t *first = json_find(knocks, "address", address), *row = find_row(knocks, address, port);
         const bool listens =
                 str_equals(json_text(machine, "state"), "serving") &&
+                !has_port(json_object_get(side, "unused"), port) &&
                 (port == HTTP_PORT || port == HTTPS_PORT || has_port(json_object_get(machine, "ports"), port));
 
         if (!row || has_result(row, "untried") || str_equals(json_text(side_of(judge, witness, 0), "address"), address))
@@ -384,7 +400,7 @@ static void judge_backend(Judge *judge, const json_t *machines, const char *home
         const char *address = json_text(backend, "address");
         const json_int_t port = json_int(backend, "port");
         json_auto_t *senders = json_array(), *ports = json_pack("[I]", port);
-        const Opening opening = {ports, senders, .ipv4 = !strchr(address, ':'), .ipv6 = strchr(address, ':')};
+        const Opening opening = {address, ports, senders, .ipv4 = !strchr(address, ':'), .ipv6 = strchr(address, ':')};
         _cleanup_buffer_ Buffer cut_off = BUFFER_INIT, next = BUFFER_INIT;
         const json_t *machine;
         size_t i;

@@ -143,7 +143,7 @@ def test_a_firewall_that_admits_only_the_trusted_proxies(host: Host) -> None:
     try:
         assert not closed(host)
         wall(host)
-        assert closed(host)
+        assert "admit their ranges instead" in closed(host)[0]["next"]
     finally:
         host.sh("faering entrance set --proxies none")
 
