@@ -73,7 +73,7 @@ static const GateVerb verbs[] = {
         {"rollback", "rollback", " [VERSION]", 1, GATE_CHANGES, "go back to an earlier version", of_rollback},
         {"restart", "restart", " [SERVICE…]", NO_LIMIT, GATE_CHANGES, "restart the instances one by one", of_restart},
         {"ps", "ps", "", 0, GATE_READS, "list the instances", of_listing},
-        {"status", "ps", "", 0, GATE_READS, "do the same", of_listing},
+        {"status", "ps", "", 0, GATE_READS, "list the instances, as ps does", of_listing},
         {"logs", "logs", " [SERVICE…]", NO_LIMIT, GATE_READS, "show what the services have written", of_logs},
         {"versions", "versions", "", 0, GATE_READS, "list the versions that are kept", of_listing},
         {"diff", "diff", " [FROM [TO]]", 2, GATE_READS_SETTINGS, "name what differs between two versions", of_listing},

@@ -42,7 +42,9 @@ static int fetch_authority(Joining *joining, Error *error) {
         if (r < 0)
                 return error_set(error, r,
                                  "%s does not answer at port %u (%.300s). Is it a machine of the cluster, and does its "
-                                 "firewall let other machines reach TCP ports 2378 to 2380?",
+                                 "firewall let other machines reach that port? They also need the TCP ports 2374, "
+                                 "2379, 2380 and "
+                                 "49154, and UDP port 2372",
                                  invitation->host, invitation->port, why.text);
         body = answer.body;
         if (authority_pick(slice_from(body ?: ""), invitation->token.authority, &joining->authority) >= 0)
