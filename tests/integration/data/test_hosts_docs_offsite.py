@@ -92,6 +92,7 @@ class Survivor(HostsReader):
             assert "was not read" in again and "volume recover" in again and "Restored" not in again
             said = on_screen(self.hosts[2], "volume confirm shop_rows")
             assert "volume recover shop_rows" in said and "offsite" not in said, said
+            wait_until("the volume advises the recovery", lambda: '"faering volume recover shop_rows"' in volumes(self.hosts[2])["shop_rows"]["why"])
         super().type(command)
 
 
