@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
-from debian_hosts import DebianHosts
+from debian_hosts import DebianHost, DebianHosts
 from debs import release
 from hostimage.common import ROOT, run
 from hostimage.kept import keep
@@ -49,6 +49,13 @@ def hand_over(host: Host) -> None:
     host.write("/etc/hostname", f"m{host.number}\n")
     host.path("/etc/systemd/system/systemd-user-sessions.service").unlink()  # or each login is told that the system is still booting
     host.write("/etc/apt/sources.list", "deb [trusted=yes] copy:/mirror ./\n")
+
+
+def install_release_0_3(host: DebianHost, packages: str) -> None:
+    """That release neither depends on dbus nor starts it."""
+    host.apt("update")
+    host.apt(f"install --no-install-recommends dbus {packages}")
+    host.ok("systemctl", "start", "dbus.socket")
 
 
 @contextlib.contextmanager

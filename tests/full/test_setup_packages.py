@@ -9,7 +9,7 @@ from debian_hosts import DebianHost, DebianHosts, installed_versions
 from debs import RELEASE_0_3, deb, packages_of
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
-from servers import new_servers
+from servers import install_release_0_3, new_servers
 from setups import CLONE, Firmware, Terminal, prepare_computer
 
 pytestmark = needs_hosts
@@ -21,14 +21,13 @@ HOOK = "/etc/dpkg/dpkg.cfg.d/test"
 
 @pytest.fixture(scope="module", name="hosts")
 def old_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
-    """m1 to m3 were set up by hand, m2 without faering-docker. m4 and m5 are empty, and the last host is the computer."""
+    """m1 to m3 were set up by hand, m2 without faering-docker, and m3 without wireguard-go. m4 and m5 are empty, and the last host is the computer."""
     with new_servers(tmp_path_factory.mktemp("setup"), 6, {"/old": packages_of(RELEASE_0_3), "/new": packages_of("HEAD")}) as hosts:
         hosts.power_on()
         prepare_computer(hosts[5], hosts.hosts[:5], has_sshd=True)
         first = hosts[0]
-        for host, more in zip(hosts, ("/old/faering-docker_*.deb /old/faering-etcdctl_*.deb", "", "/old/faering-docker_*.deb")):
-            host.apt("update")
-            host.apt(f"install --no-install-recommends /old/faering_*.deb {more}")
+        for host, more in zip(hosts, ("wireguard-go /old/faering-docker_*.deb /old/faering-etcdctl_*.deb", "wireguard-go", "/old/faering-docker_*.deb")):
+            install_release_0_3(host, f"/old/faering_*.deb {more}")
             host.sh("faering cluster init" if host is first else re.search(r"faering cluster join .*", first.ok("faering", "cluster", "token"))[0])
         first.write("/root/everywhere.service", EVERYWHERE)
         first.sh("faering store set /note kept; faering fleet start /root/everywhere.service")
@@ -88,11 +87,17 @@ def test_the_upgrade_stops_at_a_new_problem_and_goes_on_when_it_is_mended(hosts:
     assert upgraded(hosts) == [True, True, False]
 
     two.sh(f"rm {HOOK}; systemctl start faering-containers")
-    assert "is all right" in terminal.ok(UPGRADE) and upgraded(hosts) == [True] * 3
+    said = terminal.ok(UPGRADE)
+    assert "is all right" in said and upgraded(hosts) == [True] * 3
+    if "install the package wireguard-go" in said:  # this kernel has no WireGuard, and only the upgrade itself passes over that
+        assert "does not work on m3" in terminal.ends_with(1, UPGRADE)
+        three.apt("install --no-install-recommends wireguard-go")
+        wait_until("the tunnel works", lambda: one.run("faering", "cluster", "network", "--try").returncode == 0)
     assert [sorted(installed_versions(host)) for host in (one, two)] == [["faering", "faering-docker", "faering-etcdctl"], ["faering"]]
     assert len({version for host in (one, two, three) for version in installed_versions(host).values()}) == 1
     assert [host.show("everywhere", "InvocationID") for host in (one, two, three)] == before
-    assert "Nothing is left to do" in terminal.ok(UPGRADE)
+    said = terminal.ok(UPGRADE)
+    assert "Nothing is left to do" in said and "The tunnel works between 3 machines" in said
     assert "Take newer ones" in terminal.ends_with(1, f"./setup --yes --packages /old {THREE}")
 
 

@@ -9,7 +9,7 @@ from debs import RELEASE_0_3, deb, packages_of, release
 from hostimage.common import ROOT, run
 from hosts import needs_hosts, wait_until
 from releasing.debs import SYSTEMS
-from servers import new_servers
+from servers import install_release_0_3, new_servers
 from setups import CLONE, Terminal, prepare_computer
 
 pytestmark = needs_hosts
@@ -45,9 +45,9 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DebianHosts]:
         hosts.power_on()
         first, _, computer = hosts
         prepare_computer(computer, hosts.hosts[:2], has_sshd=True)
-        for host, packages in ((first, "/old/faering_*.deb"), (computer, "python3")):
-            host.apt("update")
-            host.apt(f"install --no-install-recommends {packages}")
+        install_release_0_3(first, "wireguard-go /old/faering_*.deb")
+        computer.apt("update")
+        computer.apt("install --no-install-recommends python3")
         first.ok("faering", "cluster", "init")
         for name, (change, _) in {"good": ("true", ""), **FAULTS}.items():
             computer.sh(f"mkdir -p /srv/www/{name}/{SYSTEM}; cd /srv/www/{name}/{SYSTEM}; cp /new/* .; {change}")
