@@ -37,6 +37,7 @@ while True:
 """
 # firewalld's unit is active before it answers.
 HAS_ZONE = "firewall-cmd --zone=trusted --query-interface=faering0"
+RESET_UFW = "rm -f /etc/ufw/*.rules.*; ufw --force reset"  # ufw names its backups by the second, and overwrites none
 OUR_TABLES = "nft --handle list ruleset | grep '^table ip faering.* handle '"
 SERVER = "bb sh -c 'mkdir /www; echo page >/www/index.html; httpd -h /www; echo ready; exec sleep 100000'"
 
@@ -209,7 +210,7 @@ def knock(guest: StockGuest, source: str, port: int) -> bool:
 
 
 @pytest.mark.parametrize(("firewall", "reload", "off"), [
-    ("ufw", "ufw reload", "ufw --force reset"),
+    ("ufw", "ufw reload", RESET_UFW),
     ("nftables", "nft -f /etc/nftables.conf", "nft flush ruleset"),
     ("firewalld", "systemctl restart firewalld", "systemctl stop firewalld"),
 ])
@@ -218,7 +219,7 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
     blocked, stranger = f"{NET}.77", f"{NET}.78"
     networks = {"bridge": "", f"{firewall}-own": ""}
     run(*guest.lab.inside("sh", "-ec", f"for address in {blocked} {stranger}; do ip address replace $address/24 dev br0; done"))
-    guest.sh("ufw --force reset; docker ps -aq | xargs -r docker rm -f")
+    guest.sh(f"{RESET_UFW}; docker ps -aq | xargs -r docker rm -f")
     if firewall == "firewalld":
         guest.sh("systemctl start firewalld")
         guest.wait_for(HAS_ZONE)
