@@ -19,6 +19,7 @@ fleet_unit_sources = files(
   'path-findings.c',
   'port.c',
         'programs.c',
+  'request-wait.c',
   'resources.c',
   'run-mounts.c',
   'state.c',
@@ -35,7 +36,7 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/data/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'application-keys', 'container-use', 'glob', 'guarded', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'guarded', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'request-wait', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},
