@@ -7,6 +7,7 @@ app_deploy_key_sources = files(
   'loss-variables.c',
   'loss.c',
   'mounts.c',
+  'refusals.c',
   'shared.c',
   'uses-mounts.c',
   'uses-networks.c',

@@ -8,10 +8,11 @@
 
 /* Zeroed is empty. */
 typedef struct Confinement {
-        Version *granted;   /* NULL: no deploy with full access has succeeded */
-        json_t *containers; /* service → its container.json in that version */
-        json_t *running;    /* the same for the current version */
-        StringList images;  /* for ImageWishes.confined */
+        Version *granted;       /* NULL: no deploy with full access has succeeded */
+        json_t *containers;     /* service → its container.json in that version */
+        json_t *running;        /* the same for the current version */
+        StringList images;      /* for ImageWishes.confined */
+        const StringList *only; /* borrowed: the services that the deploy concerns. NULL or empty: all */
 } Confinement;
 
 void confinement_deinit(Confinement *confinement);

@@ -90,14 +90,21 @@ static int note_data(App *app, const Version *version) {
         return 0;
 }
 
+int app_note_data_paths(App *app) {
+        if (note_data(app, app->state.current) < 0 || note_data(app, app->state.pending) < 0)
+                return app_out_of_memory(app);
+        return 0;
+}
+
 int app_ask_paths(App *app, const AppDraft *draft) {
         const Usec end = clock_monotonic() + ASK_SEC * USEC_PER_SEC;
         _cleanup_string_list_ StringList paths = {0}, machines = {0};
         json_auto_t *question = NULL;
         _cleanup_free_ char *body = NULL;
 
-        if (list_paths(draft, &paths) < 0 || note_data(app, app->state.current) < 0 ||
-            note_data(app, app->state.pending) < 0)
+        if (app_note_data_paths(app) != 0)
+                return UI_FAILED;
+        if (list_paths(draft, &paths) < 0)
                 return app_out_of_memory(app);
         if (paths.length == 0)
                 return 0;

@@ -2,6 +2,9 @@
 /* What the machines have at the absolute paths of a project. Functions return 0, or UI_FAILED after they have said why. */
 #include "app/deploy/app.h"
 
+/* Fills only the `data` of app->paths, for which no machine is asked. */
+int app_note_data_paths(App *app);
+
 /* Asks all machines that are on about the draft's paths, and fills app->paths. */
 int app_ask_paths(App *app, const AppDraft *draft);
 
