@@ -65,31 +65,54 @@ static void point_to_line(const KeyCheck *check, Refusal refusal, const char *te
                              text);
 }
 
-int key_refuse(const KeyCheck *check, Refusal refusal, Error *error, const char *format, ...) {
-        const char *app = check->app->name, *name = check->key->name;
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+void key_refuse(const KeyCheck *check, Refusal refusal, const char *format, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT, advice = BUFFER_INIT, identity = BUFFER_INIT;
+        Error placed = ERROR_NONE;
         va_list arguments;
 
-        (void)buffer_printf(&text, "the key %s cannot ", name);
+        if (check->staying && refusal.service && string_list_contains(check->staying, refusal.service))
+                return;
+        (void)buffer_printf(&text, "the key %s cannot ", check->key->name);
         va_start(arguments, format);
         (void)buffer_vprintf(&text, format, arguments);
         va_end(arguments);
-        (void)buffer_append_string(&text, ". Nothing was changed. An administrator allows it ");
         if (refusal.option)
-                (void)buffer_printf(&text, "with \"faering app allow %s %s --%s\"", app, name, refusal.option);
-        else if (check->project)
-                (void)buffer_printf(&text, "by deploying this once with \"faering deploy --name %s\"", app);
-        else
-                (void)buffer_printf(&text, "by running \"faering app rollback %s %u\"", app,
-                                    check->wanted.version->number);
-        if (refusal.is_root && !check->key->amounts_to_root)
-                (void)buffer_printf(&text, ". The key then also needs \"faering app allow %s %s --amounts-to-root\"",
-                                    app, name);
+                (void)buffer_printf(&advice, "An administrator allows it with \"faering app allow %s %s --%s\"",
+                                    check->app->name, check->key->name, refusal.option);
+        if (refusal.subject)
+                (void)buffer_printf(&identity, "%s\n%s", refusal.service, refusal.subject);
         if (check->project)
-                point_to_line(check, refusal, text_of(&text), error);
+                point_to_line(check, refusal, text_of(&text), &placed);
         else
-                (void)error_set(error, 0, "version %u: %s", check->wanted.version->number, text_of(&text));
-        return -EPERM;
+                (void)error_set(&placed, 0, "version %u: %s", check->wanted.version->number, text_of(&text));
+        check->refusals->lacks_memory |= buffer_failed(&text) || buffer_failed(&advice) || buffer_failed(&identity);
+        key_refusals_add(check->refusals, refusal.gravity, refusal.subject ? text_of(&identity) : NULL, placed.text,
+                         refusal.option ? text_of(&advice) : NULL);
+}
+
+static bool has_root(const KeyRefusals *refusals) {
+        for (size_t i = 0; i < refusals->length; i++)
+                if (refusals->items[i]->gravity == GRAVITY_ROOT)
+                        return true;
+        return false;
+}
+
+int key_word_refusals(const KeyCheck *check, StringList *lines) {
+        const char *app = check->app->name;
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+
+        (void)buffer_printf(&advice, "An administrator allows %s ", check->refusals->length > 1 ? "them" : "it");
+        if (check->project)
+                (void)buffer_printf(&advice, "by deploying this once with \"faering deploy --name %s\"", app);
+        else
+                (void)buffer_printf(&advice, "by running \"faering app rollback %s %u\"", app,
+                                    check->wanted.version->number);
+        if (has_root(check->refusals) && !check->key->amounts_to_root)
+                (void)buffer_printf(&advice,
+                                    ". The key would then amount to root, and also needs \"faering app allow %s %s "
+                                    "--amounts-to-root\"",
+                                    app, check->key->name);
+        return buffer_failed(&advice) ? -ENOMEM : key_refusals_word(check->refusals, text_of(&advice), lines);
 }
 
 /* ---- one service ---- */
@@ -106,28 +129,42 @@ static bool is_open_to_new(const Use *use) {
         return !(use->flags & (USE_GRANTED | USE_ROOT)) || (use->flags & USE_COPIABLE);
 }
 
-static int check_uses(const KeyCheck *check, const Pairing *pairing, Error *error) {
+static Gravity gravity_of(const Use *use) {
+        if (use->flags & USE_ROOT)
+                return GRAVITY_ROOT;
+        return use->flags & USE_COPIABLE ? GRAVITY_SETTING : GRAVITY_REACH;
+}
+
+static bool lacks_grant(const KeyCheck *check, const Pairing *pairing, const Use *use) {
+        if (!(use->flags & (USE_GRANTED | USE_ROOT)))
+                return false;
+        if (use->network && (!check->shared || !string_list_contains(check->shared, use->network)))
+                return false;
+        return !uses_have(pairing->granted, use->identity) || (pairing->is_new && !(use->flags & USE_COPIABLE));
+}
+
+static void check_uses(const KeyCheck *check, const Pairing *pairing) {
         const Uses *wanted = pairing->wanted, *granted = pairing->granted;
 
         for (const Use *use = wanted->items; use && use < wanted->items + wanted->length; use++) {
-                if (!(use->flags & (USE_GRANTED | USE_ROOT)) ||
-                    (use->network && (!check->shared || !string_list_contains(check->shared, use->network))) ||
-                    (uses_have(granted, use->identity) && (!pairing->is_new || (use->flags & USE_COPIABLE))))
+                Refusal refusal = {gravity_of(use), pairing->service, use->key, .entry = use->entry};
+
+                if (!lacks_grant(check, pairing, use))
                         continue;
-                return key_refuse(check, (Refusal){pairing->service, use->key, use->entry, NULL, use->flags & USE_ROOT},
-                                  error, "give %s %s, which the last deploy with full access has not given to it",
-                                  pairing->service, use->phrase);
+                if (use->key && str_equals(use->key, "volumes") && *use->entry) /* one mount has several uses */
+                        refusal.subject = use->entry;
+                key_refuse(check, refusal, "give %s %s, which the last deploy with full access has not given to it",
+                           pairing->service, use->phrase);
         }
         for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
                     (!pairing->is_new || is_open_to_new(use)))
-                        return key_refuse(check, (Refusal){pairing->service, use->key, use->entry, NULL, false}, error,
-                                          pairing->is_new
-                                                  ? "add %s without %s, since it must be restricted like one of the "
-                                                    "other services"
-                                                  : "run %s without %s, which the last deploy with full access has set",
-                                          pairing->service, use->phrase);
-        return 0;
+                        key_refuse(
+                                check, (Refusal){GRAVITY_RESTRICTION, pairing->service, use->key, .entry = use->entry},
+                                pairing->is_new ? "add %s without %s, since it must be restricted like one of the "
+                                                  "other services"
+                                                : "run %s without %s, which the last deploy with full access has set",
+                                pairing->service, use->phrase);
 }
 
 static void write_amount(Amount which, uint64_t amount, Buffer *to) {
@@ -139,65 +176,80 @@ static void write_amount(Amount which, uint64_t amount, Buffer *to) {
                 (void)buffer_printf(to, "%" PRIu64 "m", amount / MIB + (amount % MIB > 0));
 }
 
-static int check_amount(const KeyCheck *check, const Pairing *pairing, Amount which, Error *error) {
+static void check_amount(const KeyCheck *check, const Pairing *pairing, Amount which) {
         const DeployBounds *set = &check->key->bounds;
         const uint64_t bounds[AMOUNTS] = {set->memory, set->millicpus, 0, set->memory, set->millicpus, FREE_STOP_SEC};
         const uint64_t wanted = pairing->wanted->amounts[which], granted = pairing->granted->amounts[which];
         const bool only_bound_counts = pairing->is_new && granted == AMOUNT_UNLIMITED && bounds[which] > 0;
         const uint64_t most = only_bound_counts ? bounds[which] : max_of(granted, bounds[which]);
         const json_t *model = model_of(check, pairing->service);
-        Refusal refusal = {.service = pairing->service, .key = "deploy", .entry = "resources"};
+        Refusal refusal = {GRAVITY_SETTING, pairing->service, .key = "deploy", .entry = "resources"};
         _cleanup_buffer_ Buffer option = BUFFER_INIT, limit = BUFFER_INIT;
 
         if (wanted <= most)
-                return 0;
+                return;
         for (size_t i = 0; i < ARRAY_SIZE(amounts[which].keys); i++)
                 if (json_object_get(model, amounts[which].keys[i]))
                         refusal.key = amounts[which].keys[i];
         write_amount(which, most, &limit);
-        if (wanted == AMOUNT_UNLIMITED)
-                return key_refuse(check, refusal, error, "run %s without a %s, which may be %s at most",
-                                  pairing->service, amounts[which].noun, text_of(&limit));
+        if (wanted == AMOUNT_UNLIMITED) {
+                key_refuse(check, refusal, "run %s without a %s, which may be %s at most", pairing->service,
+                           amounts[which].noun, text_of(&limit));
+                return;
+        }
         if (amounts[which].option) {
                 (void)buffer_printf(&option, "%s ", amounts[which].option);
                 write_amount(which, wanted, &option);
                 refusal.option = text_of(&option);
         }
-        return key_refuse(check, refusal, error, "raise the %s of %s above %s", amounts[which].noun, pairing->service,
-                          text_of(&limit));
+        key_refuse(check, refusal, "raise the %s of %s above %s", amounts[which].noun, pairing->service,
+                   text_of(&limit));
 }
 
 /* `old` may be NULL, and then stands for a service with Docker's defaults. */
-static int check_against(const KeyCheck *check, const char *service, const Uses *wanted, const Service *old,
-                         Error *error) {
+static void check_against(const KeyCheck *check, const char *service, const Uses *wanted, const Service *old) {
         _cleanup_uses_ Uses granted = {.amounts = {AMOUNT_UNLIMITED, AMOUNT_UNLIMITED, AMOUNT_UNLIMITED}};
         const Pairing pairing = {service, wanted, &granted, !old || !str_equals(old->name, service)};
-        int r;
 
-        if (old && uses_list(check->granted, old, true, &granted) < 0)
-                return -ENOMEM;
-        r = check_uses(check, &pairing, error);
-        for (Amount which = 0; r == 0 && check->shared && which < AMOUNTS; which++)
-                r = check_amount(check, &pairing, which, error);
-        return r;
+        if (old && uses_list(check->granted, old, true, &granted) < 0) {
+                check->refusals->lacks_memory = true;
+                return;
+        }
+        check_uses(check, &pairing);
+        for (Amount which = 0; check->shared && which < AMOUNTS; which++)
+                check_amount(check, &pairing, which);
 }
 
-/* A new service gets nothing from outside, and must be restricted like one of the granted services, whichever that is. */
-static int check_service(const KeyCheck *check, const Service *service, Error *error) {
+/* A new service gets nothing from outside, and must be restricted like one of the granted services. The nearest one counts. */
+static void check_new_service(const KeyCheck *check, const char *service, const Uses *wanted) {
+        _cleanup_key_refusals_ KeyRefusals fewest = {0};
+
+        version_foreach (check->granted.version, other) {
+                _cleanup_key_refusals_ KeyRefusals found = {0};
+                KeyCheck trial = *check;
+
+                trial.refusals = &found;
+                check_against(&trial, service, wanted, other);
+                if (!key_refusals_exist(&found))
+                        return;
+                if (key_refusals_exist(&fewest) && found.length >= fewest.length)
+                        continue;
+                key_refusals_deinit(&fewest);
+                key_refusals_add_all(&fewest, &found);
+        }
+        key_refusals_add_all(check->refusals, &fewest);
+}
+
+static void check_service(const KeyCheck *check, const Service *service) {
         const Service *old = version_service(check->granted.version, service->name);
         _cleanup_uses_ Uses wanted = {0};
-        int r = 0;
 
         if (uses_list(check->wanted, service, false, &wanted) < 0)
-                return -ENOMEM;
-        if (old || !check->granted.version)
-                return check_against(check, service->name, &wanted, old, error);
-        version_foreach (check->granted.version, other) {
-                r = check_against(check, service->name, &wanted, other, error);
-                if (r != -EPERM)
-                        return r;
-        }
-        return r;
+                check->refusals->lacks_memory = true;
+        else if (old || !check->granted.version)
+                check_against(check, service->name, &wanted, old);
+        else
+                check_new_service(check, service->name, &wanted);
 }
 
 /* ---- instances ---- */
@@ -211,7 +263,7 @@ static uint64_t count_instances(const Application *app, const Version *version) 
 }
 
 /* What runs now may stay, also if another key or a higher bound has allowed it. */
-static int check_instances(const KeyCheck *check, Error *error) {
+static void check_instances(const KeyCheck *check) {
         const Application *app = check->app;
         const uint64_t total = count_instances(app, check->wanted.version), bound = check->key->bounds.instances;
         const uint64_t before =
@@ -228,40 +280,35 @@ static int check_instances(const KeyCheck *check, Error *error) {
                 const unsigned had = max_of(application_replicas(app, granted), application_replicas(app, running));
                 const unsigned has = application_replicas(app, service);
                 const bool has_scale = json_object_get(model_of(check, service->name), "scale");
-                const Refusal refusal = {service->name, has_scale ? "scale" : "deploy", "replicas", option, false};
+                const Refusal refusal = {GRAVITY_SETTING, service->name, has_scale ? "scale" : "deploy", "replicas",
+                                         .option = option};
 
-                if (!granted && !running && new_services > max_of(bound, (uint64_t)KEY_NEW_SERVICES))
-                        return key_refuse(check, refusal, error, "add more than %" PRIu64 " services",
-                                          max_of(bound, (uint64_t)KEY_NEW_SERVICES));
+                if (!granted && !running && new_services > max_of(bound, (uint64_t)KEY_NEW_SERVICES)) {
+                        key_refuse(check, refusal, "add more than %" PRIu64 " services",
+                                   max_of(bound, (uint64_t)KEY_NEW_SERVICES));
+                        return;
+                }
+                if (bound > 0 && has > had && total > max_of(bound, before)) {
+                        key_refuse(check, refusal, "raise the instances of all services to %" PRIu64, total);
+                        return;
+                }
                 if (bound == 0 && has > (granted ? had : max_of(had, 1U)))
-                        return key_refuse(check, refusal, error, "raise the instances of %s to %u", service->name, has);
-                if (bound > 0 && has > had && total > max_of(bound, before))
-                        return key_refuse(check, refusal, error, "raise the instances of all services to %" PRIu64,
-                                          total);
+                        key_refuse(check, refusal, "raise the instances of %s to %u", service->name, has);
         }
-        return 0;
 }
 
-int key_check_version(const KeyCheck *check, Error *error) {
-        int r = check_instances(check, error);
-
-        if (r < 0)
-                return r;
-        version_foreach (check->wanted.version, service) {
-                /* It runs in just this form. A draft's first look cannot tell that. */
-                if (check->shared && service_equals(service, version_service(check->app->current, service->name)))
-                        continue;
-                r = check_service(check, service, error);
-                if (r < 0)
-                        return r;
-        }
+void key_check_version(const KeyCheck *check) {
+        check_instances(check);
+        version_foreach (check->wanted.version, service)
+                /* Otherwise it runs in just this form. A draft's first look cannot tell that. */
+                if (!check->shared || !service_equals(service, version_service(check->app->current, service->name)))
+                        check_service(check, service);
         if (!check->shared)
-                return 0;
-        r = key_check_shared(check, error);
-        if (r < 0)
-                return r;
-        r = key_check_data(check, error);
-        return r < 0 ? r : key_check_extent(check, error);
+                return;
+        key_check_shared(check);
+        key_check_data(check);
+        version_foreach (check->wanted.version, service)
+                check->refusals->lacks_memory |= key_check_reach(check, service) < 0;
 }
 
 int key_find_root(KeyVersion version, Error *why) {

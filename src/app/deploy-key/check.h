@@ -3,10 +3,9 @@
  * Decides whether a deploy key may switch to a version: it may use nothing beyond what the last deploy with full access
  * has given to each service. Two lists say what is allowed, and all else is refused. keys.c has the keys of Compose, and
  * uses.c has the settings of containers, which also a stored version has. Pure.
- *
- * A refusal is -EPERM with `error`, which names the line and the administrator's command.
  */
 #include "app/compose/compose.h"
+#include "app/deploy-key/refusals.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
 
@@ -26,13 +25,18 @@ typedef struct KeyCheck {
         const ComposeProject *project; /* that the wanted version is drafted from; NULL for a rollback */
         /* The networks that others are in, too. NULL: this is a first look at a draft, which lacks its images and units. */
         const StringList *shared;
-        const StringList *images; /* whose repositories the key may use; only a rollback needs them */
+        const StringList *images;  /* whose repositories the key may use; only a rollback needs them */
+        const StringList *staying; /* may be NULL. The deploy will leave these services as they are, unlike `wanted` */
+        KeyRefusals *refusals;     /* the checks add to them */
 } KeyCheck;
 
 /* Refuses the keys that are not on the list, and the paths that lie outside of the folder `archive`. */
-int key_check_project(const ComposeProject *project, const char *archive, Error *error);
+void key_check_project(const ComposeProject *project, const char *archive, KeyRefusals *refusals);
 
-int key_check_version(const KeyCheck *check, Error *error);
+void key_check_version(const KeyCheck *check);
+
+/* The lines of the check's refusals, which name the administrator's commands. -ENOMEM. */
+int key_word_refusals(const KeyCheck *check, StringList *lines);
 
 /* 1 if a service has something by which it can become root on its machine. `why` then says what. -ENOMEM. */
 int key_find_root(KeyVersion version, Error *why);

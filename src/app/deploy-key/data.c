@@ -5,24 +5,31 @@
 
 static const char *const file_keys[COPY_KEY_RECOVER] = {"copy_every", "copy_keep", "copy_pause", "copy_to"};
 
-/* This goes by the current version, since a service that a key has added has data, too. */
-static int check_kept(const KeyCheck *check, const Service *old, Error *error) {
+/* This goes by the current version, since a service that a key has added has data, too. Returns whether it has refused. */
+static bool check_kept(const KeyCheck *check, const Service *old) {
         const Service *service = version_service(check->wanted.version, old->name);
+        const Refusal refusal = {GRAVITY_DATA, old->name, .key = "volumes"};
         const bool writes = old->writes_data && old->data.keys.length > 0;
+        bool has_refused = false;
 
         if (!writes && old->own_volumes.length == 0)
-                return 0;
-        if (!service || (application_replicas(check->app, service) == 0 && application_replicas(check->app, old) > 0))
-                return key_refuse(check, (Refusal){.service = old->name}, error, "remove %s, which has data",
-                                  old->name);
-        if (writes && !service->writes_data) /* the next deploy could then remove it */
-                return key_refuse(check, (Refusal){.service = old->name, .key = "volumes"}, error,
-                                  "take all data that it writes away from %s", old->name);
-        for (size_t i = 0; i < old->volumes.length; i++)
-                if (!string_list_contains(&service->volumes, old->volumes.items[i]))
-                        return key_refuse(check, (Refusal){.service = old->name, .key = "volumes"}, error,
-                                          "take the data in %s away from %s", old->volumes.items[i], old->name);
-        return 0;
+                return false;
+        if (!service || (application_replicas(check->app, service) == 0 && application_replicas(check->app, old) > 0)) {
+                key_refuse(check, (Refusal){GRAVITY_DATA, .service = old->name}, "remove %s, which has data",
+                           old->name);
+                return true;
+        }
+        if (writes && !service->writes_data) { /* the next deploy could then remove it */
+                key_refuse(check, refusal, "take all data that it writes away from %s", old->name);
+                return true;
+        }
+        for (size_t i = 0; i < old->volumes.length; i++) {
+                if (string_list_contains(&service->volumes, old->volumes.items[i]))
+                        continue;
+                key_refuse(check, refusal, "take the data in %s away from %s", old->volumes.items[i], old->name);
+                has_refused = true;
+        }
+        return has_refused;
 }
 
 static Usec time_of(UnitCopyTime which, const char *text, Usec fallback) {
@@ -51,14 +58,14 @@ static bool has_before_copy(const Service *service) {
 }
 
 /* A setting of one service holds for all that share its data. So one that had no data is held against the whole application. */
-static int check_copies(const KeyCheck *check, const Service *service, Error *error) {
+static void check_copies(const KeyCheck *check, const Service *service) {
         const Service *old = version_service(check->granted.version, service->name);
         const bool had_copies = old && copies_are_carried_by(check->granted.version, old);
         const AppOptions *options = &check->app->head.options;
 
         if (old && has_before_copy(old) && !has_before_copy(service))
-                return key_refuse(check, (Refusal){.service = service->name, .key = "x-faering"}, error,
-                                  "weaken the copies of %s by dropping before_copy", service->name);
+                key_refuse(check, (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering"},
+                           "weaken the copies of %s by dropping before_copy", service->name);
         for (CopyKey key = 0; service->volumes.length > 0 && key < COPY_KEY_RECOVER; key++) {
                 const char *wanted = copies_value(options, check->wanted.version, service, key);
                 const char *granted = had_copies ? copies_value(options, check->granted.version, old, key)
@@ -66,16 +73,15 @@ static int check_copies(const KeyCheck *check, const Service *service, Error *er
 
                 if ((!had_copies && (!*wanted || key == COPY_KEY_EVERY)) || !is_weaker(key, wanted, granted))
                         continue;
-                return key_refuse(check,
-                                  (Refusal){.service = service->name, .key = "x-faering", .entry = file_keys[key]},
-                                  error, "weaken the copies of %s by changing %s from %s to %s", service->name,
-                                  file_keys[key], *granted ? granted : "the default", *wanted ? wanted : "the default");
+                key_refuse(check,
+                           (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = file_keys[key]},
+                           "weaken the copies of %s by changing %s from %s to %s", service->name, file_keys[key],
+                           *granted ? granted : "the default", *wanted ? wanted : "the default");
         }
-        return 0;
 }
 
 /* Both directions cost something, so no change is a key's to make. New data may follow the application, or do without. */
-static int check_recovery(const KeyCheck *check, const Service *service, Error *error) {
+static void check_recovery(const KeyCheck *check, const Service *service) {
         const AppOptions *options = &check->app->head.options;
         const Service *old = version_service(check->app->current, service->name);
         const bool had_data = old && old->volumes.length > 0;
@@ -85,24 +91,18 @@ static int check_recovery(const KeyCheck *check, const Service *service, Error *
 
         if (service->volumes.length == 0 || (!had_data && !*wanted) ||
             time_of(UNIT_RECOVER_AFTER, wanted, 0) == time_of(UNIT_RECOVER_AFTER, granted, 0))
-                return 0;
-        return key_refuse(check, (Refusal){.service = service->name, .key = "x-faering", .entry = "recover_after"},
-                          error, "change recover_after of %s from %s to %s", service->name,
-                          *granted ? granted : APP_COPY_NEVER, *wanted ? wanted : APP_COPY_NEVER);
+                return;
+        key_refuse(check, (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = "recover_after"},
+                   "change recover_after of %s from %s to %s", service->name, *granted ? granted : APP_COPY_NEVER,
+                   *wanted ? wanted : APP_COPY_NEVER);
 }
 
-int key_check_data(const KeyCheck *check, Error *error) {
-        version_foreach (check->app->current, old) {
-                const int r = check_kept(check, old, error);
-
-                if (r < 0)
-                        return r;
-        }
+void key_check_data(const KeyCheck *check) {
+        version_foreach (check->app->current, old)
+                if (!check_kept(check, old)) /* the paths would only say the same again */
+                        check->refusals->lacks_memory |= key_check_data_paths(check, old) < 0;
         version_foreach (check->wanted.version, service) {
-                const int r = check_copies(check, service, error) ?: check_recovery(check, service, error);
-
-                if (r < 0)
-                        return r;
+                check_copies(check, service);
+                check_recovery(check, service);
         }
-        return 0;
 }

@@ -52,7 +52,7 @@ static bool has_lost_options(const KeyCheck *check, const KeyMount *mount) {
 }
 
 /* A service that is unchanged itself can gain something through another one. */
-static int check_reach(const KeyCheck *check, const Service *service, Error *error) {
+int key_check_reach(const KeyCheck *check, const Service *service) {
         _cleanup_key_mounts_ KeyMounts wanted = {0}, granted = {0}, running = {0};
         const bool is_unchanged = service_equals(service, version_service(check->running.version, service->name));
         const bool is_new = !version_service(check->granted.version, service->name);
@@ -62,20 +62,20 @@ static int check_reach(const KeyCheck *check, const Service *service, Error *err
             (is_unchanged && key_mounts_list(check->running, service->name, &running) < 0))
                 return -ENOMEM;
         key_mounts_foreach (&wanted, mount) {
-                const Refusal refusal = {.service = service->name, .key = "volumes", .entry = mount->target};
+                const Refusal refusal = {GRAVITY_REACH, service->name, "volumes", mount->target,
+                                         .subject = mount->source};
 
                 if (is_granted(&wanted, mount, &running))
                         continue;
                 if (has_lost_options(check, mount))
-                        return key_refuse(check, refusal, error, "give %s the volume %s without its driver_opts",
-                                          service->name, mount->source);
+                        key_refuse(check, refusal, "give %s the volume %s without its driver_opts", service->name,
+                                   mount->source);
                 /* check.c has left a new service nothing from outside but the time zone. */
                 if (mount->needs_grant && !is_new && !is_granted(&wanted, mount, &granted))
-                        return key_refuse(
-                                check, refusal, error,
-                                "give %s more of %s than the last deploy with full access has. The mount at %s "
-                                "must keep its subpath, its mode, and the mounts that cover parts of it",
-                                service->name, mount->source, mount->target);
+                        key_refuse(check, refusal,
+                                   "give %s more of %s than the last deploy with full access has. The mount at %s "
+                                   "must keep its subpath, its mode, and the mounts that cover parts of it",
+                                   service->name, mount->source, mount->target);
         }
         return 0;
 }
@@ -92,73 +92,54 @@ static char *place_of(const KeyMount *mount, const char *path) {
 }
 
 static int check_path(const KeyCheck *check, const char *service, const KeyMounts *running, const KeyMounts *wanted,
-                      const char *path, Error *error) {
+                      const char *path) {
         const KeyMount *old = key_mounts_find(running, path), *mount = key_mounts_find(wanted, path);
         _cleanup_free_ char *before = NULL, *after = NULL;
 
         if (!is_data(old))
                 return 0;
-        if (!version_service(check->wanted.version, service))
-                return key_refuse(check, (Refusal){0}, error, "remove %s, which has data", service);
+        if (!version_service(check->wanted.version, service)) {
+                key_refuse(check, (Refusal){GRAVITY_DATA, .service = service}, "remove %s, which has data", service);
+                return 0;
+        }
         before = place_of(old, path);
         after = is_data(mount) && mount->below >= old->below ? place_of(mount, path) : strdup("");
         if (!before || !after)
                 return -ENOMEM;
-        if (str_equals(before, after))
-                return 0;
-        return key_refuse(check, (Refusal){.service = service, .key = "volumes", .entry = path}, error,
-                          "take the data at %s away from %s. That path must stay writable, and lead to the same files",
-                          path, service);
+        if (!str_equals(before, after))
+                key_refuse(check, (Refusal){GRAVITY_DATA, service, "volumes", .entry = path},
+                           "take the data at %s away from %s. That path must stay writable, and lead to the same files",
+                           path, service);
+        return 0;
 }
 
 /* An unnamed volume belongs to one instance. A key may take back the instances that keys have added. */
-static int check_instances(const KeyCheck *check, const Service *old, const KeyMount *mount, Error *error) {
+static void check_instances(const KeyCheck *check, const Service *old, const KeyMount *mount) {
         const unsigned had = application_replicas(check->app, old);
         const unsigned has = application_replicas(check->app, version_service(check->wanted.version, old->name));
         const unsigned granted = application_replicas(check->app, version_service(check->granted.version, old->name));
 
         if (!is_data(mount) || has >= had || (has > 0 && (has >= granted || !strstr(mount->source, APP_INSTANCE))))
-                return 0;
-        return key_refuse(check, (Refusal){.service = old->name}, error,
-                          "remove instance %u of %s, which has data at %s", has + 1, old->name, mount->target);
+                return;
+        if (version_service(check->wanted.version, old->name)) /* otherwise check_path() has refused it */
+                key_refuse(check, (Refusal){GRAVITY_DATA, .service = old->name},
+                           "remove instance %u of %s, which has data at %s", has + 1, old->name, mount->target);
 }
 
 /* What a path leads to changes only at a mount point, so those of both sides stand for all paths. */
-static int check_data(const KeyCheck *check, const Service *old, Error *error) {
+int key_check_data_paths(const KeyCheck *check, const Service *old) {
         _cleanup_key_mounts_ KeyMounts running = {0}, wanted = {0};
-        int r;
 
         if (key_mounts_list(check->running, old->name, &running) < 0 ||
             key_mounts_list(check->wanted, old->name, &wanted) < 0)
                 return -ENOMEM;
         key_mounts_foreach (&running, mount) {
-                r = check_path(check, old->name, &running, &wanted, mount->target, error);
-                if (r < 0)
-                        return r;
-                r = check_instances(check, old, mount, error);
-                if (r < 0)
-                        return r;
+                if (check_path(check, old->name, &running, &wanted, mount->target) < 0)
+                        return -ENOMEM;
+                check_instances(check, old, mount);
         }
-        key_mounts_foreach (&wanted, mount) {
-                r = check_path(check, old->name, &running, &wanted, mount->target, error);
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
-
-int key_check_extent(const KeyCheck *check, Error *error) {
-        version_foreach (check->wanted.version, service) {
-                const int r = check_reach(check, service, error);
-
-                if (r < 0)
-                        return r;
-        }
-        version_foreach (check->running.version, old) {
-                const int r = check_data(check, old, error);
-
-                if (r < 0)
-                        return r;
-        }
+        key_mounts_foreach (&wanted, mount)
+                if (check_path(check, old->name, &running, &wanted, mount->target) < 0)
+                        return -ENOMEM;
         return 0;
 }

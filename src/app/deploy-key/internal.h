@@ -62,19 +62,21 @@ static inline bool is_named_after(const char *application, const char *name, cha
 
 /* Where a refusal points to, and what allows the change. */
 typedef struct Refusal {
+        Gravity gravity;
         const char *service, *key, *entry; /* as in a Use; each may be NULL */
         const char *option;                /* of "app allow"; NULL: only a deploy with full access does */
-        bool is_root;
+        const char *subject;               /* may be NULL. A service gets one refusal for each subject */
 } Refusal;
 
-/* check.c: the format continues "the key NAME cannot ". Returns -EPERM. */
-int key_refuse(const KeyCheck *check, Refusal refusal, Error *error, const char *format, ...) _printf_(4, 5);
+/* check.c: the format continues "the key NAME cannot ". */
+void key_refuse(const KeyCheck *check, Refusal refusal, const char *format, ...) _printf_(3, 4);
 
 /* shared.c: what the version as a whole gives to other applications, and takes from the cluster. */
-int key_check_shared(const KeyCheck *check, Error *error);
+void key_check_shared(const KeyCheck *check);
 
-/* extent.c: no mount may show more than was granted, or lead a service away from its data. */
-int key_check_extent(const KeyCheck *check, Error *error);
+/* extent.c: no mount may show more than was granted, or lead a service away from its data. -ENOMEM. */
+int key_check_reach(const KeyCheck *check, const Service *service);
+int key_check_data_paths(const KeyCheck *check, const Service *old);
 
 /* data.c: no data may be left behind, and no copies may get weaker. */
-int key_check_data(const KeyCheck *check, Error *error);
+void key_check_data(const KeyCheck *check);

@@ -2,7 +2,6 @@
  * The keys of Compose that a deploy key may write. Add one only after you have made sure that it gives nothing outside of the
  * application, or that uses.c sees what it gives. Keys that have no effect today are left out if their meaning would.
  */
-#include <errno.h>
 #include <stdio.h>
 
 #include "app/deploy-key/internal.h"
@@ -85,8 +84,31 @@ static const struct {
         {".services.*.volumes.*.volume", "labels nocopy subpath"},
 };
 
+typedef struct ProjectCheck {
+        const ComposeProject *project;
+        const char *archive;
+        KeyRefusals *refusals;
+} ProjectCheck;
+
+/* `cure` begins the advice. No grant allows these things, so an administrator would have to make each such deploy. */
+static void refuse(const ProjectCheck *check, const json_t *node, const char *key, const char *text, const char *cure) {
+        Error placed = ERROR_NONE, advice = ERROR_NONE;
+
+        (void)compose_refuse(check->project, node, key, &placed, "%s", text);
+        (void)error_set(&advice, 0, "%s, or let an administrator deploy this file with \"faering deploy --name %s\"",
+                        cure, check->project->name);
+        key_refusals_add(check->refusals, GRAVITY_UNCHECKED, NULL, placed.text, advice.text);
+}
+
+static void refuse_key(const ProjectCheck *check, const json_t *node, const char *key) {
+        Error text = ERROR_NONE;
+
+        (void)error_set(&text, 0, "%s is not on the list of what a deploy key may use", key);
+        refuse(check, node, key, text.text, "Remove it");
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): it goes no deeper than the table
-static int check_keys(const ComposeProject *project, json_t *node, const char *path, Error *error) {
+static void check_keys(const ProjectCheck *check, json_t *node, const char *path) {
         char below[PATH_TEXT];
         const char *key;
         size_t row = 0, i;
@@ -95,83 +117,58 @@ static int check_keys(const ComposeProject *project, json_t *node, const char *p
         while (row < ARRAY_SIZE(allowed) && !str_equals(allowed[row].path, path))
                 row++;
         if (row == ARRAY_SIZE(allowed))
-                return 0;
+                return;
         (void)snprintf(below, sizeof(below), "%s.*", path);
         json_array_foreach (node, i, value)
-                if (check_keys(project, value, below, error) < 0)
-                        return -EPERM;
+                check_keys(check, value, below);
         json_object_foreach (node, key, value) {
                 if (allowed[row].keys && !is_listed(allowed[row].keys, slice_from(key))) {
-                        if (str_starts_with(key, "x-")) /* it is a template, or for another program */
-                                continue;
-                        (void)compose_refuse(project, node, key, error,
-                                             "%s is not on the list of what a deploy key may use. Nothing was changed. "
-                                             "Remove it, or let an administrator deploy this file with \"faering "
-                                             "deploy --name %s\"",
-                                             key, project->name);
-                        return -EPERM;
+                        if (!str_starts_with(key, "x-")) /* that is a template, or for another program */
+                                refuse_key(check, node, key);
+                        continue;
                 }
                 if (allowed[row].keys)
                         (void)snprintf(below, sizeof(below), "%s.%s", path, key);
-                if (check_keys(project, value, below, error) < 0)
-                        return -EPERM;
+                check_keys(check, value, below);
         }
-        return 0;
 }
 
 /* ---- paths. The kernel keeps the deploy inside of the archive, so these checks only say why something is missing ---- */
 
-static int check_inside(const ComposeProject *project, const json_t *node, const char *key, const char *archive,
-                        Error *error) {
-        if (!json_object_get(node, key) || volume_contains(archive, json_text(node, key)))
-                return 0;
-        (void)compose_refuse(project, node, key, error,
-                             "this %s lies outside of the archive, and a deploy key reads nothing else. Nothing was "
-                             "changed. Put it into the archive, or let an administrator deploy with \"faering deploy "
-                             "--name %s\"",
-                             key, project->name);
-        return -EPERM;
+static void check_inside(const ProjectCheck *check, const json_t *node, const char *key) {
+        Error text = ERROR_NONE;
+
+        if (!json_object_get(node, key) || volume_contains(check->archive, json_text(node, key)))
+                return;
+        (void)error_set(&text, 0, "this %s lies outside of the archive, and a deploy key reads nothing else", key);
+        refuse(check, node, key, text.text, "Put it into the archive");
 }
 
-static int check_service(const ComposeProject *project, const json_t *service, const char *archive, Error *error) {
+static void check_service(const ProjectCheck *check, const json_t *service) {
         const json_t *build = json_object_get(service, "build"), *mount;
         size_t i;
 
         json_array_foreach (json_object_get(service, "volumes"), i, mount) {
-                const bool is_relative = compose_bind_is_relative(project, mount);
-
-                if (is_relative && check_inside(project, mount, "source", archive, error) < 0)
-                        return -EPERM;
-                /* It would pass for a file of the project, as APP_IN_BUNDLE does. */
-                if (!is_relative && str_starts_with(json_text(mount, "source"), "/@")) {
-                        (void)compose_refuse(project, mount, NULL, error,
-                                             "a deploy key cannot mount a path that begins with /@");
-                        return -EPERM;
-                }
+                if (compose_bind_is_relative(check->project, mount))
+                        check_inside(check, mount, "source");
+                else if (str_starts_with(json_text(mount, "source"), "/@")) /* it would pass for APP_IN_BUNDLE */
+                        refuse(check, mount, NULL, "a deploy key cannot mount a path that begins with /@", "Remove it");
         }
-        if (*json_text(build, "network") && !is_listed("default none", slice_from(json_text(build, "network")))) {
-                (void)compose_refuse(project, build, "network", error,
-                                     "the build of a deploy key cannot choose its network. Nothing was changed. Remove "
-                                     "this, or let an administrator deploy with \"faering deploy --name %s\"",
-                                     project->name);
-                return -EPERM;
-        }
-        return check_inside(project, build, "context", archive, error);
+        if (*json_text(build, "network") && !is_listed("default none", slice_from(json_text(build, "network"))))
+                refuse(check, build, "network", "the build of a deploy key cannot choose its network", "Remove this");
+        check_inside(check, build, "context");
 }
 
-int key_check_project(const ComposeProject *project, const char *archive, Error *error) {
+void key_check_project(const ComposeProject *project, const char *archive, KeyRefusals *refusals) {
         static const char *const kinds[] = {"configs", "secrets"};
+        const ProjectCheck check = {project, archive, refusals};
         const json_t *value;
         const char *name;
 
-        if (check_keys(project, project->model, "", error) < 0)
-                return -EPERM;
+        check_keys(&check, project->model, "");
         json_object_foreach (json_object_get(project->model, "services"), name, value)
-                if (check_service(project, value, archive, error) < 0)
-                        return -EPERM;
+                check_service(&check, value);
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 json_object_foreach (json_object_get(project->model, kinds[i]), name, value)
-                        if (check_inside(project, value, "file", archive, error) < 0)
-                                return -EPERM;
-        return 0;
+                        check_inside(&check, value, "file");
 }

@@ -1,6 +1,4 @@
 /* Checks what belongs to no single service: the networks that others are in, and the images of a stored version. */
-#include <errno.h>
-
 #include "app/deploy-key/internal.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
@@ -16,15 +14,15 @@ static const char *find_member(const Version *version, const char *network) {
         return NULL;
 }
 
-static int refuse_network(const KeyCheck *check, const char *network, Error *error) {
-        const Refusal refusal = {
-                .service = find_member(check->wanted.version, network), .key = "networks", .entry = network};
+static void refuse_network(const KeyCheck *check, const char *network) {
+        const Refusal refusal = {GRAVITY_REACH, find_member(check->wanted.version, network), "networks",
+                                 .entry = network};
 
-        return key_refuse(check, refusal, error, "change the settings of the shared network %s", network);
+        key_refuse(check, refusal, "change the settings of the shared network %s", network);
 }
 
 /* An application that has a network as external takes its settings from the one that defines it, or else the defaults. */
-static int check_networks(const KeyCheck *check, Error *error) {
+static void check_networks(const KeyCheck *check) {
         json_t *granted = check->granted.version ? check->granted.version->networks : NULL;
         json_t *wanted = check->wanted.version->networks;
         const json_t *body;
@@ -33,11 +31,10 @@ static int check_networks(const KeyCheck *check, Error *error) {
         json_object_foreach (wanted, name, body)
                 if (concerns_others(check, name) &&
                     (!json_object_get(granted, name) || bridge_changes(granted, wanted, name)))
-                        return refuse_network(check, name, error);
+                        refuse_network(check, name);
         json_object_foreach (granted, name, body)
                 if (concerns_others(check, name) && !json_object_get(wanted, name) && json_flag(body, "Internal"))
-                        return refuse_network(check, name, error);
-        return 0;
+                        refuse_network(check, name);
 }
 
 static bool has_image(const Version *version, const ServiceImage *image) {
@@ -59,7 +56,7 @@ static bool may_return_to(const KeyCheck *check, const ServiceImage *image) {
 }
 
 /* The engine judges the images of a draft while it gets them. */
-static int check_images(const KeyCheck *check, Error *error) {
+static void check_images(const KeyCheck *check) {
         version_foreach (check->project ? NULL : check->wanted.version, service) {
                 const Slice repository = app_image_repository(service->image.name);
                 _cleanup_free_ char *option = NULL;
@@ -67,18 +64,14 @@ static int check_images(const KeyCheck *check, Error *error) {
                 if (may_return_to(check, &service->image))
                         continue;
                 option = str_printf("image %.*s", (int)repository.length, repository.data);
-                if (!option)
-                        return -ENOMEM;
-                return key_refuse(
-                        check, (Refusal){.option = option}, error,
-                        "give %s the image %s, whose repository the last deploy with full access has not used",
-                        service->name, service->image.name);
+                check->refusals->lacks_memory |= !option;
+                key_refuse(check, (Refusal){GRAVITY_REACH, .option = option},
+                           "give %s the image %s, whose repository the last deploy with full access has not used",
+                           service->name, service->image.name);
         }
-        return 0;
 }
 
-int key_check_shared(const KeyCheck *check, Error *error) {
-        const int r = check_networks(check, error);
-
-        return r < 0 ? r : check_images(check, error);
+void key_check_shared(const KeyCheck *check) {
+        check_networks(check);
+        check_images(check);
 }

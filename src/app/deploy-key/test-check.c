@@ -255,7 +255,7 @@ static void test_no_spelling_hides_a_volume_or_a_network(void **state) {
                 {WEB, WEB MOUNTS "    x-faering: {shared: vol}\nvolumes: {vol: {name: 'project.incoming.a%i'}}\n",
                  .refusal = "the foreign volume"},
                 {WEB, WEB MOUNTS "volumes: {vol: {name: /@bundle/files/x}}\n",
-                 .refusal = "the foreign volume /@bundle"},
+                 .refusal = "give web /@bundle/files/x as its data"},
                 {WEB, WEB MOUNTS "volumes: {vol: {name: /@bundle/files/x, external: true}}\n",
                  .refusal = "/@bundle/files/x as its data"},
                 {WEB, WEB MOUNTS "volumes: {vol: {labels: {faering.application: bank}}}\n",
@@ -456,12 +456,43 @@ static void test_keys_off_the_list_are_refused(void **state) {
         draft_side(WEB, &side);
         service = json_object_get(json_object_get(side.project.model, "services"), "web");
         assert_int_equal(json_object_set_new(service, "later", json_string("x")), 0);
-        assert_int_equal(key_check_project(&side.project, "/project", &error), -EPERM);
+        assert_int_equal(side_check(&side, &side, (DeployBounds){0}, NULL, &error), -EPERM);
         assert_non_null(strstr(error.text, "later is not on the list"));
         host = json_object_get(json_object_get(json_object_get(side.containers, "web"), "create"), "HostConfig");
         assert_int_equal(key_find_root(side_version(&side), &error), 0);
         assert_int_equal(json_object_set_new(host, "Later", json_string("x")), 0);
         assert_int_equal(key_find_root(side_version(&side), &error), 1);
+}
+
+/* The file has them in about the opposite order. */
+static void test_a_refusal_lists_all_with_the_gravest_first(_unused_ void **state) {
+        static const char *const expected[] = {
+                "compose.yaml:8:15: the key ci cannot give web the machine's path /var/run/docker.sock",
+                "cpu_rt_runtime is not on the list",
+                "the port 80/tcp",
+                "remove db, which has data",
+                "without this setting of \"read_only\"",
+                "raise the instances of other to 2. An administrator allows it with",
+                "give other the bridge project_default",
+                "give web the bridge project_default",
+                "these are 8 refusals",
+        };
+        char name[] = "ci", application[] = "project";
+        _cleanup_side_ Side granted = {0}, wanted = {0};
+        _cleanup_string_list_ StringList lines = {0};
+
+        draft_side(DB OTHER "  web: {image: web, read_only: true}\n", &granted);
+        draft_side("services:\n  other: {image: web, scale: 2}\n  web:\n    image: web\n    ports: ['80:80']\n"
+                   "    cpu_rt_runtime: 1\n\n    volumes: ['/var/run/docker.sock:/s']\n",
+                   &wanted);
+        assert_int_equal(side_refuse(&granted, &granted, &wanted,
+                                     &(DeployKey){.application = application, .name = name}, &(StringList){0}, &lines),
+                         0);
+        for (size_t i = 0; i < min_of(lines.length, ARRAY_SIZE(expected)); i++)
+                if (!strstr(lines.items[i], expected[i]))
+                        fail_msg("expected \"%s\", and got \"%s\"", expected[i], lines.items[i]);
+        assert_int_equal(lines.length, ARRAY_SIZE(expected));
+        assert_non_null(strstr(lines.items[lines.length - 1], "would then amount to root"));
 }
 
 int main(void) {
@@ -478,6 +509,7 @@ int main(void) {
                 cmocka_unit_test(test_grants_have_an_extent),
                 cmocka_unit_test(test_paths_lie_in_the_archive),
                 cmocka_unit_test(test_keys_off_the_list_are_refused),
+                cmocka_unit_test(test_a_refusal_lists_all_with_the_gravest_first),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

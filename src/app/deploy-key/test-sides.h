@@ -2,6 +2,7 @@
 /* For tests: drafts the two sides of a check from projects of app/compose/test-disk.h, and checks them as a deploy does. */
 #include "app/deploy-key/check.h"
 #include "app/draft/test-project.h"
+#include "base/text.h"
 
 typedef struct Side {
         ComposeProject project;
@@ -49,17 +50,39 @@ static inline KeyVersion side_version(const Side *side) {
         return (KeyVersion){side->draft.version, side->containers};
 }
 
+/* `lines` gets those of the refusals. */
+static inline int side_refuse(const Side *granted, const Side *running, const Side *wanted, const DeployKey *key,
+                              const StringList *shared, StringList *lines) {
+        const Application app = {.name = wanted->project.name, .current = running->draft.version};
+        _cleanup_key_refusals_ KeyRefusals refusals = {0};
+        const KeyCheck check = {.key = key,
+                                .app = &app,
+                                .granted = side_version(granted),
+                                .running = side_version(running),
+                                .wanted = side_version(wanted),
+                                .project = &wanted->project,
+                                .shared = shared,
+                                .refusals = &refusals};
+
+        key_check_project(&wanted->project, "/project", &refusals);
+        key_check_version(&check);
+        return key_word_refusals(&check, lines);
+}
+
+/* A refusal is -EPERM, with as many of its lines as `error` holds. */
 static inline int side_check_after(const Side *granted, const Side *running, const Side *wanted, DeployBounds bounds,
                                    const StringList *shared, Error *error) {
-        char name[] = "ci";
-        const DeployKey key = {.name = name, .bounds = bounds};
-        const Application app = {.name = wanted->project.name, .current = running->draft.version};
-        const KeyCheck check = {
-                &key,   &app, side_version(granted), side_version(running), side_version(wanted), &wanted->project,
-                shared, NULL};
-        const int r = key_check_project(&wanted->project, "/project", error);
+        char name[] = "ci", application[] = "project";
+        const DeployKey key = {.application = application, .name = name, .bounds = bounds};
+        _cleanup_string_list_ StringList lines = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const int r = side_refuse(granted, running, wanted, &key, shared, &lines);
 
-        return r < 0 ? r : key_check_version(&check, error);
+        if (r < 0 || lines.length == 0)
+                return r;
+        for (size_t i = 0; i < lines.length; i++)
+                (void)buffer_printf(&text, "%s\n", lines.items[i]);
+        return error_set(error, -EPERM, "%s", text_of(&text));
 }
 
 static inline int side_check(const Side *granted, const Side *wanted, DeployBounds bounds, const StringList *shared,

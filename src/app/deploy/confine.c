@@ -6,6 +6,7 @@
 #include "app/deploy-key/check.h"
 #include "app/deploy/keys.h"
 #include "app/deploy/neighbours.h"
+#include "app/deploy/paths.h"
 #include "app/draft/diff.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
@@ -41,15 +42,15 @@ static void note_granted(Head *head, unsigned number) {
         head->granted_until = head->last;
 }
 
-/* `work` has the containers of a draft, and may be NULL. The others are in their bundles. */
-static int read_containers(App *app, const Version *version, const json_t *work, json_t **ret) {
+/* `work` has the containers of a draft, and `bundles` the entries that are not stored yet. Each may be NULL. */
+static int read_containers(App *app, const Version *version, const json_t *work, const json_t *bundles, json_t **ret) {
         json_auto_t *containers = json_object();
 
         version_foreach (version, service) {
                 json_t *container = json_incref(json_object_get(json_object_get(work, service->name), "container"));
-                json_auto_t *files = NULL;
+                json_auto_t *files = json_incref(json_object_get(bundles, service->name));
 
-                if (!container && app_read_bundle(app, service->bundle, &files) != 0)
+                if (!container && !files && app_read_bundle(app, service->bundle, &files) != 0)
                         return UI_FAILED;
                 if (json_object_set_new(containers, service->name, container ? container : app_container_of(files)) < 0)
                         return ui_fail(app->ui, "the sealed settings of %s in version %u cannot be read", service->name,
@@ -70,7 +71,7 @@ static int read_granted(App *app, Confinement *confinement, Error *root) {
                         "version %u, the last one with full access, is no longer kept. An administrator must run "
                         "\"faering deploy --name %s\" once",
                         number, app->name);
-        if (read_containers(app, confinement->granted, NULL, &confinement->containers) != 0)
+        if (read_containers(app, confinement->granted, NULL, NULL, &confinement->containers) != 0)
                 return UI_FAILED;
         return key_find_root((KeyVersion){confinement->granted, confinement->containers}, root) < 0
                        ? app_out_of_memory(app)
@@ -87,7 +88,7 @@ int confinement_read(App *app, Confinement *confinement) {
         Error root = ERROR_NONE;
 
         if (read_granted(app, confinement, &root) != 0 ||
-            read_containers(app, app->state.current, NULL, &confinement->running) != 0)
+            read_containers(app, app->state.current, NULL, NULL, &confinement->running) != 0)
                 return UI_FAILED;
         if (*root.text && !app->key->amounts_to_root)
                 return ui_fail(app->ui,
@@ -101,25 +102,47 @@ int confinement_read(App *app, Confinement *confinement) {
         return string_list_add_all(&confinement->images, &app->key->images) < 0 ? app_out_of_memory(app) : 0;
 }
 
-/* `shared` as in KeyCheck. */
-static int check(App *app, const Confinement *confinement, const Version *version, const Project *project,
-                 const StringList *shared) {
-        Error error = {.text = "out of memory"};
+/* One check of a version. `project`, `shared` and `staying` are as in KeyCheck. */
+typedef struct Look {
+        const Version *version;
+        const Project *project;
+        const StringList *shared, *staying;
+        KeyRefusals *refusals;
+} Look;
+
+static KeyCheck check_of(App *app, const Confinement *confinement, Look look) {
+        return (KeyCheck){.key = app->key,
+                          .app = &app->state,
+                          .granted = {confinement->granted, confinement->containers},
+                          .running = {app->state.current, confinement->running},
+                          .wanted.version = look.version,
+                          .project = look.project ? &look.project->compose : NULL,
+                          .shared = look.shared,
+                          .images = &confinement->images,
+                          .staying = look.staying,
+                          .refusals = look.refusals};
+}
+
+static int add_refusals(App *app, const Confinement *confinement, Look look) {
+        KeyCheck check = check_of(app, confinement, look);
         json_auto_t *containers = NULL;
 
-        if (read_containers(app, version, project ? project->draft.work : NULL, &containers) != 0)
+        if (read_containers(app, look.version, look.project ? look.project->draft.work : NULL, NULL, &containers) != 0)
                 return UI_FAILED;
-        if (key_check_version(&(KeyCheck){.key = app->key,
-                                          .app = &app->state,
-                                          .granted = {confinement->granted, confinement->containers},
-                                          .running = {app->state.current, confinement->running},
-                                          .wanted = {version, containers},
-                                          .project = project ? &project->compose : NULL,
-                                          .shared = shared,
-                                          .images = &confinement->images},
-                              &error) < 0)
-                return ui_fail(app->ui, "%s", error.text);
+        check.wanted.containers = containers;
+        key_check_version(&check);
         return 0;
+}
+
+static int tell_refusals(App *app, const Confinement *confinement, Look look) {
+        const KeyCheck check = check_of(app, confinement, look);
+        _cleanup_string_list_ StringList lines = {0};
+
+        if (key_word_refusals(&check, &lines) < 0)
+                return app_out_of_memory(app);
+        for (size_t i = 0; i < lines.length; i++)
+                ui_complain(app->ui, "%s", lines.items[i]);
+        return lines.length > 0 ? UI_FAILED : 0;
 }
 
 /* "shop" with the volume "staging_db" has the name of Compose that "shop_staging" has with "db", or that a person has used. */
@@ -138,19 +161,6 @@ static int rename_new_volumes(App *app, const Version *version) {
                                 return app_out_of_memory(app);
                 }
         return 0;
-}
-
-int confinement_check_project(App *app, const Confinement *confinement, Project *project) {
-        Error error = ERROR_NONE;
-
-        if (key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, &error) < 0)
-                return ui_fail(app->ui, "%s", error.text);
-        if (rename_new_volumes(app, project->draft.version) != 0 ||
-            project_redraft(
-                    app->ui, project,
-                    &(AppKnown){.renamed = &app->state.head.renamed, .publish = &app->state.head.options.publish}) != 0)
-                return UI_FAILED;
-        return check(app, confinement, project->draft.version, project, NULL);
 }
 
 /* Sets the networks that the units of others are in as keys of `networks`, written as in Network=. */
@@ -222,14 +232,87 @@ static int check_releases(App *app, const Version *version) {
         return 0;
 }
 
-int confinement_check_version(App *app, const Confinement *confinement, const Version *version,
-                              const Project *project) {
+/* Finishes the draft without a build or a pull, as if each service kept its image. Returns a negative errno. */
+static int finish_without_images(const App *app, Project *project) {
+        AppDraft *draft = &project->draft;
+        Error error = ERROR_NONE;
+        int r;
+
+        version_foreach (draft->version, service) {
+                const Service *running = version_service(app->state.current, service->name);
+                json_auto_t *image = running ? service_write_image(running) : json_pack("{s:s}", "use", "");
+
+                r = image ? app_draft_set_image(draft, service, image, &error) : -ENOMEM;
+                if (r < 0)
+                        return r;
+        }
+        r = app_copying_settle(&project->compose, draft, &error);
+        if (r < 0)
+                return r;
+        version_foreach (draft->version, service)
+                if (app_draft_finish(draft, service, "refused", &(AppEarlier){.number = 1}) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* The deploy ends after a refusal of the first look, so this adds what the last one would refuse. The draft is spoilt then. */
+static int look_ahead(App *app, const Confinement *confinement, Project *project, Look look) {
         _cleanup_string_list_ StringList shared = {0};
 
-        if (app_check_key(app) != 0 || check_releases(app, version) != 0 ||
-            list_shared(app, version, confinement->granted, &shared) != 0)
+        if (finish_without_images(app, project) < 0) /* the next push will name that mistake */
+                return 0;
+        if (list_shared(app, look.version, confinement->granted, &shared) != 0)
                 return UI_FAILED;
-        return check(app, confinement, version, project, &shared);
+        look.shared = &shared;
+        return add_refusals(app, confinement, look);
+}
+
+static int list_staying(const Project *project, const StringList *only, const Version *current, StringList *staying) {
+        const Version *const both[] = {project->draft.version, current};
+
+        for (size_t i = 0; only && only->length > 0 && i < ARRAY_SIZE(both); i++)
+                version_foreach (both[i], service)
+                        if (!string_list_contains(only, service->name) && list_add_once(staying, service->name) < 0)
+                                return -ENOMEM;
+        return string_list_add_all(staying, &project->compose.disabled);
+}
+
+int confinement_check_project(App *app, const Confinement *confinement, Project *project) {
+        const AppKnown known = {.renamed = &app->state.head.renamed,
+                                .publish = &app->state.head.options.publish,
+                                .current = app->state.current,
+                                .data = &app->paths.data};
+        _cleanup_key_refusals_ KeyRefusals refusals = {0};
+        _cleanup_string_list_ StringList staying = {0};
+        Look look = {.project = project, .refusals = &refusals};
+
+        key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, &refusals);
+        if (app_note_data_paths(app) != 0 || rename_new_volumes(app, project->draft.version) != 0 ||
+            project_redraft(app->ui, project, &known) != 0)
+                return UI_FAILED;
+        look.version = project->draft.version;
+        if (add_refusals(app, confinement, look) != 0)
+                return UI_FAILED;
+        if (!key_refusals_exist(&refusals))
+                return 0;
+        if (list_staying(project, confinement->only, app->state.current, &staying) < 0)
+                return app_out_of_memory(app);
+        look.staying = &staying;
+        if (look_ahead(app, confinement, project, look) != 0)
+                return UI_FAILED;
+        return tell_refusals(app, confinement, look);
+}
+
+int confinement_check_version(App *app, const Confinement *confinement, const Version *version,
+                              const Project *project) {
+        _cleanup_key_refusals_ KeyRefusals refusals = {0};
+        _cleanup_string_list_ StringList shared = {0};
+        const Look look = {version, project, &shared, .refusals = &refusals};
+
+        if (app_check_key(app) != 0 || check_releases(app, version) != 0 ||
+            list_shared(app, version, confinement->granted, &shared) != 0 || add_refusals(app, confinement, look) != 0)
+                return UI_FAILED;
+        return tell_refusals(app, confinement, look);
 }
 
 static int warn_of_root(App *app) {
