@@ -315,20 +315,38 @@ int confinement_check_version(App *app, const Confinement *confinement, const Ve
         return tell_refusals(app, confinement, look);
 }
 
-static int warn_of_root(App *app) {
-        _cleanup_deploy_keys_ DeployKeys keys = {0};
-        Error root = ERROR_NONE, error = ERROR_NONE;
+static void note_root(const App *app, const DeployKey *key, const char *why, bool is_known) {
+        const Note risk = {.kind = NOTE_RISK, .script = SCRIPT_WARNING, .is_known = is_known};
 
-        if (ui_check(app->ui, deploy_keys_load(app->fleet, app->name, &keys, &error), &error) != 0 ||
-            (keys.length > 0 && app_find_root(app, &root) != 0))
-                return UI_FAILED;
-        for (const DeployKey *key = keys.items; *root.text && key && key < keys.items + keys.length; key++)
-                if (!key->is_read_only && !key->amounts_to_root)
-                        ui_complain(app->ui,
-                                    "warning: %s, so the key %s would amount to root. It cannot deploy until you run "
-                                    "\"faering app allow %s %s --amounts-to-root\"",
-                                    root.text, key->name, app->name, key->name);
-        return 0;
+        if (!key->amounts_to_root)
+                app_note(app, risk,
+                         "%s, so the key %s would amount to root. After this change, it cannot deploy until you run "
+                         "\"faering app allow %s %s --amounts-to-root\"",
+                         why, key->name, app->name, key->name);
+        else if (!is_known)
+                app_note(app, risk,
+                         "%s, so the key %s amounts to root after this change. \"faering app allow %s %s "
+                         "--amounts-to-root=false\" stops its deploys",
+                         why, key->name, app->name, key->name);
+}
+
+/* The plan goes on if something cannot be read. The gate refuses the key's deploys all the same. */
+void app_warn_of_root(App *app, const Version *version, const json_t *bundles) {
+        _cleanup_deploy_keys_ DeployKeys keys = {0};
+        Error root = ERROR_NONE, before = ERROR_NONE;
+        json_auto_t *containers = NULL;
+
+        if (app->key || app->lacks_bundles || version == app->state.current)
+                return;
+        if (deploy_keys_load(app->fleet, app->name, &keys, &(Error){0}) != 0 || keys.length == 0)
+                return;
+        if (read_containers(app, version, NULL, bundles, &containers) != 0 ||
+            key_find_root((KeyVersion){version, containers}, &root) <= 0)
+                return;
+        (void)app_find_root(app, &before);
+        for (const DeployKey *key = keys.items; key < keys.items + keys.length; key++)
+                if (!key->is_read_only)
+                        note_root(app, key, root.text, *before.text);
 }
 
 /* The head has no number until a key has changed something. */
@@ -342,5 +360,5 @@ int app_grant_current(App *app, bool is_resumed) {
                 if (app_write_head(app) != 0)
                         return UI_FAILED;
         }
-        return warn_of_root(app);
+        return 0;
 }

@@ -30,5 +30,8 @@ int confinement_check_version(App *app, const Confinement *confinement, const Ve
 /* Sets `why` if a key that deploys the application would amount to root, and leaves it alone otherwise. */
 int app_find_root(App *app, Error *why);
 
+/* For a plan: says so if the version would make a key amount to root. `bundles` has the entries that are not stored yet, or is NULL. */
+void app_warn_of_root(App *app, const Version *version, const json_t *bundles);
+
 /* After a deploy or a rollback with full access has succeeded: its version is now the granted one. */
 int app_grant_current(App *app, bool is_resumed);

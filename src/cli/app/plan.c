@@ -1,5 +1,6 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
 #include "cli/volume/plan.h"
+#include "app/deploy/confine.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/web-ports.h"
@@ -566,6 +567,7 @@ int app_show_plan(App *app, AppPlan *plan) {
         if (rows.changed > 0 && print_remarks(app, plan) != 0)
                 return CLI_FAILED;
         app_describe_globals(app, plan);
+        app_warn_of_root(app, plan->version, plan->bundles);
         if (current && app->state.pending)
                 app_advise(app, "This continues a change that was interrupted%s.",
                            app->lock.holder ? "" : ", or waits for it if it is still under way");

@@ -186,8 +186,9 @@ def test_data_copies_and_bounds(one):
         assert "remove db, which has data" in refusal(key, "deploy data", project({"web": service()}))
         assert "weaken the copies of db" in refusal(key, "deploy data", project(app.services, **top, **{"x-faering": {"copy_every": "never"}}))
         larger = project({"db": {**db, "mem_limit": "128m"}, "web": service(scale=3)}, **top)
+        text = refusal(key, "deploy data", larger)
         for option in ("--max-instances 4", "--max-memory 128m"):
-            assert f'"faering app allow data ci {option}"' in refusal(key, "deploy data", larger)
+            assert f'"faering app allow data ci {option}"' in text
             one.sh("m1", f"faering app allow data ci {option}")
         key.ok("deploy data", larger)
         assert len(app.ps()) == 4 and "instances=4,memory=128m" in app.app("keys")
@@ -199,6 +200,9 @@ def test_an_application_that_amounts_to_root(one):
     with Application(one, "tool", {"web": service()}) as app:
         key, viewer = allowed(app), Key(one, "viewer")
         app.services["web"]["volumes"] = ["/var/run/docker.sock:/var/run/docker.sock"]
+        lines = refusal(key, "deploy tool", project({"db": service(), "web": {**app.services["web"], "ports": ["8083:80"]}})).splitlines()
+        assert "docker.sock" in lines[0] and "8083" in lines[1] and "bridge" in lines[2] and "would then amount to root" in lines[-1], lines
+        assert "so the key ci would amount to root" in app.deploy("--dry-run")
         assert "so the key ci would amount to root" in app.deploy()
         changed = project({"web": {**app.services["web"], "environment": {"A": "b"}}})
         assert '"faering app allow tool ci --amounts-to-root"' in refusal(key, "deploy tool", changed)
@@ -211,6 +215,10 @@ def test_an_application_that_amounts_to_root(one):
         assert "--amounts-to-root" in refusal(key, "deploy tool", project(app.services))
         assert "docker.sock" in one.sh("m1", "! faering app allow tool viewer --read-only=false 2>&1")
         assert "viewer may deploy" in app.app("allow", "viewer", "--read-only=false", "--amounts-to-root")
+        assert "key viewer" not in app.deploy("--dry-run")  # that is no news
+        app.file["services"] = {"web": service()}
+        app.deploy()
+        assert "so the key viewer amounts to root after this change" in one.sh("m1", "faering app rollback tool --dry-run 2>&1")
 
 
 @pytest.mark.parametrize("stage", ["build", "rollout"])
