@@ -1,5 +1,6 @@
 app_model_sources = files(
   'application.c',
+  'commit.c',
   'databases.c',
   'deploy-key.c',
   'head.c',
@@ -18,4 +19,4 @@ app_model_dependencies = [fleet_unit_dep]
 libapp_model = static_library('app-model', app_model_sources, include_directories: source_root, dependencies: app_model_dependencies)
 app_model_dep = declare_dependency(link_with: libapp_model, dependencies: app_model_dependencies)
 
-unit_tests += [{'folder': 'app/model', 'dependencies': [app_model_dep], 'names': ['lost-jobs']}]
+unit_tests += [{'folder': 'app/model', 'dependencies': [app_model_dep], 'names': ['commit', 'lost-jobs']}]
