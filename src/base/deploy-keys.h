@@ -17,6 +17,9 @@
 /* Where a key's deploy finds the unpacked archive. */
 #define DEPLOY_KEY_ARCHIVE "/project"
 
+/* Where it finds the archive's commit, in the form of commit_write_listing(). */
+#define DEPLOY_KEY_COMMIT "/tmp/commit"
+
 enum { DEPLOY_KEY_NAME_MAX = 48 };
 
 static inline bool deploy_key_is_name(Slice name) {

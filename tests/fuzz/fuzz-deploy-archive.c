@@ -36,6 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                                      .entries_max = ENTRIES_MAX,
                                      .silence_seconds = 1};
         Error error = ERROR_NONE;
+        Commit commit;
 
         if (length == 0)
                 return 0;
@@ -47,9 +48,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         else
                 write_archive(input, (Slice){(const char *)bytes, length});
         (void)lseek(input, 0, SEEK_SET);
-        if (receive_project(&receiving, &error) < 0) {
+        if (receive_project(&receiving, &commit, &error) < 0) {
                 assert(*error.text);
         } else {
+                assert(!commit.id[strspn(commit.id, "0123456789abcdef")] && commit.time >= 0);
                 entries = file_bytes = 0;
                 assert(nftw(project, check_entry, OPEN_FOLDERS, FTW_PHYS) == 0);
                 assert(entries <= ENTRIES_MAX && file_bytes <= (uint64_t)MEBIBYTES_MAX << 20);

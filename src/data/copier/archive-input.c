@@ -8,6 +8,7 @@
 
 #include "base/str.h"
 #include "data/copier/archive-internal.h"
+#include "data/copier/archive.h"
 
 enum { BLOCK = 128 * 1024, TAR_BLOCK = 512 };
 
@@ -21,6 +22,7 @@ struct ArchiveInput {
         bool begun;      /* an entry has been read */
         int failure;     /* the first, whose text is in `error` */
         Error *error;
+        char start[ARCHIVE_START];
         char block[BLOCK];
 };
 
@@ -73,6 +75,8 @@ static la_ssize_t read_plain(Archive *archive, void *userdata, const void **ret)
                 used--;
         if (used > 0)
                 input->content = input->length + (int64_t)used;
+        if (length > 0 && input->length < ARCHIVE_START)
+                memcpy(input->start + input->length, *ret, min_of(length, (size_t)(ARCHIVE_START - input->length)));
         input->length += (int64_t)length;
         if ((uint64_t)input->length <= input->length_max)
                 return (la_ssize_t)length;
@@ -127,6 +131,10 @@ ArchiveInput *archive_input_free(ArchiveInput *input) {
         (void)gzclose(input->file);
         free(input);
         return NULL;
+}
+
+Slice archive_input_start(const ArchiveInput *input) {
+        return (Slice){input->start, (size_t)min_of(input->length, (int64_t)ARCHIVE_START)};
 }
 
 static int check_end(ArchiveInput *input) {

@@ -28,6 +28,9 @@ int archive_input_open(int fd, uint64_t length_max, ArchiveInput **ret, Error *e
 ArchiveInput *archive_input_free(ArchiveInput *input);
 CLEANUP_DEFINE(ArchiveInput, archive_input_free)
 
+/* The first plain bytes that have been read, up to ARCHIVE_START. Borrowed. */
+Slice archive_input_start(const ArchiveInput *input);
+
 /* 1: `ret` is valid until the next call. 0: the archive has ended, and all of it was sound. */
 int archive_input_next(ArchiveInput *input, ArchiveEntry **ret);
 

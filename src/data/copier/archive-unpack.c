@@ -332,10 +332,14 @@ static int unpack_all(Unpacking *unpacking) {
 int archive_unpack(int fd, const ArchiveUnpack *unpack, uint64_t *ret_bytes, Error *error) {
         Unpacking unpacking = {.spec = unpack, .error = error};
         int r = archive_input_open(fd, unpack->bytes_max ?: UINT64_MAX, &unpacking.input, error);
+        Slice start;
 
         if (r < 0)
                 return r;
         r = unpack_all(&unpacking);
+        start = archive_input_start(unpacking.input);
+        if (unpack->start)
+                (void)buffer_append(unpack->start, start.data, start.length);
         for (size_t i = 0; i < unpacking.n_folders; i++)
                 archive_entry_free(unpacking.folders[i]);
         free(unpacking.folders);

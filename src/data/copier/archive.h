@@ -3,6 +3,7 @@
  * One volume as a tar archive, with numeric owners, modes, times, extended attributes, ACLs, hard links and holes.
  * Blocks. Nothing else may change the files meanwhile. fleet's own marks are left out in both directions.
  */
+#include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
 
@@ -12,6 +13,8 @@ typedef int (*ArchiveWrite)(int fd, Slice bytes);
 /* Writes a pax archive of the directory `path`, whose entries begin with "./", or of the file `path`, which is called
  * `file_name` in it. Sockets are left out. After a failure the archive has no end mark. */
 int archive_pack(const char *path, const char *file_name, ArchiveWrite write, int fd, Error *error);
+
+enum { ARCHIVE_START = 1024 };
 
 typedef struct ArchiveUnpack {
         const char *path;      /* does not exist yet */
@@ -25,6 +28,7 @@ typedef struct ArchiveUnpack {
         bool is_project;
         uint64_t bytes_max;   /* of the decompressed archive, and of all files with their holes; 0: no limit */
         uint64_t entries_max; /* with the directories that the archive implies; 0: no limit */
+        Buffer *start;        /* gets the first bytes of the decompressed archive, up to ARCHIVE_START; may be NULL */
 } ArchiveUnpack;
 
 /*

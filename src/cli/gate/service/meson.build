@@ -1,5 +1,5 @@
-libgate_receive = static_library('gate-receive', files('receive.c'), include_directories: source_root, dependencies: copier_archive_dep)
-gate_receive_dep = declare_dependency(link_with: libgate_receive, dependencies: copier_archive_dep)
+libgate_receive = static_library('gate-receive', files('receive.c'), include_directories: source_root, dependencies: [copier_archive_dep, app_model_dep])
+gate_receive_dep = declare_dependency(link_with: libgate_receive, dependencies: [copier_archive_dep, app_model_dep])
 fuzzers += [{'name': 'deploy-archive', 'dependencies': [gate_receive_dep, image_dep]}]
 
 faering_gate = executable('faering-gate',

@@ -1,6 +1,7 @@
 /* The archive is first copied to the disk. Only so can a sender's silence be told from a decompressor that wants more. */
 #include "cli/gate/service/receive.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <sys/statvfs.h>
@@ -12,6 +13,8 @@
 #define EXAMPLE "\"git archive HEAD | ssh " DEPLOY_KEY_USER "@MACHINE deploy %s\""
 #define MEBIBYTE ((uint64_t)1 << 20)
 #define RESERVE_MAX (2048 * MEBIBYTE)
+
+static_assert((int)ARCHIVE_START >= (int)COMMIT_ARCHIVE_START, "the start of an archive must have its commit");
 
 enum { PIECE = 1 << 16, RESERVE_PARTS = 10, MSEC_PER_SEC = 1000 };
 
@@ -62,13 +65,14 @@ static int copy_to_spool(const Receiving *receiving, Error *error) {
         }
 }
 
-static int receive(const Receiving *receiving, Error *error) {
+static int receive(const Receiving *receiving, Buffer *header, Error *error) {
         static const char zip_mark[] = {'P', 'K', 3, 4};
         const ArchiveUnpack unpack = {.path = receiving->path,
                                       .room = find_room,
                                       .is_project = true,
                                       .bytes_max = receiving->mebibytes_max * MEBIBYTE,
-                                      .entries_max = receiving->entries_max};
+                                      .entries_max = receiving->entries_max,
+                                      .start = header};
         char start[sizeof(zip_mark)] = "";
         uint64_t bytes;
         const int r = copy_to_spool(receiving, error);
@@ -83,9 +87,14 @@ static int receive(const Receiving *receiving, Error *error) {
         return archive_unpack(receiving->spool, &unpack, &bytes, error);
 }
 
-int receive_project(const Receiving *receiving, Error *error) {
-        const int r = receive(receiving, error);
+int receive_project(const Receiving *receiving, Commit *ret_commit, Error *error) {
+        _cleanup_buffer_ Buffer header = BUFFER_INIT;
+        const int r = receive(receiving, &header, error);
 
+        if (r >= 0) {
+                *ret_commit = commit_from_archive(buffer_text(&header));
+                return r;
+        }
         switch (r) {
         case -EFBIG:
                 return error_set(error, r,

@@ -1,5 +1,6 @@
 #pragma once
 /* Takes the archive of a deploy from its sender, and unpacks it within limits. */
+#include "app/model/commit.h"
 #include "base/clock.h"
 #include "base/error.h"
 
@@ -15,4 +16,4 @@ typedef struct Receiving {
 } Receiving;
 
 /* Reads the input to its end. After a failure it leaves what it has unpacked, and `error` says what to do. */
-int receive_project(const Receiving *receiving, Error *error);
+int receive_project(const Receiving *receiving, Commit *ret_commit, Error *error);

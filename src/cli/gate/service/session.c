@@ -66,6 +66,8 @@ static int unpack(Session *session, Error *error) {
                                      .entries_max = ARCHIVE_ENTRIES_MAX,
                                      .silence_seconds = ARCHIVE_SILENCE_SECONDS};
         const int slots = session->files[GATE_FILE_SLOT];
+        _cleanup_buffer_ Buffer listing = BUFFER_INIT;
+        Commit commit;
         int r;
 
         if (receiving.spool < 0)
@@ -77,7 +79,13 @@ static int unpack(Session *session, Error *error) {
         (void)close(slots);
         (void)alarm(ARCHIVE_MINUTES_MAX * SECONDS_PER_MINUTE);
         r = jail_enter(&session->jail, JAIL_WITHOUT_FLEET, error);
-        return r < 0 ? r : receive_project(&receiving, error);
+        if (r < 0)
+                return r;
+        r = receive_project(&receiving, &commit, error);
+        if (r < 0)
+                return r;
+        commit_write_listing(&commit, &listing);
+        return file_replace(DEPLOY_KEY_COMMIT, S_IRUSR, buffer_text(&listing), false, error);
 }
 
 /* Returns the exit code. Descriptor 2 stays the journal's, for the last words of a crash. */
