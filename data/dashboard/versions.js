@@ -6,7 +6,14 @@ import {ago} from './format.js';
 import {badge, card, choice, commas, empty, muted, setInput, table, whenKnown} from './parts.js';
 import {query, state} from './state.js';
 
-/** @typedef {{version: number, state: string, time: number, by: string, changed: string[]}} Version */
+/** @typedef {{version: number, state: string, time: number, by: string, changed: string[], commit?: string, dirty?: boolean, subject?: string}} Version */
+
+const SHORT_DIGITS = 7;
+
+/** @param {Version} version */
+function commitOf({commit, dirty, subject}) {
+  return [commit && h('code', {title: commit}, commit.slice(0, SHORT_DIGITS), dirty && '-dirty'), commit && subject && ' ', subject];
+}
 
 /**
  * @param {Application} application
@@ -16,6 +23,7 @@ function versionTable({name, pending}, versions) {
   return table(versions, row => row.version, {
     Version: row => [`${row.version} `, row.state && badge(row.state)],
     Deployed: row => [ago(row.time), muted(` by ${row.by}`)],
+    Commit: commitOf,
     Changed: row => commas(row.changed),
     Actions: row => (!row.state || (row.state === 'current' && pending > 0))
       && actionButton('Roll back', `${name} to version ${row.version}`, 'app rollback', [name, String(row.version)]),

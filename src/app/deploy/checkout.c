@@ -6,17 +6,18 @@
 
 #include "app/deploy/engine.h"
 #include "app/model/databases.h"
+#include "base/deploy-keys.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/path.h"
 #include "base/text.h"
+#include "os/file.h"
 #include "os/run-program.h"
 
 enum { OUTPUT_MAX = 1 << 16 };
 
 void checkout_deinit(Checkout *checkout) {
         origin_deinit(&checkout->origin);
-        free(checkout->commit);
 }
 
 /*
@@ -55,8 +56,36 @@ char *checkout_name_folder(const char *directory) {
         return folder;
 }
 
+/*
+ * As for "git describe --dirty", files that git does not know do not count. This question can run the repository's filters,
+ * so it keeps git's own rule: the repository must belong to the user, or to the one who has called sudo.
+ */
+static bool is_dirty(const Checkout *checkout) {
+        _cleanup_free_ char *caller = getenv("SUDO_UID") ? str_printf("SUDO_UID=%s", getenv("SUDO_UID")) : NULL;
+        const char *const environment[] = {SCRIPT_PATH_VARIABLE, caller, NULL};
+        const char *const argv[] = {"git",
+                                    "--no-optional-locks",
+                                    "-c",
+                                    "core.fsmonitor=false",
+                                    "status",
+                                    "--porcelain",
+                                    "--untracked-files=no",
+                                    "--",
+                                    ".",
+                                    NULL};
+        const RunProgram status = {.argv = argv,
+                                   .environment = environment,
+                                   .directory = checkout->directory,
+                                   .out = -1,
+                                   .seconds = RUN_PROGRAM_SECONDS};
+        _cleanup_buffer_ Buffer changes = BUFFER_INIT_LIMIT(OUTPUT_MAX);
+        const int r = run_program_with(&status, &changes, &(Error){0});
+
+        return r == -EMSGSIZE || (r >= 0 && buffer_length(&changes) > 0);
+}
+
 int checkout_read(const App *app, const Project *project, Checkout *checkout) {
-        _cleanup_free_ char *remotes = NULL;
+        _cleanup_free_ char *remotes = NULL, *listing = NULL;
         Origin *origin = &checkout->origin;
         Slice rest, line, key;
 
@@ -68,7 +97,9 @@ int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         if (!origin->path)
                 return 0;
         make_printable(origin->path);
-        checkout->commit = ask_git(checkout, (const char *[4]){"rev-parse", "--verify", "HEAD"});
+        listing = ask_git(checkout, (const char *[4]){"rev-list", "-1", "--format=%ct%n%s", "HEAD^{commit}"});
+        checkout->commit = commit_from_listing(slice_from(listing ?: ""));
+        checkout->commit.is_dirty = *checkout->commit.id && is_dirty(checkout);
         remotes = ask_git(checkout, (const char *[4]){"config", "--get-regexp", "^remote\\..*\\.url$"});
         for (rest = slice_from(remotes ?: ""); slice_split(&rest, '\n', &line);)
                 if (slice_split(&line, ' ', &key) && line.data && origin_add_remote(origin, line) < 0)
@@ -76,18 +107,40 @@ int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         return 0;
 }
 
-/* A shallow clone lacks most of its history. */
-bool checkout_lacks(const Checkout *checkout, const char *commit) {
-        _cleanup_free_ char *is_shallow = NULL, *found = NULL;
+int checkout_read_archive(const App *app, Checkout *checkout) {
+        _cleanup_buffer_ Buffer listing = BUFFER_INIT;
 
-        if (!checkout->commit || !*commit || commit[strspn(commit, "0123456789abcdef")] ||
-            str_equals(checkout->commit, commit))
-                return false;
+        if (file_read(DEPLOY_KEY_COMMIT, OUTPUT_MAX, &listing, &(Error){0}) >= 0)
+                checkout->commit = commit_from_listing(buffer_text(&listing));
+        checkout->origin.folder = strdup("");
+        return checkout->origin.folder ? 0 : app_out_of_memory(app);
+}
+
+static bool descends(const Checkout *checkout, const char *commit, const char *ancestor) {
+        _cleanup_free_ char *found =
+                ask_git(checkout, (const char *[4]){"merge-base", "--is-ancestor", ancestor, commit});
+
+        return found;
+}
+
+/* An archive has no history, and a shallow clone lacks most of it. Then only the times of the commits can tell. */
+Kinship checkout_compare(const Checkout *checkout, const Commit *commit) {
+        const Commit *own = &checkout->commit;
+        const bool is_older = own->time > 0 && own->time < commit->time;
+        _cleanup_free_ char *is_shallow = NULL;
+
+        if (!*own->id || !*commit->id)
+                return KINSHIP_UNKNOWN;
+        if (str_equals(own->id, commit->id))
+                return KINSHIP_CONTAINS;
+        if (!checkout->directory)
+                return is_older ? KINSHIP_OLDER : KINSHIP_UNKNOWN;
+        if (descends(checkout, own->id, commit->id))
+                return KINSHIP_CONTAINS;
+        if (is_older || descends(checkout, commit->id, own->id))
+                return KINSHIP_OLDER;
         is_shallow = ask_git(checkout, (const char *[4]){"rev-parse", "--is-shallow-repository"});
-        if (!str_equals(is_shallow ?: "", "false"))
-                return false;
-        found = ask_git(checkout, (const char *[4]){"merge-base", "--is-ancestor", commit, "HEAD"});
-        return !found;
+        return str_equals(is_shallow ?: "", "false") ? KINSHIP_LACKS : KINSHIP_UNKNOWN;
 }
 
 /* ---- another project ---- */
@@ -147,15 +200,13 @@ static int check_stranger(App *app, const Project *project, const Origin *own, b
 static bool has_object(const Checkout *checkout, const char *prefix, const char *name) {
         _cleanup_free_ char *object = str_printf("%s%s", prefix, name);
         _cleanup_free_ char *found =
-                object && checkout->commit ? ask_git(checkout, (const char *[4]){"cat-file", "-e", object}) : NULL;
+                object && *checkout->commit.id ? ask_git(checkout, (const char *[4]){"cat-file", "-e", object}) : NULL;
 
         return found;
 }
 
 static bool has_deployed_commit(const Checkout *checkout, const Version *deployed) {
-        const char *commit = deployed ? deployed->commit : "";
-
-        return *commit && !commit[strspn(commit, "0123456789abcdef")] && has_object(checkout, "", commit);
+        return deployed && *deployed->commit.id && has_object(checkout, "", deployed->commit.id);
 }
 
 /* A repository keeps its name when it moves to another host or owner. */

@@ -168,7 +168,7 @@ static void test_one_commit_is_one_project(void **state) {
         _cleanup_version_ Version *second = make("staging", ON("web", "command: debug"), false);
 
         (void)state;
-        first->commit = second->commit = "0123abcd";
+        first->commit = second->commit = (Commit){.id = "0123abcd"};
         assert_string_equal(verdict((Deployment){first, &here}, (Deployment){second, &elsewhere}), "project");
 }
 

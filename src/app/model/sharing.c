@@ -80,7 +80,7 @@ static bool is_same_project(const Writer *a, const Writer *b) {
         const Origin *one = &a->of.options->origin, *other = &b->of.options->origin;
         const OriginMatch origin = one->folder && other->folder ? origin_compare(one, other) : ORIGIN_OTHER_FOLDER;
         const bool has_same_image = are_namesakes(a->service, b->service), has_same_services = have_same_services(a, b);
-        const bool has_same_commit = is_same_text(a->of.version->commit, b->of.version->commit);
+        const bool has_same_commit = is_same_text(a->of.version->commit.id, b->of.version->commit.id);
 
         if (str_equals(app_of(a), app_of(b)) || !str_equals(a->service->name, b->service->name))
                 return false;

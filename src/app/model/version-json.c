@@ -185,17 +185,15 @@ int version_read(const json_t *record, Version **ret) {
 
         if (!version ||
             read_texts(record,
-                       (const TextField[]){{"by", &version->by},
-                                           {"folder", &version->folder},
-                                           {"commit", &version->commit},
-                                           {"bound", &version->bound},
-                                           {0}},
+                       (const TextField[]){
+                               {"by", &version->by}, {"folder", &version->folder}, {"bound", &version->bound}, {0}},
                        &version->room) < 0 ||
             list_read(json_object_get(record, "uploads"), &version->uploads) < 0)
                 return -ENOMEM;
         version->number = json_count(record, "number");
         version->previous = json_count(record, "previous");
         version->time = json_int(record, "time");
+        version->commit = commit_read(record);
         (void)json_object_update(version->networks, json_object_get(record, "networks"));
         for (size_t i = 0; i < json_array_size(order); i++) {
                 const char *name = json_item(order, i);
@@ -315,18 +313,22 @@ static json_t *write_notes(const Service *service) {
 
 json_t *version_write(const Version *version) {
         json_auto_t *order = json_array(), *services = json_object(), *notes = json_object();
+        json_auto_t *record = NULL;
 
         version_foreach (version, service)
                 if (json_array_append_new(order, json_string(service->name)) < 0 ||
                     json_object_set_new(services, service->name, service_write(service)) < 0 ||
                     json_object_set_new(notes, service->name, write_notes(service)) < 0)
                         return NULL;
-        return json_pack("{s:i, s:s, s:O, s:O, s:O, s:O, s:s*, s:o, s:I, s:I, s:I, s:s, s:s*, s:s*}", "format",
-                         APP_FORMAT, "name", version->name, "order", order, "networks", version->networks, "services",
-                         services, "notes", notes, "bound", unless_empty(version->bound), "uploads",
-                         json_from_list(&version->uploads), "number", (json_int_t)version->number, "previous",
-                         (json_int_t)version->previous, "time", (json_int_t)version->time, "by", version->by, "folder",
-                         unless_empty(version->folder), "commit", unless_empty(version->commit));
+        record = json_pack("{s:i, s:s, s:O, s:O, s:O, s:O, s:s*, s:o, s:I, s:I, s:I, s:s, s:s*}", "format", APP_FORMAT,
+                           "name", version->name, "order", order, "networks", version->networks, "services", services,
+                           "notes", notes, "bound", unless_empty(version->bound), "uploads",
+                           json_from_list(&version->uploads), "number", (json_int_t)version->number, "previous",
+                           (json_int_t)version->previous, "time", (json_int_t)version->time, "by", version->by,
+                           "folder", unless_empty(version->folder));
+        if (!record || commit_write(&version->commit, record) < 0)
+                return NULL;
+        return take_ptr(record);
 }
 
 int version_copy_service(Version *to, const Service *service) {

@@ -13,8 +13,7 @@ Version *version_new(const char *name) {
 
         if (!version)
                 return NULL;
-        *version = (Version){
-                .references = 1, .by = "", .folder = "", .commit = "", .bound = "", .networks = json_object()};
+        *version = (Version){.references = 1, .by = "", .folder = "", .bound = "", .networks = json_object()};
         if (!version->networks || keep_text(&version->room, name, &version->name) < 0)
                 return NULL;
         return take_ptr(version);
@@ -88,6 +87,15 @@ Service *version_add_service(Version *version, const char *name) {
 
 Service *version_service(const Version *version, const char *name) {
         return version ? map_get(&version->by_name, slice_from(name)) : NULL;
+}
+
+const char *version_mention_commit(const Version *version, Buffer *room) {
+        if (!*version->commit.id && !*version->commit.subject)
+                return "";
+        (void)buffer_append_string(room, " (");
+        commit_describe(&version->commit, room);
+        (void)buffer_append_byte(room, ')');
+        return buffer_string(room) ?: "";
 }
 
 bool version_is_tied(const Version *version) {

@@ -5,6 +5,7 @@
  *
  * No text is ever NULL. One that a version or a service lacks is "".
  */
+#include "app/model/commit.h"
 #include "app/model/names.h"
 #include "app/model/pairs.h"
 #include "base/map.h"
@@ -138,9 +139,10 @@ typedef struct Version {
         unsigned number, previous; /* 0: none */
         int64_t time;              /* seconds since 1970 */
         const char *by;
-        const char *folder, *commit; /* that it was deployed from */
-        const char *bound;           /* why it needs bridges */
-        Service **services;          /* each comes after those that it depends on */
+        const char *folder; /* that it was deployed from */
+        Commit commit;
+        const char *bound;  /* why it needs bridges */
+        Service **services; /* each comes after those that it depends on */
         size_t n_services, capacity;
         Map by_name;
         json_t *networks; /* name → the body that creates that bridge */
@@ -172,6 +174,9 @@ Service *version_service(const Version *version, const char *name);
 static inline unsigned version_number(const Version *version) {
         return version ? version->number : 0;
 }
+
+/* What follows its number in a sentence: ' (commit 1a2b3c4 "Mend the cart")', or "". It is written to the empty `room`. */
+const char *version_mention_commit(const Version *version, Buffer *room);
 
 /* Whether one of its services has a volume. */
 bool version_is_tied(const Version *version);

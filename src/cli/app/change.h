@@ -71,7 +71,7 @@ int app_preview(App *app, const RolloutRequest *request);
 
 /* The current or the pending version if it has the same services, or else `drafted` with the next number. Borrowed. NULL
  * without memory. */
-Version *app_choose_version(App *app, Version *drafted, const char *folder, const char *commit);
+Version *app_choose_version(App *app, Version *drafted, const char *folder, const Commit *commit);
 
 /* Makes the request's version the current one, or goes back to that if it fails. */
 int app_switch(App *app, AppChange *change);
@@ -114,6 +114,7 @@ typedef struct AppPlan {
         const Version *version;   /* to switch to */
         const json_t *bundles;    /* service → the entries of a bundle that is not stored yet; may be NULL */
         const Checkout *checkout; /* that it comes from; may be NULL */
+        bool lacks_builds;        /* a dry run has left out builds, so those images may differ */
         bool has_changes;         /* there is anything to confirm */
         StringList left_out;      /* the services that do not change, and cannot start while a machine is away */
         StringList changed;       /* the services that are new, or differ */
@@ -141,10 +142,18 @@ int app_compare(App *app, const Service *from, const Service *to, const json_t *
 
 /* ---- remarks.c ---- */
 
-int app_print_remarks(App *app, const AppPlan *plan);
+void app_print_remarks(App *app, const AppPlan *plan);
 
 /* One of them: which new instances begin with empty data. */
 void app_describe_new_instances(const App *app, const AppPlan *plan);
+
+/* Appends the first few names, and the number of the others. */
+void app_list_some(const StringList *names, Buffer *to);
+
+/* ---- undoing.c ---- */
+
+/* Warns of each newer deploy whose work the plan takes back. */
+int app_warn_of_undoing(App *app, const AppPlan *plan);
 
 /* ---- losses.c ---- */
 

@@ -26,6 +26,7 @@ cli_sources += files(
   'switch.c',
   'tcp-ports.c',
   'top.c',
+  'undoing.c',
   'update.c',
   'verbs.c',
   'versions.c',

@@ -500,7 +500,7 @@ static bool changes_kind(const Version *from, const Version *to, bool spread) {
 }
 
 /* The lines below the table. */
-static int print_remarks(App *app, const AppPlan *plan) {
+static void print_remarks(App *app, const AppPlan *plan) {
         const Version *version = plan->version;
 
         if (changes_kind(app->state.current, version, true))
@@ -525,7 +525,7 @@ static int print_remarks(App *app, const AppPlan *plan) {
                 app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = is_known), "%s", remark);
         }
         app_describe_losses(app, plan);
-        return app_print_remarks(app, plan);
+        app_print_remarks(app, plan);
 }
 
 /* The first change of an application with data explains it, and so does each rollback. A draft has no number yet. */
@@ -564,7 +564,9 @@ int app_show_plan(App *app, AppPlan *plan) {
         table_deinit(&rows.table);
         if (code != 0)
                 return code;
-        if (rows.changed > 0 && print_remarks(app, plan) != 0)
+        if (rows.changed > 0)
+                print_remarks(app, plan);
+        if ((rows.changed > 0 || plan->lacks_builds) && app_warn_of_undoing(app, plan) != 0)
                 return CLI_FAILED;
         app_describe_globals(app, plan);
         app_warn_of_root(app, plan->version, plan->bundles);

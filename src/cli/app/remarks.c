@@ -1,7 +1,6 @@
-/* The sentences below a plan's table: what visitors will notice, what becomes of data and files, and whose work is undone. */
+/* The sentences below a plan's table: what visitors will notice, and what becomes of data and files. */
 #include "app/deploy/engine.h"
 #include "app/deploy/paths.h"
-#include "app/draft/diff.h"
 #include "base/human.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -10,7 +9,7 @@
 
 enum { NAMED_MAX = 5 };
 
-static void list_some(const StringList *names, Buffer *to) {
+void app_list_some(const StringList *names, Buffer *to) {
         for (size_t i = 0; i < min_of(names->length, (size_t)NAMED_MAX); i++)
                 text_list(to, names->items[i]);
         if (names->length > NAMED_MAX)
@@ -149,7 +148,7 @@ static void warn_of_new_folders(const App *app, const AppPlan *plan, const char 
                         if (app_machine_lacks_path(app, home, text_of(&path)))
                                 (void)list_add_once(&folders, text_of(&name));
                 }
-        list_some(&folders, &names);
+        app_list_some(&folders, &names);
         if (folders.length > 0)
                 app_note(app, NOTE(.kind = NOTE_LOSS, .script = SCRIPT_WARNING),
                          "the volume %s has data of an earlier deploy, but none for %s. If a relative path "
@@ -187,7 +186,7 @@ static void describe_folder(const App *app, const AppPlan *plan) {
                 return;
         machine = app_planned_home(app, plan->version, volume.text);
         engine = machine ? app_engine_try(app, machine) : NULL;
-        list_some(&folders, &names);
+        app_list_some(&folders, &names);
         if (engine && docker_request(engine, "GET", "/info", NULL, &info) == 0)
                 (void)buffer_printf(&where, " on %s, below %s/volumes/%s/_data", fleet_machine_label(machine).text,
                                     json_text(info.json, "DockerRootDir"), volume.text);
@@ -200,7 +199,7 @@ static void describe_folder(const App *app, const AppPlan *plan) {
 static void describe_deleted(const App *app, const AppPlan *plan) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
-        list_some(&plan->staying, &names);
+        app_list_some(&plan->staying, &names);
         if (plan->staying.length > 0)
                 app_advise(app,
                            "What was deleted here stays in the services' copy: %s. A deploy with --delete-files "
@@ -226,8 +225,8 @@ static void describe_empty(const App *app, const Service *service, json_t *volum
                         (void)list_add_once(&numbers, label);
                         (void)list_add_once(&paths, service->data.keys.items[i]);
                 }
-        list_some(&numbers, &who);
-        list_some(&paths, &where);
+        app_list_some(&numbers, &who);
+        app_list_some(&paths, &where);
         if (numbers.length > 0)
                 app_note(app, NOTE(.kind = NOTE_RISK),
                          "%s will begin with empty data in %s: each instance has its own, and nothing is copied.",
@@ -239,89 +238,9 @@ void app_describe_new_instances(const App *app, const AppPlan *plan) {
                 describe_empty(app, service, plan->volumes);
 }
 
-/* ---- somebody else's version ---- */
-
-/* "variable MODE" of "variable MODE (new)". */
-static Slice subject_of(const char *phrase) {
-        const char *note = str_ends_with(phrase, ")") ? strrchr(phrase, '(') : NULL;
-
-        return (Slice){phrase, note && note > phrase ? (size_t)(note - 1 - phrase) : strlen(phrase)};
-}
-
-/* Adds what the current version has changed in the service, and the plan's has as it was before that. */
-static int find_undone(App *app, const AppPlan *plan, const Service *before, const Service *current,
-                       StringList *undone) {
-        const Service *wanted = version_service(plan->version, current->name);
-        json_auto_t *theirs = json_array(), *ours = json_array();
-
-        if (!before && !wanted && string_list_take(undone, str_printf("the service %s", current->name)) < 0)
-                return app_out_of_memory(app);
-        if (!before || !wanted || !string_list_contains(&plan->changed, current->name))
-                return 0;
-        if (app_compare(app, before, current, NULL, theirs) != 0 ||
-            app_compare(app, before, wanted, json_object_get(plan->bundles, current->name), ours) != 0)
-                return CLI_FAILED;
-        for (size_t i = 0; i < json_array_size(theirs); i++) {
-                const Slice subject = subject_of(json_item(theirs, i));
-                bool is_kept = app_diff_is_event(json_item(theirs, i));
-
-                for (size_t k = 0; k < json_array_size(ours); k++)
-                        is_kept |= slice_equals(subject, subject_of(json_item(ours, k)));
-                if (!is_kept && string_list_take(undone, str_printf("%.*s of %s", (int)subject.length, subject.data,
-                                                                    current->name)) < 0)
-                        return app_out_of_memory(app);
-        }
-        return 0;
-}
-
-static int list_undone(App *app, const AppPlan *plan, StringList *undone) {
-        const Version *current = app->state.current;
-        _cleanup_version_ Version *before = NULL;
-
-        if (current->previous > 0 && app_find_version(app, current->previous, &before) != 0)
-                return CLI_FAILED;
-        version_foreach (before ? current : NULL, service)
-                if (find_undone(app, plan, version_service(before, service->name), service, undone) != 0)
-                        return CLI_FAILED;
-        version_foreach (before, service)
-                if (!version_service(current, service->name) && version_service(plan->version, service->name) &&
-                    string_list_take(undone, str_printf("the removal of %s", service->name)) < 0)
-                        return app_out_of_memory(app);
-        return 0;
-}
-
-/* Colleagues who log in as the same user have folders of their own. */
-static int warn_of_undoing(App *app, const AppPlan *plan) {
-        const Version *current = app->state.current;
-        const NoteKind kind = plan->version->number > 0 ? NOTE_WARNING : NOTE_LOSS; /* a rollback is meant to undo */
-        const Checkout *checkout = plan->checkout;
-        _cleanup_buffer_ Buffer what = BUFFER_INIT, age = BUFFER_INIT;
-        _cleanup_string_list_ StringList undone = {0};
-        _cleanup_free_ char *user = app_user(app);
-
-        if (!current || plan->version == current || plan->version->number == current->number)
-                return 0;
-        if (str_equals(user ?: "", current->by) &&
-            (!checkout || !*current->folder || str_equals(checkout->origin.folder, current->folder)))
-                return 0;
-        if (list_undone(app, plan, &undone) != 0)
-                return CLI_FAILED;
-        list_some(&undone, &what);
-        if (checkout && checkout_lacks(checkout, current->commit))
-                (void)buffer_printf(&what, "%sthis checkout lacks its commit %.12s", undone.length > 0 ? "; " : "",
-                                    current->commit);
-        human_duration((Usec)max_of(clock_wall() - current->time * (WallUsec)USEC_PER_SEC, (WallUsec)0), &age);
-        if (buffer_length(&what) > 0)
-                app_note(app, NOTE(.kind = kind, .script = SCRIPT_WARNING),
-                         "this undoes the newer version %u, which %s has deployed%s%s (age: %s): %s", current->number,
-                         current->by, *current->folder ? " from " : "", current->folder, text_of(&age), text_of(&what));
-        return 0;
-}
-
-int app_print_remarks(App *app, const AppPlan *plan) {
+void app_print_remarks(App *app, const AppPlan *plan) {
         describe_gaps(app, plan->version);
         describe_folder(app, plan);
         describe_deleted(app, plan);
         app_describe_new_instances(app, plan);
-        return warn_of_undoing(app, plan);
 }

@@ -108,15 +108,16 @@ static void list_scaled(const App *app, const Before *before, Buffer *to) {
 
 static void record_success(App *app, const Before *before, size_t touched) {
         const unsigned number = app->state.current->number, earlier = version_number(before->version);
-        _cleanup_buffer_ Buffer scaled = BUFFER_INIT;
+        _cleanup_buffer_ Buffer scaled = BUFFER_INIT, described = BUFFER_INIT;
+        const char *commit = version_mention_commit(app->state.current, &described);
 
         list_scaled(app, before, &scaled);
         if (earlier == 0)
-                app_record_event(app, "started", NULL, "was deployed as version %u", number);
+                app_record_event(app, "started", NULL, "was deployed as version %u%s", number, commit);
         else if (number < earlier || before->is_undo)
-                app_record_event(app, "rolled-back", NULL, "was rolled back to version %u", number);
+                app_record_event(app, "rolled-back", NULL, "was rolled back to version %u%s", number, commit);
         else if (number > earlier)
-                app_record_event(app, "updated", NULL, "was updated from version %u to %u", earlier, number);
+                app_record_event(app, "updated", NULL, "was updated from version %u to %u%s", earlier, number, commit);
         else if (buffer_length(&scaled) > 0)
                 app_record_event(app, "scaled", NULL, "was scaled to%s", text_of(&scaled));
         else if (before->has_options)
@@ -195,7 +196,7 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
         return code;
 }
 
-Version *app_choose_version(App *app, Version *drafted, const char *folder, const char *commit) {
+Version *app_choose_version(App *app, Version *drafted, const char *folder, const Commit *commit) {
         _cleanup_free_ char *user = app_user(app);
 
         if (version_has_same_services(drafted, app->state.current))
@@ -204,10 +205,10 @@ Version *app_choose_version(App *app, Version *drafted, const char *folder, cons
                 return app->state.pending;
         drafted->number = app->state.head.last + 1;
         drafted->previous = app->state.head.current;
+        drafted->commit = *commit;
         drafted->time = clock_wall() / (WallUsec)USEC_PER_SEC;
         if (!user || keep_text(&drafted->room, user, &drafted->by) < 0 ||
-            keep_text(&drafted->room, folder, &drafted->folder) < 0 ||
-            keep_text(&drafted->room, commit, &drafted->commit) < 0)
+            keep_text(&drafted->room, folder, &drafted->folder) < 0)
                 return NULL;
         return drafted;
 }

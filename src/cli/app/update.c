@@ -244,7 +244,7 @@ static int carry_out(Update *update) {
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
         request->version =
-                app_choose_version(app, update->version, app->state.current->folder, app->state.current->commit);
+                app_choose_version(app, update->version, app->state.current->folder, &app->state.current->commit);
         request->services = &update->concerned;
         request->unselected = &update->plan.left_out;
         request->copies = &update->copies;

@@ -41,31 +41,51 @@ static int add_version(App *app, unsigned number, json_t *rows) {
         json_auto_t *changes = json_object(), *names = json_array();
         const Head *head = &app->state.head;
         const char *service, *state = number == head->pending ? "pending" : "";
-        json_t *value;
+        json_t *value, *row;
 
         if (app_read_version(app, number, &version) != 0 || read_previous(app, version, &previous) != 0 ||
             (previous && compare_versions(app, previous, version, false, changes) != 0))
                 return CLI_FAILED;
         json_object_foreach (changes, service, value)
                 (void)app_list_add(names, service);
-        if (json_array_append_new(rows, json_pack("{s:i, s:s, s:I, s:s, s:i, s:O}", "version", number, "state",
-                                                  number == head->current ? "current" : state, "time",
-                                                  (json_int_t)version->time, "by", version->by, "previous",
-                                                  version->previous, "changed", names)) < 0)
+        row = json_pack("{s:i, s:s, s:I, s:s, s:i, s:O}", "version", number, "state",
+                        number == head->current ? "current" : state, "time", (json_int_t)version->time, "by",
+                        version->by, "previous", version->previous, "changed", names);
+        if (json_array_append_new(rows, row) < 0 || commit_write(&version->commit, row) < 0)
                 return app_out_of_memory(app);
         return 0;
 }
 
-int app_verb_versions(void *group, VerbCall *call) {
-        static const Column columns[] = {
+static void write_commit(const Cell *cell) {
+        const Commit commit = commit_read(cell->row);
+
+        commit_write_short(&commit, cell->text);
+}
+
+static bool any_has(const json_t *rows, const char *key) {
+        for (size_t i = 0; i < json_array_size(rows); i++)
+                if (json_object_get(json_array_get(rows, i), key))
+                        return true;
+        return false;
+}
+
+static int print_versions(const json_t *rows, bool as_json) {
+        const Column columns[] = {
                 {"VERSION", .key = "version", .write = app_write_number},
                 {"STATE", .key = "state"},
                 {"AGE", .key = "time", .write = app_write_age},
                 {"BY", .key = "by"},
                 {"AFTER", .key = "previous", .write = app_write_number},
                 {"CHANGED", .key = "changed"},
+                {"COMMIT", .key = "commit", .write = write_commit, .is_hidden = !any_has(rows, "commit")},
+                {"SUBJECT", .key = "subject", .is_hidden = !any_has(rows, "subject")},
                 {0},
         };
+
+        return app_print_rows(rows, as_json, columns);
+}
+
+int app_verb_versions(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *rows = json_array();
@@ -80,7 +100,7 @@ int app_verb_versions(void *group, VerbCall *call) {
                 code = add_version(&app, head->versions.items[i], rows);
         if (code == 0 && head->pending > 0 && !is_kept(&app, head->pending))
                 code = add_version(&app, head->pending, rows);
-        return code ?: app_print_rows(rows, as_json, columns);
+        return code ?: print_versions(rows, as_json);
 }
 
 static int read_named(App *app, const char *text, Version **ret) {

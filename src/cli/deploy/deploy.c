@@ -32,7 +32,7 @@ enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 typedef struct Deploy {
         ComposeRequest request;
         DeployProxies proxies;
-        char *name;
+        char *name, *subject;
         StringList scale;
         DeployVariables variables;
         StringList wishes[PUBLISH_WISHES]; /* as they were given */
@@ -74,6 +74,7 @@ static void deploy_deinit(Deploy *deploy) {
                 string_list_deinit(&deploy->wishes[i]);
         json_decref(deploy->names);
         free(deploy->name);
+        free(deploy->subject);
         for (size_t i = 0; i < COPY_KEYS; i++)
                 free(deploy->copy_options[i]);
         copy_settings_deinit(&deploy->copies);
@@ -304,6 +305,7 @@ static int resolve_images(Deploy *deploy) {
                           json_object_get(json_object_get(work, "image"), "arguments");
         if (deploy->images.no_cache && !builds)
                 ui_complain(deploy->app.ui, "warning: this deploy builds no image, so --no-cache has no effect");
+        deploy->plan.lacks_builds = builds && deploy->dry;
         deploy->images.only = deploy->only.named.length > 0 ? &deploy->only.named : NULL;
         deploy->images.confined = deploy->app.key ? &deploy->confinement.images : NULL;
         deploy->images.project = &deploy->project.compose;
@@ -367,8 +369,8 @@ static int draft_until_settled(Deploy *deploy) {
 static int open_for_key(Deploy *deploy) {
         App *app = &deploy->app;
 
-        if (option_default(&deploy->checkout.origin.folder, "") < 0)
-                return app_out_of_memory(app);
+        if (checkout_read_archive(app, &deploy->checkout) != 0)
+                return CLI_FAILED;
         if ((!deploy->dry && app_lock(app) != 0) || app_read(app, false) != 0 ||
             project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
             confinement_read(app, &deploy->confinement) != 0)
@@ -393,6 +395,8 @@ static int prepare(Deploy *deploy) {
 
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
+        if (deploy->subject)
+                commit_set_subject(&deploy->checkout.commit, slice_from(deploy->subject));
         app_warn_of_missing_ipv4(app);
         code = draft_until_settled(deploy);
         if (code != 0)
@@ -424,8 +428,7 @@ static int carry_out(Deploy *deploy) {
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
-        request->version =
-                app_choose_version(app, drafted, deploy->checkout.origin.folder, deploy->checkout.commit ?: "");
+        request->version = app_choose_version(app, drafted, deploy->checkout.origin.folder, &deploy->checkout.commit);
         request->unselected = &deploy->plan.left_out;
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
@@ -623,6 +626,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"force-recreate", 0, OPTION_SWITCH, NULL, NULL, NULL, &deploy.recreate, NULL},
 
                 OPTIONS_HEADING("General options"),
+                {"subject", 0, OPTION_STRING, "TEXT", NULL,
+                 "what the list of versions shows (default: the commit's subject)", &deploy.subject, NULL},
                 DRY_RUN_OPTION(true, deploy.dry),
                 {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.change.yes, NULL},

@@ -20,7 +20,7 @@ static void survey_deinit(Survey *survey) {
 
 /* Outside of a repository, only .env is taken to be left out. */
 static bool is_in_git(Survey *survey, const char *path) {
-        if (!survey->checkout->commit)
+        if (!*survey->checkout->commit.id)
                 return !str_equals(path, ".env");
         if (!json_object_get(survey->in_git, path))
                 (void)json_object_set_new(survey->in_git, path,
@@ -112,7 +112,8 @@ int push_warn_of_refusals(Push push, const Checkout *checkout, const json_t *sto
                 if (add_variables(&survey, &service->inputs.variables, stored) < 0 ||
                     add_variables(&survey, &service->inputs.lines, NULL) < 0)
                         return app_out_of_memory(push.app);
-                if (checkout->commit && add_files(&survey, service, json_object_get(draft->work, service->name)) < 0)
+                if (*checkout->commit.id &&
+                    add_files(&survey, service, json_object_get(draft->work, service->name)) < 0)
                         return app_out_of_memory(push.app);
         }
         warn_of_lacks(push.app, &survey, text_of(&names));

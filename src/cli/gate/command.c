@@ -13,7 +13,7 @@
 #include "base/options.h"
 #include "base/text.h"
 
-enum { GATE_OPTIONS_MAX = 14, NO_LIMIT = GATE_COMMAND_MAX };
+enum { GATE_OPTIONS_MAX = 16, NO_LIMIT = GATE_COMMAND_MAX };
 
 typedef struct GateOption {
         const char *name; /* NULL ends the list */
@@ -47,6 +47,7 @@ static const GateOption of_deploy[] = {
         {"no-cache", 0, NULL, "build the images without the cache"},
         {"recreate", 0, NULL, "make new containers even if nothing has changed"},
         {"delete-files", 0, NULL, "remove from writable folders the files that the archive has lost"},
+        {"subject", 0, "TEXT", "what the list of versions shows beside the commit"},
         WAIT,
         NO_ROLLBACK,
         DRY_RUN,

@@ -1,0 +1,83 @@
+"""One knows what runs: the commits of versions, the deploys that a plan undoes, and the order of pushes that wait."""
+import json
+import shlex
+from collections.abc import Iterator
+
+import pytest
+from applications import QUICK_CHECK, Application, service
+from deploy_keys import Key, keyed_machines, needs_sshd
+from host_machines import HostMachines
+
+pytestmark = needs_sshd
+
+GIT = "git -c user.name=tester -c user.email=tester@example.org -c init.defaultBranch=main"
+
+
+@pytest.fixture(scope="module", name="pair")
+def pair_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
+    with keyed_machines(tmp_path_factory.mktemp("history"), 2) as machines:
+        yield machines
+
+
+class Team:
+    """A repository whose first commit the owner has deployed from `app.folder`, a clone for the pushes, and a key."""
+
+    def __init__(self, app: Application):
+        self.app, self.machines, self.clone = app, app.machines, f"{app.folder}-clone"
+        self.minutes = 0
+        app.write("Dockerfile", "FROM bb\nCOPY code /code\n")
+        app.command()
+        self.machines.sh("m1", f"cd {app.folder}; {GIT} init -q")
+        self.first = self.commit("The first day", app.folder)
+        self.machines.sh("m1", f"{GIT} clone -q {app.folder} {self.clone}")
+        app.deploy()
+        self.key = Key(self.machines, f"ci-{app.name}")
+        self.key.allow(app.name, "--image", "bb")
+
+    def commit(self, subject: str, folder: str = "") -> str:
+        """Changes the code, a minute after the last commit. Returns the ID."""
+        self.minutes += 1
+        script = f"""cd {folder or self.clone}; echo {self.minutes} >code; git add .
+            GIT_COMMITTER_DATE='@{1700000000 + 60 * self.minutes} +0000' {GIT} commit -qm {shlex.quote(subject)}; git rev-parse HEAD"""
+        return self.machines.sh("m1", script).strip()
+
+    def archive(self, commit: str, form: str = "tar") -> bytes:
+        self.machines.sh("m1", f"cd {self.clone}; git archive --format {form} -o /root/archive {commit}")
+        return self.machines.hosts["m1"].path("/root/archive").read_bytes()
+
+    def versions(self) -> list[dict]:
+        return json.loads(self.app.app("versions", "--json"))
+
+
+def built(machines: HostMachines, name: str) -> Application:
+    web = service(build=".", healthcheck=QUICK_CHECK)
+    del web["image"]
+    return Application(machines, name, {"web": web})
+
+
+def test_versions_name_their_commits_and_a_plan_each_one_that_it_undoes(pair):
+    with built(pair, "shop") as app:
+        team = Team(app)
+        second, third = team.commit("Second"), team.commit("Don't lose the cart!")
+        assert "undo" not in team.key.ok("deploy shop", team.archive(second, "tar.gz"))
+        quoted = pair.sh("m1", f'cd {team.clone}; git rev-parse --sq-quote "$(git log -1 --format=%s)"').strip()
+        team.key.ok(f"deploy shop --subject {quoted}", team.archive(third))
+        assert [(row["commit"], row.get("subject"), row.get("dirty")) for row in team.versions()] == [
+            (team.first, "The first day", None), (second, None, None), (third, "Don't lose the cart!", None)]
+        assert f"{third[:7]}  Don't lose the cart!" in team.key.ok("versions shop")
+        assert f"""from version 2 to 3 (commit {third[:7]} "Don't lose the cart!")""" in pair.sh("m1", "faering events shop")
+
+        said = team.key.ok("deploy shop --dry-run", team.archive(team.first))
+        assert said.count("this archive is older than its commit") == 2, said
+        said = app.deploy("--dry-run")
+        assert said.count("undoes the newer version") == 2 and f"this checkout lacks its commit {second[:7]}" in said, said
+        said = pair.sh("m1", "faering app rollback shop 1 --dry-run 2>&1")
+        assert said.count("undoes the newer version") == 2 and third[:7] in said, said
+        said = pair.sh("m1", f"cp -r {app.folder} /srv/plain; cd /srv/plain; rm -r .git; faering deploy --name shop --dry-run 2>&1")
+        assert said.count("may undo the newer version") == 2, said
+
+        pair.sh("m1", f"cd {app.folder}; {GIT} pull -q {team.clone}; echo tried >code")
+        assert "undo" not in app.deploy()
+        assert f"{third[:7]}-dirty" in app.app("versions")
+        said = pair.sh("m1", f"cd {app.folder}; git checkout -qf {second}; faering deploy --dry-run 2>&1")
+        assert said.count("undoes the newer version") == 2 and "version 2," not in said, said
