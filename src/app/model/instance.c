@@ -116,6 +116,18 @@ const Instance *instances_find(const Instances *instances, const char *unit) {
         return found ?: &absent;
 }
 
+bool instance_has_run(const Instance *instance) {
+        const StateRecord *state = &instance->state;
+
+        return instance->desired == UNIT_LOADED && !state->launched && str_equals(state->active, "activating") &&
+               !str_starts_with(state->sub, "auto-restart");
+}
+
+bool instance_finishes_run(const Instance *instance) {
+        return instance_has_run(instance) && instance->state.spares_runs &&
+               !str_equals(instance->state.hash, instance->hash);
+}
+
 UnitVerdict instance_verdict(const Instance *instance, ServiceKind kind) {
         const StateRecord *state = &instance->state;
         const bool ends = kind != SERVICE_LASTING && !instance->is_timer;
@@ -129,6 +141,8 @@ UnitVerdict instance_verdict(const Instance *instance, ServiceKind kind) {
         if (*instance->waiting || !*state->hash)
                 return verdict_of_reason(instance->is_unplaceable ? REASON_UNPLACEABLE : REASON_WAITS,
                                          instance->waiting);
+        if (instance_finishes_run(instance))
+                return verdict_of_reason(REASON_AT_WORK, "this run has an earlier version");
         if (!str_equals(state->hash, instance->hash) || instance->is_restarting) /* the earlier run goes on */
                 return str_starts_with(state->progress, PROGRESS_WAITING)
                                ? verdict_of_reason(REASON_HELD, state->progress)

@@ -65,6 +65,12 @@ const Instance *instances_find(const Instances *instances, const char *unit);
         for (const Instance *instance = (instances)->items;                                                            \
              instance && instance < (instances)->items + (instances)->length; instance++)
 
+/* Whether a run is under way that a timer has started. */
+bool instance_has_run(const Instance *instance);
+
+/* Whether that run has an earlier text, and its agent lets it finish. */
+bool instance_finishes_run(const Instance *instance);
+
 /* unit_verdict(), held against what the cluster wants of the unit and has recorded of it. */
 UnitVerdict instance_verdict(const Instance *instance, ServiceKind kind);
 

@@ -76,6 +76,7 @@ struct Part {
 
 typedef enum Stage {
         STAGE_BEGIN,
+        STAGE_AWAIT_RUNS,
         STAGE_CLEAR,
         STAGE_SUBMIT,
         STAGE_PLACE,
@@ -114,7 +115,10 @@ struct Rollout {
         Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
         Usec data_missed;   /* likewise, for `without_data` */
         bool has_named_engine;
-        Usec holder_missed; /* since when only the holder of a role is waited for; 0: it is not */
+        Usec holder_missed;   /* since when only the holder of a role is waited for; 0: it is not */
+        Usec run_awaited;     /* since when each step has had an `awaited_run`; 0: the last had none */
+        Pairs first_runs;     /* scheduled unit → when the first of its runs began that the rollout has met */
+        StringList told_runs; /* the units whose runs it has said that it waits for */
 
         /* Of this step: */
         Usec now, until;
@@ -123,6 +127,7 @@ struct Rollout {
         size_t n_actions, capacity;
         const Instance *unconfirmed;  /* one that is waited for, and whose engine does not say that it has stopped */
         const Instance *without_data; /* one that has its machine, but waits for a volume */
+        const Instance *awaited_run;  /* a scheduled one whose run holds the change up */
         RolloutAction spare;          /* stands for an action that there was no memory for */
         bool has_acted, lacks_memory;
 };
@@ -239,6 +244,23 @@ bool roles_are_settled(Rollout *run);
 
 bool rollout_run(Rollout *run);
 bool unit_is_settled(Rollout *run, const Unit *unit);
+
+/* ---- schedules.c ---- */
+
+/* The stage that waits for the runs which must end before any service stops. Returns whether it is over. */
+bool schedules_clear_way(Rollout *run);
+
+/* Whether an instance that must leave has a run, and may stay with it until the other services have changed. */
+bool schedule_leaves_last(Rollout *run, const Instance *instance);
+
+/* Whether the instance must not be stopped yet, because it has a run or could get one. `reason` is why it has to stop. */
+bool schedule_holds_back(Rollout *run, const Instance *instance, const char *reason);
+
+/* Whether the unit must not begin yet, for the same cause. */
+bool schedule_holds_unit_back(Rollout *run, const Unit *unit);
+
+/* After each step. -ETIMEDOUT with `error` once a run has been waited for too long. */
+int schedules_check_wait(Rollout *run, Error *error);
 
 /* ---- unit.c ---- */
 

@@ -6,6 +6,7 @@ app_rollout_sources = files(
   'roles.c',
   'rollout.c',
   'run.c',
+  'schedules.c',
   'unit.c',
 )
 app_rollout_dependencies = [app_model_dep]

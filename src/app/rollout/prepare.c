@@ -97,15 +97,27 @@ static void find_needed(Rollout *run, Map *needed) {
         }
 }
 
+/* A scheduled run that is in nobody's way goes on while the other services change. Its unit leaves at the end. */
+static void put_off_runs(Rollout *run) {
+        _cleanup_string_list_ StringList now = {0};
+
+        for (size_t i = 0; i < run->leaving.length; i++)
+                if (!schedule_leaves_last(run, instances_find(&run->app->instances, run->leaving.items[i])))
+                        run->lacks_memory |= string_list_add(&now, run->leaving.items[i]) < 0;
+        string_list_swap(&run->leaving, &now);
+}
+
 /* Each unit stops before those that it depends on. Two versions can order services in opposite ways; then all go at once. */
 bool rollout_clear(Rollout *run, bool is_end) {
         _cleanup_map_ Map needed = {0};
         bool is_stuck = true, is_over = true;
 
-        if (!run->has_entered) {
+        if (!run->has_entered)
                 rollout_find_leaving(run, is_end);
+        if (!is_end)
+                put_off_runs(run);
+        if (!run->has_entered)
                 announce_leaving(run);
-        }
         find_needed(run, &needed);
         for (size_t i = 0; i < run->leaving.length; i++) {
                 const Instance *instance = instances_find(&run->app->instances, run->leaving.items[i]);
@@ -116,10 +128,11 @@ bool rollout_clear(Rollout *run, bool is_end) {
         for (size_t i = 0; i < run->leaving.length; i++) {
                 const Instance *instance = instances_find(&run->app->instances, run->leaving.items[i]);
 
-                if (is_stuck || !map_get(&needed, slice_from(instance->service.text)))
-                        is_over &= rollout_stop_unit(run, instance, run->request.verb != CHANGE_STOP);
-                else
+                if ((!is_stuck && map_get(&needed, slice_from(instance->service.text))) ||
+                    schedule_holds_back(run, instance, "it is removed"))
                         is_over = false;
+                else
+                        is_over &= rollout_stop_unit(run, instance, run->request.verb != CHANGE_STOP);
         }
         return is_over;
 }

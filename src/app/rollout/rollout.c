@@ -282,12 +282,13 @@ static int go_back(Rollout *run, Error *error) {
         app->head.change.goes_back = run->goes_back = run->has_undone_failure = true;
         app->head.change.is_sending = run->has_failed = false;
         run->request.uploads = run->request.crowded = NULL;
+        run->request.planned = NULL;
         run->request.wait = 0;
         (void)rollout_act(run, ROLLOUT_WRITE_HEAD, NULL, NULL);
         forget_parts(run);
         (void)version_unref(run->version);
         run->version = version_ref(app->current);
-        run->stage = STAGE_CLEAR;
+        run->stage = STAGE_AWAIT_RUNS;
         return make_parts(run, error);
 }
 
@@ -349,6 +350,8 @@ static bool tidy(Rollout *run) {
 
 static bool work_on_stage(Rollout *run) {
         switch (run->stage) {
+        case STAGE_AWAIT_RUNS:
+                return schedules_clear_way(run);
         case STAGE_CLEAR:
                 return rollout_clear(run, false);
         case STAGE_SUBMIT:
@@ -448,13 +451,16 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
         rollout_forget_actions(rollout);
         rollout->now = now;
         rollout->wall = wall;
-        rollout->unconfirmed = rollout->without_data = NULL;
+        rollout->unconfirmed = rollout->without_data = rollout->awaited_run = NULL;
         for (size_t i = 0; i < rollout->n_parts; i++)
                 global_follow_machines(rollout, &rollout->parts[i]);
         r = rollout->lacks_memory ? -ENOMEM : advance(rollout, error);
         if (r < 0)
                 return r;
         r = wait_for_engine(rollout, error);
+        if (r < 0)
+                return r;
+        r = schedules_check_wait(rollout, error);
         if (r < 0)
                 return r;
         r = wait_for_volume(rollout, error);
@@ -485,6 +491,8 @@ Rollout *rollout_free(Rollout *rollout) {
         rollout_forget_actions(rollout);
         forget_parts(rollout);
         string_list_deinit(&rollout->leaving);
+        string_list_deinit(&rollout->told_runs);
+        pairs_deinit(&rollout->first_runs);
         (void)version_unref(rollout->version);
         free(rollout->actions);
         free(rollout);

@@ -22,6 +22,7 @@ typedef struct RolloutRequest {
         const StringList *uploads;    /* services that need ROLLOUT_UPLOAD before they start */
         const StringList *crowded;    /* services for which the plan has found no room to start first */
         const Pairs *homes;           /* new unit with data → the machine that the plan has named */
+        const Pairs *planned;         /* unit → the machine that the plan expects it to have */
         const Pairs *copies;          /* volume → the ID of the copy that was just made of it */
         Usec wait;                    /* --wait; 0: not given */
         bool can_ask;
@@ -86,7 +87,7 @@ Rollout *rollout_new(Application *app, const RolloutRequest *request);
 Rollout *rollout_free(Rollout *rollout);
 
 /* `now` is monotonic, and never 0. -ENOMEM. With `error`: -EINVAL for a unit that cannot be read, and -ETIMEDOUT if a
- * container engine has not answered, or a volume has not been ready, for too long. The change stays unfinished then. */
+ * container engine, a volume or a scheduled run has been waited for too long. The change stays unfinished then. */
 int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Error *error);
 
 void rollout_answer(Rollout *rollout, bool yes);

@@ -100,6 +100,8 @@ static void succeed(Rollout *run, Unit *unit, const UnitVerdict *verdict) {
         unit->phase = PHASE_GOOD;
         unit->has_passed = true;
         unit->watch.spent = unit->watch.counts_since = 0;
+        if (is_news && instance_finishes_run(unit_instance(run, unit)))
+                unit_say(run, unit, "its run goes on with the earlier version, and the next one gets the new", "");
         if (!is_news || unit_desired(unit) != UNIT_LAUNCHED)
                 return;
         if (unit->is_timer)
@@ -235,6 +237,8 @@ void unit_begin(Rollout *run, Unit *unit) {
                 return;
         }
         if (is_on_trial && !is_own_trial && !passes_other_trial(run, unit, &before))
+                return;
+        if (schedule_holds_unit_back(run, unit))
                 return;
         unit->began = run->now;
         unit->phase = is_own_trial ? PHASE_TRIAL : PHASE_WATCHED;
@@ -416,7 +420,8 @@ static void follow_start(Rollout *run, Unit *unit) {
                 return;
         if (instance->is_present && *instance->waiting && !instance->needs_decision && !instance->is_done)
                 run->without_data = instance;
-        if (unit_desired(unit) == UNIT_LOADED && str_equals(instance->state.hash, instance->hash)) {
+        if (unit_desired(unit) == UNIT_LOADED &&
+            (str_equals(instance->state.hash, instance->hash) || instance_finishes_run(instance))) {
                 succeed(run, unit, &verdict); /* how its runs go is up to its timer */
                 return;
         }

@@ -266,6 +266,7 @@ int app_drive(App *app, AppChange *change) {
         if (check_left_servers(app, &change->request) != 0)
                 return CLI_FAILED;
         change->request.can_ask = !change->yes && isatty(STDIN_FILENO);
+        change->request.planned = &app->planned;
         driver.began = clock_monotonic();
         driver.rollout = rollout_new(&app->state, &change->request);
         if (!driver.rollout)

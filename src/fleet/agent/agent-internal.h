@@ -19,6 +19,7 @@ typedef struct AgentHold {
         bool remains;   /* it has RemainAfterExit= */
         bool finished;  /* it has Once=, and has finished here */
         bool restarts;  /* it is being stopped for the next round */
+        bool is_paused; /* it is a timer, and its service is between two texts */
         uint64_t round; /* of its DoneRecord, that its run here belongs to */
 } AgentHold;
 

@@ -11,6 +11,7 @@
 #include "base/app-labels.h"
 #include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-internal.h"
+#include "fleet/agent/agent-schedules.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/app-names.h"
 #include "fleet/unit/verdict.h"
@@ -209,7 +210,7 @@ static bool must_wait_to_start(AgentUnit *unit, const UnitText *text) {
                 unit->network.ticket = 0;
                 return true;
         }
-        if (agent_container_holds(unit))
+        if (agent_container_holds(agent_schedule_service_of(unit)))
                 return wait_for(unit, unit->name, strdup(PROGRESS_CONTAINER));
         if (agent_fence_holds(unit, &progress))
                 return wait_for(unit, unit->name, progress);
@@ -280,11 +281,11 @@ static bool follow_once(AgentUnit *unit, const RegistryUnit *wanted, bool launch
 /* ---- what the agent asks ---- */
 
 void agent_release_hold(AgentUnit *unit) {
-        unit->state_dirty |= unit->hold.awaits || unit->hold.skipped;
+        unit->state_dirty |= unit->hold.awaits || unit->hold.skipped || unit->hold.is_paused;
         list_unlink(&unit->hold.link);
         free(take_ptr(unit->hold.awaits));
         free(take_ptr(unit->hold.progress));
-        unit->hold.skipped = unit->hold.restarts = false;
+        unit->hold.skipped = unit->hold.restarts = unit->hold.is_paused = false;
 }
 
 void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesired *desired) {
@@ -307,9 +308,13 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
         if (!same) { /* the earlier text runs on for as long as the new one could not start */
                 if (launches && unit->start_asked && str_equals(unit->state.sub, "running") && must_wait(unit, &text))
                         desired->hash = unit->hash;
+                if (agent_schedule_keeps_text(unit))
+                        desired->hash = unit->hash;
                 return;
         }
-        if (follow_round(unit) || (text.requirements.once && follow_once(unit, wanted, launches)) ||
+        unit->hold.is_paused = launches && agent_schedule_pauses_timer(unit);
+        if (follow_round(unit) || unit->hold.is_paused ||
+            (text.requirements.once && follow_once(unit, wanted, launches)) ||
             (launches && !unit->start_asked && must_wait_to_start(unit, &text)))
                 desired->state = UNIT_LOADED;
 }
@@ -329,6 +334,7 @@ void agent_hold_describe(const AgentUnit *unit, StateRecord *record) {
                 record->sub = unit->hold.remains ? "exited" : "dead";
                 record->text = record->ended = "";
         }
+        agent_schedule_describe(unit, record);
         if (!unit->hold.awaits)
                 return;
         record->awaits = unit->hold.awaits;

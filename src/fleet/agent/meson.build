@@ -15,6 +15,7 @@ fleet_agent_sources = files(
   'agent-ports.c',
   'agent-roles.c',
   'agent-runs.c',
+  'agent-schedules.c',
   'agent-states.c',
   'agent-stops.c',
   'agent-tasks.c',

@@ -31,6 +31,10 @@ static void write_state(JsonWriter *json, const RegistryState *state) {
         json_field_bool(json, "interrupted", record->interrupted);
         json_field_bool(json, "young", record->young);
         json_field_u64(json, "closedPort", record->closed_port);
+        if (record->spares_runs)
+                json_field_bool(json, "sparesRuns", true);
+        if (record->triggered > 0)
+                json_field_u64(json, "triggered", record->triggered);
         if (record->memory_kills > 0) {
                 json_field_u64(json, "memoryKills", record->memory_kills);
                 json_field_u64(json, "memoryKilled", record->memory_killed);

@@ -104,6 +104,8 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_bool(&json, "crashing", true);
         if (record->is_slow)
                 json_field_bool(&json, "slow", true);
+        if (record->spares_runs)
+                json_field_bool(&json, "sparesRuns", true);
         if (record->was_cut_off)
                 json_field_bool(&json, "cutOff", true);
         if (record->memory_kills > 0) {
@@ -332,6 +334,7 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.restarts = json_amount(object, "restarts");
                 record.is_crashing = json_is_true(json_object_get(object, "crashing"));
                 record.is_slow = json_is_true(json_object_get(object, "slow"));
+                record.spares_runs = json_is_true(json_object_get(object, "sparesRuns"));
                 record.was_cut_off = json_is_true(json_object_get(object, "cutOff"));
                 record.memory_kills = json_amount(object, "memoryKills");
                 record.memory_killed = json_amount(object, "memoryKilled");

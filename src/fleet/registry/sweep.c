@@ -10,6 +10,16 @@ static void mark(Registry *registry, const char *hash) {
                 text->used = true;
 }
 
+/* A scheduled run may go on for hours with a text that its unit no longer has, and its agent reads that text. */
+static void mark_running(Registry *registry, const RegistryMachine *machine) {
+        map_foreach (&machine->states, entry) {
+                const RegistryState *state = entry->value;
+
+                if (state->record.spares_runs)
+                        mark(registry, state->record.hash);
+        }
+}
+
 static void mark_used(Registry *registry, Usec now) {
         map_foreach (&registry->texts, entry)
                 ((RegistryText *)entry->value)->used = false;
@@ -34,6 +44,8 @@ static void mark_used(Registry *registry, Usec now) {
                 mark(registry, runs->trial.from);
                 mark(registry, runs->trial.to);
         }
+        map_foreach (registry_machines(registry), entry)
+                mark_running(registry, entry->value);
         map_foreach (&registry->texts, entry) {
                 RegistryText *text = entry->value;
 

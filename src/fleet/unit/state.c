@@ -26,6 +26,8 @@ StateRecord state_record_borrow(const json_t *row) {
                 .interrupted = json_flag(row, "interrupted"),
                 .closed_port = (uint16_t)json_amount(row, "closedPort"),
                 .young = json_flag(row, "young"),
+                .spares_runs = json_flag(row, "sparesRuns"),
+                .triggered = json_amount(row, "triggered"),
                 .awaits = "",
                 .since = json_amount(row, "since"),
                 .address = "",

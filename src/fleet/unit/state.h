@@ -24,6 +24,9 @@
 #define STOPPED_BY_HAND "somebody has stopped its container"
 #define REMOVED_BY_HAND "somebody has removed its container"
 
+/* The sub-state of a timer that counts as "active", although it is stopped until its service has got a new text. */
+#define SUB_PAUSED "paused"
+
 /* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
 #define LOAD_WAITING "waiting"
 
@@ -65,6 +68,7 @@ typedef struct StateRecord {
         uint64_t round;       /* its run belongs to round `round` - 1 of its DoneRecord; 0: its agent does not say */
         uint16_t closed_port; /* a port of its Publish= that has accepted no connection in this run; 0: there is none */
         bool young;           /* its container has not been running for VERDICT_STEADY yet */
+        bool spares_runs;     /* its agent lets a run that a timer has started finish before it loads a new text */
         const char *address;  /* of its container in the cluster network; may be "" or NULL */
         bool leaving;         /* it is about to be stopped, and takes no new connections */
         const char *roles; /* those of its Role= whose checks it passes, with blanks between them; may be "" or NULL */

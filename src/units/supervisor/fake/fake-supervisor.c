@@ -41,6 +41,7 @@ typedef struct FakeUnit {
         pid_t last_pid;
         bool is_oneshot, remains, restarts_always, restarts_on_failure; /* by its text */
         Usec restart_delay;
+        const struct FakeUnit *due_by; /* the timer that has elapsed during its run; NULL: none has */
 } FakeUnit;
 
 struct SupervisorLog {
@@ -258,6 +259,10 @@ static void take_step(FakeUnit *unit) {
         } else {
                 set_state(unit, has_failed ? "failed" : "inactive", has_failed ? "failed" : "dead", result);
                 end_start(unit);
+                if (unit->due_by && is(take_ptr(unit->due_by), "active")) {
+                        tell_changes(unit->fake);
+                        run_program(unit);
+                }
         }
 }
 
@@ -299,6 +304,7 @@ static void fake_load(Supervisor *supervisor, const char *name, Slice text, cons
 static void begin_stop(FakeSupervisor *fake, FakeUnit *unit) {
         cancel(fake, FAKE_START, unit->name);
         unit->start_asked = false;
+        unit->due_by = NULL;
         if (is(unit, "active") || is(unit, "activating"))
                 set_state(unit, "deactivating", "stop-sigterm", unit->state.result);
 }
@@ -755,6 +761,17 @@ void fake_supervisor_unit_exits(FakeSupervisor *fake, const char *name, int stat
                         end_program(unit, status);
         } else if (unit && is(unit, "active"))
                 unit_ended(unit, CLD_EXITED, status, status == 0 ? "success" : "exit-code");
+}
+
+void fake_supervisor_fire(FakeSupervisor *fake, const char *timer, const char *service) {
+        FakeUnit *unit = loaded_unit(fake, service);
+
+        if (!unit || unit->outcome != FAKE_FOLLOWS_TEXT)
+                return;
+        if (is(unit, "inactive") || is(unit, "failed"))
+                run_program(unit);
+        else if (is(unit, "activating"))
+                unit->due_by = loaded_unit(fake, timer);
 }
 
 void fake_supervisor_unit_killed(FakeSupervisor *fake, const char *name, int signal) {

@@ -72,6 +72,10 @@ void fake_supervisor_unit_exits(FakeSupervisor *fake, const char *unit, int stat
 /* The same by a signal. */
 void fake_supervisor_unit_killed(FakeSupervisor *fake, const char *unit, int signal);
 
+/* The timer starts its service, which has FAKE_FOLLOWS_TEXT. If that runs, it starts again as soon as it has ended, unless
+ * the timer has been stopped by then. */
+void fake_supervisor_fire(FakeSupervisor *fake, const char *timer, const char *service);
+
 /* The unit prints a line. */
 int fake_supervisor_print(FakeSupervisor *fake, const char *unit, const char *text);
 
