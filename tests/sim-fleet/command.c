@@ -110,7 +110,9 @@ static void write_compose(const Wish *wish, Buffer *to) {
                 (void)buffer_printf(to, "  worker: {%s%s%s}\n", common, wish->port_is_dbs ? "" : ", ports: [\"81:81\"]",
                                     wish->is_global ? ", deploy: {mode: global}" : "");
         if (wish->services[SHOP_REPORT].is_there)
-                (void)buffer_printf(to, "  report: {image: i, x-faering: {schedule: daily}}\n");
+                (void)buffer_printf(to, "  report: {image: i, x-faering: {schedule: daily}%s%s}\n",
+                                    wish->has_alias ? ", networks: {default: {aliases: [sums]}}" : "",
+                                    wish->reports_on_db ? ", depends_on: [db]" : "");
 }
 
 /* As finish_service() of cli/deploy/deploy.c. */

@@ -23,6 +23,8 @@ typedef struct Wish {
         bool port_is_dbs;    /* and otherwise the worker's */
         bool is_global;      /* the worker is */
         bool has_large_file; /* for db */
+        bool has_alias;      /* report has, so its agent cannot keep a run over that change */
+        bool reports_on_db;  /* report depends on db */
 } Wish;
 
 typedef struct Command {

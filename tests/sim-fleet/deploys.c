@@ -37,6 +37,13 @@ static void pass(World *world, Usec time) {
 
 /* ---- faults ---- */
 
+/* From now on, services may have gaps, and scheduled runs may be cut off. */
+static void end_calm(Story *story) {
+        story->is_calm = false;
+        programs_forbid_gaps(story->world, false);
+        schedule_guard(programs_schedule(story->world), false);
+}
+
 static void on_reboot(World *world, Timer *timer) {
         Machine *machine = take_ptr(container_of(timer, Story, reboot)->rebooting);
 
@@ -89,8 +96,7 @@ static void strike(Story *story) {
         Machine *machine = draw_victim(world);
         const uint64_t kind = draw(world, 11);
 
-        story->is_calm = false;
-        programs_forbid_gaps(world, false);
+        end_calm(story);
         if (kind == 0) {
                 world_count(world, COUNT_POWER_LOSSES);
                 machine_power_off(machine);
@@ -140,8 +146,7 @@ static void silence_doomed_worker(Story *story) {
             registry_state(world->seen, machine->id, "shop-db@1.service") ||
             !str_equals(state->record.hash, unit->hash) || mood_of_text(unit->text) != MOOD_CRASHES)
                 return;
-        story->is_calm = false;
-        programs_forbid_gaps(world, false);
+        end_calm(story);
         world_count(world, COUNT_POWER_LOSSES);
         machine_power_off(machine);
 }
@@ -186,7 +191,7 @@ static void move_there_and_back(Story *story) {
         World *world = story->world;
         Machine *machine = &world->machines[draw(world, world->plan.machines)];
 
-        story->is_calm = false;
+        end_calm(story);
         programs_set_engine(machine, true);
         for (size_t turn = 0; turn < 2; turn++) {
                 for (size_t i = 0; i < world->plan.machines; i++) {
@@ -223,6 +228,8 @@ static void draw_wish(Story *story, Wish *wish) {
         next->port_is_dbs ^= draw(world, 8) == 0;
         next->has_large_file = draw(world, 8) == 0;
         next->is_global = story->has_globals && draw(world, 8) > 0;
+        next->has_alias ^= draw(world, 4) == 0;
+        next->reports_on_db ^= draw(world, 4) == 0;
         *wish = *next;
         if (odd < SHOP_REPORT && wish->services[odd].is_there)
                 wish->services[odd].mood = moods[odd][draw(world, 3)];
@@ -331,6 +338,18 @@ static void check_is_whole(World *world, const Application *app) {
         }
 }
 
+/* The timer is off for a moment when its service gets other names, so a command that dies may leave it so. */
+static bool changes_names(const Application *app, const Service *service) {
+        for (size_t i = 0; service && service->kind == SERVICE_SCHEDULED && i <= app->n_superseded; i++) {
+                const Service *other =
+                        version_service(i < app->n_superseded ? app->superseded[i] : app->pending, "report");
+
+                if (other && other->cluster[0].names.length != service->cluster[0].names.length)
+                        return true;
+        }
+        return false;
+}
+
 static void check_is_on(Story *story, const Application *app) {
         const bool is_finished = head_unfinished(&app->head) == CHANGE_NONE;
 
@@ -340,7 +359,7 @@ static void check_is_on(Story *story, const Application *app) {
                                                       application_is_in_the_way(app, app->pending, shop_services[i]) ||
                                                       application_is_in_the_way(app, app->current, shop_services[i]));
 
-                story->stopped[i] |= must_go;
+                story->stopped[i] |= must_go || changes_names(app, service);
                 for (unsigned number = 1; service && number <= (is_finished ? application_replicas(app, service) : 1);
                      number++)
                         if (!story->stopped[i] && !is_on(story->world, service, number))
@@ -399,6 +418,8 @@ static Ending run_command(Story *story, const Command *command, bool *ret_can_wo
                 checked.named = app.head.change.services.length > 0 ? app.head.change.services.items[0] : NULL;
         for (size_t i = 0; command->verb >= CHANGE_STOP && i < SHOP_SERVICES; i++)
                 story->stopped[i] |= concerns(command, shop_services[i]);
+        if (!starts)
+                schedule_guard(programs_schedule(world), false);
         world_tell(world, NULL, "command: %s %s %.0u%s%s", command->verb ? change_verb_name(command->verb) : "resume",
                    command->named ? command->named : "", command->number, command->no_rollback ? " --no-rollback" : "",
                    *ret_can_work ? "" : ", which cannot work");
@@ -416,6 +437,8 @@ static Ending run_command(Story *story, const Command *command, bool *ret_can_wo
                 world_violate(world, "the command fails, although nothing is wrong");
         story->is_calm &= ending == ENDED_WELL || ending == ENDED_BY_REFUSAL ||
                           (ending == ENDED_BADLY && !command->no_rollback && app.current);
+        if (ending == ENDED_BADLY && programs_are_slow(world)) /* fleet has brought a slow version back, unwatched */
+                story->is_calm = false;
         return ending;
 }
 
@@ -435,6 +458,7 @@ static void finish(Story *story, const Command *last) {
         Ending ending;
 
         story->deaths = story->faults = 0;
+        programs_schedule(world)->has_long_runs = false;
         heal(story);
         do { /* a move that is still under way may start a slow program again */
                 while (programs_are_slow(world) && !world->failed)
@@ -452,6 +476,8 @@ static void finish(Story *story, const Command *last) {
             head_unfinished(&app.head) != CHANGE_NONE)
                 world_violate(world, "the head still has an unfinished change");
         story->is_calm = ending == ENDED_WELL && command.verb == CHANGE_DEPLOY && !has_transfers(world);
+        if (story->is_calm)
+                schedule_guard(programs_schedule(world), true);
 }
 
 static void run_round(Story *story) {
@@ -462,6 +488,7 @@ static void run_round(Story *story) {
 
         shop_read(&story->shop, &app);
         command = draw_command(story, &app);
+        programs_schedule(world)->has_long_runs = draw(world, 8) == 0;
         story->deaths = draw(world, 2) * (3 + draw(world, 60));
         story->faults = draw(world, 2) * (3 + draw(world, 40));
         if ((run_command(story, &command, &can_work) != ENDED_WELL || !story->is_calm) && draw(world, 3) > 0)
@@ -508,7 +535,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
         pass(world, 2 * plan.ttl);
         for (size_t i = 0; i < ROUNDS && !world->failed; i++)
                 run_round(&story);
-        programs_forbid_gaps(world, false);
+        end_calm(&story);
         world_deinit(world);
         programs_end(world);
         network_end(world);

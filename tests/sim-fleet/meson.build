@@ -18,6 +18,7 @@ sim_fleet_sources = files(
   'programs.c',
   'recovery-watch.c',
   'recovery.c',
+  'schedules.c',
   'transfers-watch.c',
   'transfers.c',
   'units.c',

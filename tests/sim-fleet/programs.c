@@ -44,6 +44,7 @@ struct Programs {
         json_t *worked; /* "UNIT HASH" → when it last did */
         bool forbids_gaps;
         int first_home;
+        Schedule schedule;
 };
 
 /* A health check or a look at a container. Each is answered a moment later. */
@@ -128,7 +129,11 @@ bool programs_are_slow(const World *world) {
                 if (program->pid > 0 && program->mood == MOOD_SLOW && world->now < program->ready)
                         return true;
         }
-        return false;
+        return world->now < world->programs->schedule.last_end;
+}
+
+Schedule *programs_schedule(const World *world) {
+        return &world->programs->schedule;
 }
 
 void programs_forbid_gaps(World *world, bool forbids) {
@@ -156,6 +161,8 @@ static void on_end(World *world, Timer *timer) {
         world_tell(world, program->machine, "the program of %s exits with %d", program->unit, !succeeds);
         if (program->is_job && succeeds)
                 note_work(program);
+        if (is_of(program, "report"))
+                schedule_run_ends(programs_schedule(world), program->machine, true);
         fake_supervisor_unit_exits(program->machine->fake, program->unit, !succeeds);
         machine_turn(program->machine);
 }
@@ -223,6 +230,8 @@ static void begin_program(Program *program, pid_t pid) {
                 program->ready = USEC_INFINITY;
         else if (program->mood == MOOD_SLOW)
                 program->ready += SLOW_START;
+        else if (is_of(program, "report"))
+                program->ready += schedule_run_begins(programs_schedule(world), program->machine);
         else if (program->mood == MOOD_GOOD && !is_of(program, "worker"))
                 program->ready += random_below(chance, 8 * USEC_PER_SEC);
         world_tell(world, program->machine, "the program of %s begins, and is %s", program->unit,
@@ -240,6 +249,8 @@ static void stop_program(Program *program, bool has_ended) {
 
         if (works(program))
                 note_work(program);
+        if (is_of(program, "report"))
+                schedule_run_ends(programs_schedule(world), program->machine, false);
         program->is_stopping = true;
         program->pid = has_ended ? 0 : program->pid;
         /* A client can stop its container without the engine, unless it is killed first. */
@@ -509,6 +520,7 @@ void programs_begin(World *world) {
         random_seed(&programs->chance, world->seed ^ (uint64_t)4 << 40);
         programs->worked = json_object();
         programs->first_home = NOBODY;
+        schedule_begin(&programs->schedule, world);
         for (size_t i = 0; i < world->plan.machines; i++) {
                 programs->hosts[i] = (Host){.base = {.disks = list_disks,
                                                      .now = read_clock,

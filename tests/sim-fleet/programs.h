@@ -3,6 +3,7 @@
  * The programs in the containers of deploys.c, and what an agent can find out about them. The version of a unit's bundle
  * says how its program behaves, as in "Files=shop.web@crashes.7". All functions do nothing in other seeds.
  */
+#include "schedules.h"
 #include "world.h"
 
 typedef enum Mood {
@@ -49,11 +50,13 @@ Usec programs_last_worked(const World *world, const char *name, const char *hash
 /* Whether an instance of the web service accepts connections. */
 bool programs_serve(const World *world);
 
-/* Whether a program with MOOD_SLOW is still on its way. */
+/* Whether a program with MOOD_SLOW is still on its way, or a long run has yet to end. */
 bool programs_are_slow(const World *world);
 
 /* While this is set, it is a violation if none does. */
 void programs_forbid_gaps(World *world, bool forbids);
+
+Schedule *programs_schedule(const World *world);
 
 /* The machine on which the database has first started, or NOBODY. */
 int programs_first_home(const World *world);

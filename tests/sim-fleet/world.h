@@ -91,6 +91,7 @@ typedef enum Count {
         COUNT_COMMANDS_KILLED,
         COUNT_ENGINES_AWAY,
         COUNT_CONTAINERS_OUTLASTING,
+        COUNT_SCHEDULED_RUNS,
         COUNT_RECOVERIES,
         COUNT_KINDS,
 } Count;
