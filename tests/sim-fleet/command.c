@@ -92,7 +92,8 @@ static void write_head(Driver *driver) {
 /* ---- the draft ---- */
 
 static void write_compose(const Wish *wish, Buffer *to) {
-        const char *common = wish->restarts ? "image: i, restart: always" : "image: i";
+        _cleanup_free_ char *common = str_printf("image: i%s%s", wish->restarts ? ", restart: always" : "",
+                                                 wish->stops_slowly ? ", stop_grace_period: 190s" : "");
         static const char first[] = "deploy: {update_config: {order: start-first}}";
         static const char check[] = "healthcheck: {test: [CMD, x], interval: 3s, timeout: 1s, retries: 4}";
 

@@ -20,6 +20,7 @@ typedef struct Wish {
         unsigned replicas;   /* of web */
         bool is_checked;     /* web has a health check, and otherwise "order: start-first" */
         bool restarts;       /* "restart: always" */
+        bool stops_slowly;   /* db, web and worker have a stop_grace_period of minutes, and use it */
         bool port_is_dbs;    /* and otherwise the worker's */
         bool is_global;      /* the worker is */
         bool has_large_file; /* for db */

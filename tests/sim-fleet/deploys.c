@@ -17,7 +17,7 @@ typedef struct Story {
         Shop shop;
         Wish wish; /* of the last deploy, without its faults */
         unsigned releases;
-        bool has_globals;
+        bool has_globals, has_slow_stops;
         bool is_calm;                /* all has worked, and nothing has happened to a machine or a program since */
         bool stopped[SHOP_SERVICES]; /* by somebody, or by a change that needs the service out of its way */
         Machine *rebooting;
@@ -228,6 +228,7 @@ static void draw_wish(Story *story, Wish *wish) {
         next->port_is_dbs ^= draw(world, 8) == 0;
         next->has_large_file = draw(world, 8) == 0;
         next->is_global = story->has_globals && draw(world, 8) > 0;
+        next->stops_slowly = story->has_slow_stops && draw(world, 2);
         next->has_alias ^= draw(world, 4) == 0;
         next->reports_on_db ^= draw(world, 4) == 0;
         *wish = *next;
@@ -520,7 +521,11 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
                                 .history = 1000,
                                 .start = 100 * USEC_PER_MSEC,
                                 .stop = (seed % 7 < 2 ? 10 : 1) * USEC_PER_SEC};
-        Story story = {.world = world, .has_globals = seed % 4 == 1, .is_calm = true, .reboot = TIMER_INIT(on_reboot)};
+        Story story = {.world = world,
+                       .has_globals = seed % 4 == 1,
+                       .has_slow_stops = seed % 3 == 1,
+                       .is_calm = true,
+                       .reboot = TIMER_INIT(on_reboot)};
 
         world_init(world, seed, verbose, &plan);
         network_make_sites(world);

@@ -294,7 +294,7 @@ static void draw_stop(Machine *machine, const char *name, const char *verb, Fake
         world_tell(world, machine, "%s %s", verb, name);
         if (unit != NOBODY && machine->running[unit])
                 watch_stop(machine, (size_t)unit);
-        fake_supervisor_set_delay(machine->fake, operation, world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
+        fake_supervisor_set_delay(machine->fake, operation, programs_stop_time(machine, name) + world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
 }
 
 static void watched_stop(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata) {

@@ -12,6 +12,7 @@
 #include "transfers.h"
 
 #define CHECK_GIVES_UP (20 * USEC_PER_SEC)
+#define SLOW_STOP (180 * USEC_PER_SEC)
 #define SLOW_START (150 * USEC_PER_SEC)
 
 enum { PROGRAMS_MAX = 16 };
@@ -23,7 +24,7 @@ typedef struct Program {
         char unit[32]; /* "": this place is free */
         char hash[UNIT_HASH_HEX_SIZE];
         Mood mood;
-        bool is_job;
+        bool is_job, stops_slowly;
         pid_t pid; /* 0: it does not run */
         bool is_stopping;
         bool waits;        /* for the engine */
@@ -127,6 +128,8 @@ bool programs_are_slow(const World *world) {
                 const Program *program = &world->programs->hosts[i / PROGRAMS_MAX].programs[i % PROGRAMS_MAX];
 
                 if (program->pid > 0 && program->mood == MOOD_SLOW && world->now < program->ready)
+                        return true;
+                if (program->pid > 0 && program->stops_slowly && program->is_stopping)
                         return true;
         }
         return world->now < world->programs->schedule.last_end;
@@ -278,6 +281,7 @@ void programs_watch_load(Machine *machine, const char *name, Slice text, const c
         *program = (Program){.machine = machine,
                              .mood = mood_of_text(copy),
                              .is_job = strstr(copy, "Type=oneshot"),
+                             .stops_slowly = strstr(copy, "TimeoutStopSec=200"),
                              .end = TIMER_INIT(on_end)};
         TEXT_COPY(program->unit, name);
         TEXT_COPY(program->hash, hash);
@@ -294,6 +298,15 @@ void programs_watch_unit(Machine *machine, const char *name, const SupervisorSta
                 stop_program(program, state->main_pid != program->pid);
         if (program->pid == 0 && state->main_pid > 0 && !str_equals(state->active, "deactivating"))
                 begin_program(program, state->main_pid);
+}
+
+/* That of web includes the wait for its requests. */
+Usec programs_stop_time(Machine *machine, const char *name) {
+        const Program *program = find_program(host_of(machine), name);
+
+        if (!program || program->pid == 0 || !program->stops_slowly || !programs_schedule(machine->world)->is_guarded)
+                return 0;
+        return is_of(program, "web") ? 2 * SLOW_STOP : SLOW_STOP;
 }
 
 void programs_watch_power_off(Machine *machine) {

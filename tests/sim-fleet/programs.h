@@ -32,6 +32,9 @@ void programs_watch_load(Machine *machine, const char *name, Slice text, const c
 void programs_watch_unit(Machine *machine, const char *name, const SupervisorState *state);
 void programs_watch_power_off(Machine *machine);
 
+/* How much longer than usual the unit's program takes to end, now that it is told to. That is 0 after a fault. */
+Usec programs_stop_time(Machine *machine, const char *name);
+
 /* While its container engine is away, a machine's containers do not start, and may outlive their units. */
 void programs_set_engine(Machine *machine, bool is_away);
 
@@ -50,7 +53,7 @@ Usec programs_last_worked(const World *world, const char *name, const char *hash
 /* Whether an instance of the web service accepts connections. */
 bool programs_serve(const World *world);
 
-/* Whether a program with MOOD_SLOW is still on its way, or a long run has yet to end. */
+/* Whether a program with MOOD_SLOW is still on its way, or a long run or a slow stop has yet to end. */
 bool programs_are_slow(const World *world);
 
 /* While this is set, it is a violation if none does. */

@@ -5,6 +5,7 @@
 
 #include "base/duration.h"
 #include "fleet/unit/application-keys.h"
+#include "fleet/unit/request-wait.h"
 
 #define OWN_SECTION "\n[X-Faering]\n"
 
@@ -161,6 +162,15 @@ char *service_text(const AppOptions *options, const Version *version, const Serv
         if (buffer_length(&theirs) > 0)
                 (void)buffer_printf(&result, "FollowsCopies=%.12s\n", digest);
         return buffer_steal_string(&result, NULL);
+}
+
+Usec service_stop_time(const Service *service) {
+        static const char key[] = "\nTimeoutStopSec=";
+        const char *line = strstr(service->unit, key);
+        const uint64_t seconds = line ? strtoull(line + strlen(key), NULL, 10) : 0;
+        const Usec stop = min_of(seconds, (uint64_t)UINT32_MAX) * USEC_PER_SEC;
+
+        return stop + (service->publish.keys.length > 0 ? min_of(stop, REQUEST_WAIT_MAX) : 0);
 }
 
 int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *error) {

@@ -32,6 +32,9 @@ const char *copies_of_group(const AppOptions *options, const Version *version, c
 /* The text of the service's unit or timer, which the caller frees. NULL: out of memory. */
 char *service_text(const AppOptions *options, const Version *version, const Service *service, bool is_timer);
 
+/* The longest time from the order to stop the service to its end: the wait for its requests, and its TimeoutStopSec=. */
+Usec service_stop_time(const Service *service);
+
 /* The hash by which fleet knows a text. -ENOMEM, or -EINVAL with `error`. */
 int text_hash(const char *text, char ret[static UNIT_HASH_HEX_SIZE], Error *error);
 

@@ -36,6 +36,7 @@ typedef struct Unit {
         bool is_spared;                       /* it is a job whose new text has finished before */
         uint16_t closed_port; /* the published port for which its new text waited at the last look, or 0 */
         WatchTerms terms;
+        Usec stop_time; /* the part of terms.timeout that is only for the earlier container to stop */
         Watch watch;
         Usec began;
         Usec stranded_since; /* it cannot get on without a person or a lost machine; 0: it can */
@@ -261,6 +262,14 @@ bool schedule_holds_unit_back(Rollout *run, const Unit *unit);
 
 /* After each step. -ETIMEDOUT with `error` once a run has been waited for too long. */
 int schedules_check_wait(Rollout *run, Error *error);
+
+/* ---- stops.c ---- */
+
+/* How much longer than usual a container of the service may take to stop, in any version that may still run. */
+Usec rollout_extra_stop_time(const Rollout *run, const char *service);
+
+/* Whether its machine still has the container of an earlier text or start. */
+bool instance_is_still_stopping(const Instance *instance);
 
 /* ---- unit.c ---- */
 

@@ -7,6 +7,7 @@ app_rollout_sources = files(
   'rollout.c',
   'run.c',
   'schedules.c',
+  'stops.c',
   'unit.c',
 )
 app_rollout_dependencies = [app_model_dep]

@@ -403,13 +403,14 @@ static int advance(Rollout *run, Error *error) {
 /* No version could take the place of a container that may still run, so there is no way back either. */
 static int wait_for_engine(Rollout *run, Error *error) {
         const Instance *instance = run->unconfirmed;
-        const Usec limit = max_of(run->request.wait, ROLLOUT_PATIENCE);
+        Usec limit = max_of(run->request.wait, ROLLOUT_PATIENCE);
 
         if (!instance || run->outcome != ROLLOUT_UNDER_WAY) {
                 run->engine_missed = 0;
                 run->has_named_engine = false;
                 return 0;
         }
+        limit += rollout_extra_stop_time(run, instance->service.text);
         if (run->engine_missed == 0)
                 run->engine_missed = run->now;
         if (!run->has_named_engine && run->now >= run->engine_missed + TELL) {
@@ -429,12 +430,13 @@ static int wait_for_engine(Rollout *run, Error *error) {
 /* A move stands still while its machine cannot show that nothing writes. The version is not at fault for that. */
 static int wait_for_volume(Rollout *run, Error *error) {
         const Instance *instance = run->without_data;
-        const Usec limit = max_of(run->request.wait, VOLUME_WAIT);
+        Usec limit = max_of(run->request.wait, VOLUME_WAIT);
 
         if (!instance || run->outcome != ROLLOUT_UNDER_WAY) {
                 run->data_missed = 0;
                 return 0;
         }
+        limit += rollout_extra_stop_time(run, instance->service.text);
         if (run->data_missed == 0)
                 run->data_missed = run->now;
         rollout_look_again(run, run->data_missed + limit);

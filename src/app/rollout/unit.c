@@ -11,6 +11,7 @@
 #define CRASHING (30 * USEC_PER_SEC) /* many programs crash until their database answers */
 #define FAILOVER (45 * USEC_PER_SEC) /* until a unit without data has another machine */
 #define TO_ASK (30 * USEC_PER_SEC)   /* fleet's trial lasts so much longer than the command waits before it asks */
+#define LONG_STOP (10 * USEC_PER_SEC)
 #define FOR_EVER ((Usec)INT32_MAX * USEC_PER_MSEC)
 #define CLOCKS_APART (7 * USEC_PER_SEC)
 
@@ -140,6 +141,15 @@ static WatchTerms terms_for(const Rollout *run, const Unit *unit, const UnitVerd
         return terms;
 }
 
+/* Raises the limit by the time that the earlier container has to stop, and returns that time. */
+static Usec add_stop_time(const Rollout *run, const Unit *unit, WatchTerms *terms) {
+        const Usec extra = rollout_extra_stop_time(run, unit->part->service->name);
+        const Usec added = terms->timeout > 0 ? min_of(extra, FOR_EVER - terms->timeout) : 0;
+
+        terms->timeout += added;
+        return added;
+}
+
 /* fleet must not undo a trial at the moment at which the command asks about it. */
 static WatchTerms trial_terms(const Rollout *run, const Unit *unit) {
         WatchTerms terms = unit->terms;
@@ -246,6 +256,8 @@ void unit_begin(Rollout *run, Unit *unit) {
         unit->is_touched = is_own_trial || (changes && (!unit->part->obstacle || !unit_has_its_text(run, unit)));
         unit->is_alone = unit->is_touched && before.kind != VERDICT_STOPPED;
         unit->terms = terms_for(run, unit, is_own_trial || changes ? &before : &(UnitVerdict){0});
+        if (changes || is_own_trial || instance_is_still_stopping(instance))
+                unit->stop_time = add_stop_time(run, unit, &unit->terms);
         if (changes && unit->part->obstacle && !(run->goes_back && unit->is_touched)) {
                 _cleanup_free_ char *why = str_printf("it depends on %s, which does not work", unit->part->obstacle);
 
@@ -404,6 +416,27 @@ static bool follow_trial(Rollout *run, Unit *unit) {
         return unit->phase != PHASE_BAD && (unit->phase != PHASE_TRIAL || unit_has_its_text(run, unit));
 }
 
+/* Says why nothing happens during a long stop. Afterwards the start gets its usual limit, in fleet's trial as well. */
+static void follow_stop(Rollout *run, Unit *unit) {
+        static const char why[] = "the earlier container has a long stop_grace_period, and has not ended yet";
+        const Instance *instance = unit_instance(run, unit);
+
+        if (unit->stop_time == 0 || !*instance->state.hash)
+                return;
+        if (instance_is_still_stopping(instance)) {
+                rollout_look_again(run, unit->began + LONG_STOP);
+                if (!unit->told && run->now >= unit->began + LONG_STOP) {
+                        unit->told = strdup(why);
+                        unit_say(run, unit, "waiting: ", why);
+                }
+                return;
+        }
+        unit->terms.timeout -= unit->stop_time;
+        unit->stop_time = unit->watch.spent = unit->watch.counts_since = 0;
+        if (unit->phase == PHASE_TRIAL)
+                rollout_act(run, ROLLOUT_RENEW_TRIAL, unit->name.text, NULL)->terms = trial_terms(run, unit);
+}
+
 static void follow_start(Rollout *run, Unit *unit) {
         const Instance *instance = unit_instance(run, unit);
         const UnitVerdict verdict = unit_verdict_now(run, unit);
@@ -425,6 +458,7 @@ static void follow_start(Rollout *run, Unit *unit) {
                 succeed(run, unit, &verdict); /* how its runs go is up to its timer */
                 return;
         }
+        follow_stop(run, unit);
         note_use_of_data(unit, &verdict);
         if (verdict_is_running(&verdict)) /* otherwise fleet may be ending a trial that took too long */
                 unit->closed_port = verdict.reason == REASON_PORT_CLOSED ? verdict.port : 0;

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/volume/volume.h"
+#include "fleet/unit/request-wait.h"
 
 /* A unit that waits for a machine or for another unit fails once no unit has been starting for so long. */
 #define STANDSTILL (20 * USEC_PER_SEC)
@@ -26,6 +27,7 @@ typedef struct Start {
         const char *unit;
         UnitRequirements requirements;
         ServiceKind kind;
+        Usec stop_time; /* with the wait for its requests */
         Watch watch;
         WatchOutcome outcome;
         VerdictReason told;
@@ -37,6 +39,7 @@ typedef struct Starts {
         Start *items;
         size_t length;
         Usec begun, last_progress;
+        Usec stop_time; /* the longest that one of the followed units may take to stop */
 } Starts;
 
 static void starts_deinit(Starts *starts) {
@@ -68,6 +71,7 @@ static int read_units(Starts *starts) {
                 if (fleet_read_options(unit, &file) < 0 ||
                     unit_requirements_read(&file, start->unit, &start->requirements) < 0)
                         return fleet_fail(group, "cannot read the unit %s", start->unit);
+                start->stop_time = 2 * unit_request_wait(&file);
         }
         return 0;
 }
@@ -93,6 +97,7 @@ static void choose_units(Starts *starts, const json_t *volumes) {
                             (!has_one_of(&start->requirements.volumes, volumes) && !has_one_of(together, groups)))
                                 continue;
                         start->outcome = WATCH_OPEN;
+                        starts->stop_time = max_of(starts->stop_time, start->stop_time);
                         has_grown = true;
                         for (size_t k = 0; k < together->length; k++)
                                 (void)json_array_append_new(groups, json_string(together->items[k]));
@@ -111,11 +116,15 @@ static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Use
         WatchTerms own = terms;
 
         own.may_cycle = start->requirements.n_ports == 0 && start->requirements.networking.n_published == 0;
+        /* A member of the group without a volume may still be stopping when the data has arrived. */
+        if (str_equals(verdict.why, PROGRESS_GROUP) && now < starts->begun + starts->stop_time)
+                starts->last_progress = now;
         if (is_blocked(&verdict)) {
                 start->watch = (Watch){0};
                 verdict_describe(&verdict, why);
-                return now < min_of(starts->last_progress + STANDSTILL, starts->begun + WAIT_MAX) ? WATCH_OPEN
-                                                                                                  : WATCH_FAILED;
+                if (now >= starts->begun + starts->stop_time + WAIT_MAX)
+                        return WATCH_FAILED;
+                return now < starts->last_progress + STANDSTILL ? WATCH_OPEN : WATCH_FAILED;
         }
         starts->last_progress = now;
         if (only_has_to_run && verdict_is_running(&verdict)) {

@@ -166,8 +166,7 @@ static bool must_wait(AgentUnit *unit, const UnitText *text) {
         char *progress;
 
         if (name)
-                return wait_for(unit, name,
-                                strdup(PROGRESS_WAITING "its group to stop on the machine that it comes from"));
+                return wait_for(unit, name, strdup(PROGRESS_GROUP));
         for (size_t i = 0; i < requirements->n_needs; i++) {
                 const RegistryUnit *other;
 
