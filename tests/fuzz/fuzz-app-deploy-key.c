@@ -15,12 +15,19 @@ static bool is_own_source(const char *source) {
                str_starts_with(source, "project_") || str_starts_with(source, "project.");
 }
 
+/* A colon may follow the path. */
+static bool is_time_zone(const char *text) {
+        const Slice path = {text, strcspn(text, ":")};
+
+        return slice_equals(path, slice_from("/etc/localtime")) ||
+               slice_equals(path, slice_from("/usr/share/zoneinfo"));
+}
+
 static void check_container(const json_t *container) {
-        static const char *const absent[] = {"Privileged",   "Devices", "DeviceCgroupRules", "PidMode",
-                                             "UTSMode",      "Links",   "VolumesFrom",       "PortBindings",
-                                             "CgroupParent", "Sysctls"};
+        static const char *const absent[] = {"Privileged", "Devices",     "DeviceCgroupRules", "PidMode",     "UTSMode",
+                                             "Links",      "VolumesFrom", "PortBindings",      "CgroupParent"};
         const json_t *host = json_object_get(json_object_get(container, "create"), "HostConfig"), *item;
-        const char *mode = json_text(host, "NetworkMode");
+        const char *mode = json_text(host, "NetworkMode"), *name;
         size_t i;
 
         for (i = 0; i < ARRAY_SIZE(absent); i++)
@@ -28,10 +35,14 @@ static void check_container(const json_t *container) {
         assert(str_equals(mode, "none") || str_equals(mode, "disabled") || str_starts_with(mode, "cluster:project"));
         assert(!str_equals(json_text(host, "IpcMode"), "host") &&
                !json_has_text(json_object_get(host, "CapAdd"), "CAP_SYS_ADMIN"));
+        json_object_foreach (json_object_get(host, "Sysctls"), name, item)
+                assert(str_starts_with(name, "net.") && !strstr(name, "forward"));
         json_array_foreach (json_object_get(host, "Binds"), i, item)
-                assert(is_own_source(json_as_text(item)));
+                assert(is_own_source(json_as_text(item)) ||
+                       (is_time_zone(json_as_text(item)) && strstr(json_as_text(item), ":ro")));
         json_array_foreach (json_object_get(host, "Mounts"), i, item)
-                assert(str_equals(json_text(item, "Type"), "tmpfs") || is_own_source(json_text(item, "Source")));
+                assert(str_equals(json_text(item, "Type"), "tmpfs") || is_own_source(json_text(item, "Source")) ||
+                       (is_time_zone(json_text(item, "Source")) && json_flag(item, "ReadOnly")));
         json_array_foreach (json_object_get(container, "volumes"), i, item)
                 assert(json_object_size(json_object_get(item, "DriverOpts")) == 0 &&
                        is_own_source(json_text(item, "Name")));

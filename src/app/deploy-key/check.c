@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "app/deploy-key/harmless.h"
 #include "app/deploy-key/internal.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -19,6 +20,7 @@ static const struct {
         [AMOUNT_RESERVED_MEMORY] = {"reservation of memory", "max-memory", {"mem_reservation", "mem_reservation"}},
         [AMOUNT_RESERVED_CPU] = {"reservation of processors", "max-cpus", {"deploy", "deploy"}},
         [AMOUNT_STOP] = {"time to stop", NULL, {"stop_grace_period", "stop_grace_period"}},
+        [AMOUNT_LOG] = {"size of the logs (max-size times max-file)", NULL, {"logging", "logging"}},
 };
 
 /* ---- refusals ---- */
@@ -178,7 +180,8 @@ static void write_amount(Amount which, uint64_t amount, Buffer *to) {
 
 static void check_amount(const KeyCheck *check, const Pairing *pairing, Amount which) {
         const DeployBounds *set = &check->key->bounds;
-        const uint64_t bounds[AMOUNTS] = {set->memory, set->millicpus, 0, set->memory, set->millicpus, FREE_STOP_SEC};
+        const uint64_t bounds[AMOUNTS] = {set->memory,   set->millicpus,    0, set->memory, set->millicpus,
+                                          FREE_STOP_SEC, HARMLESS_LOG_BYTES};
         const uint64_t wanted = pairing->wanted->amounts[which], granted = pairing->granted->amounts[which];
         const bool only_bound_counts = pairing->is_new && granted == AMOUNT_UNLIMITED && bounds[which] > 0;
         const uint64_t most = only_bound_counts ? bounds[which] : max_of(granted, bounds[which]);

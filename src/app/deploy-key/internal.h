@@ -27,6 +27,7 @@ typedef enum Amount {
         AMOUNT_RESERVED_MEMORY,
         AMOUNT_RESERVED_CPU,
         AMOUNT_STOP, /* whoever replaces the instance waits so long */
+        AMOUNT_LOG,
         AMOUNTS
 } Amount;
 

@@ -2,6 +2,7 @@ app_deploy_key_sources = files(
   'check.c',
   'data.c',
   'extent.c',
+  'harmless.c',
   'keys.c',
   'loss-files.c',
   'loss-variables.c',

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "app/deploy-key/harmless.h"
 #include "app/deploy-key/listing.h"
 #include "app/draft/engine-socket.h"
 #include "base/array.h"
@@ -78,7 +79,7 @@ static void classify(const UseListing *listing, KeyMount *mount) {
                 mount->is_lasting = str_starts_with(source, APP_IN_FOLDER);
         } else {
                 mount->is_lasting = !volume_is_system_path(source) && !str_ends_with(source, ".sock");
-                mount->needs_grant = true;
+                mount->needs_grant = !harmless_path(source) || max_of(mount->access, mount->below) == MOUNT_WRITES;
         }
 }
 

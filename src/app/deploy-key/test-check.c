@@ -81,7 +81,11 @@ static const struct {
          ROOT},
         {"tmpfs: ['/t:rbind']", "the option rbind", ROOT},
         {"tmpfs: ['/t:size=1m,dev']", "the option dev", ROOT},
-        {"volumes: ['/etc/localtime:/etc/localtime:ro']", "the machine's path /etc/localtime", HARMLESS},
+        {"volumes: ['/etc/timezone:/etc/timezone:ro']", "the machine's path /etc/timezone", HARMLESS},
+        {"volumes: ['/etc/localtime:/proc/version:ro']", "a mount at /proc/version", HARMLESS},
+        {"volumes: [{type: bind, source: /usr/share/zoneinfo, target: /z, read_only: true, bind: {recursive: "
+         "writable}}]",
+         "/usr/share/zoneinfo to write to", ROOT},
         {"volumes: ['./a.txt:/proc/sys/kernel/core_pattern:ro']", "a mount at /proc/sys", HARMLESS},
         {"tmpfs: [/./sys//class]", "a mount at /sys/class", HARMLESS},
         {"tmpfs: [/dev]", "a mount at /dev", HARMLESS},
@@ -101,7 +105,17 @@ static const struct {
         {"oom_score_adj: -1000", "\"oom_score_adj\"", HARMLESS},
         {"oom_kill_disable: true", "\"oom_kill_disable\"", HARMLESS},
         {"cpu_shares: 100000", "\"cpu_shares\"", HARMLESS},
-        {"cpuset: '0'", "\"cpuset\"", HARMLESS},
+        {"ulimits: {core: 1000000}", "\"ulimits\" for core", HARMLESS},
+        {"ulimits: {nofile: {soft: 1024, hard: 2000000}}", "\"ulimits\" for nofile", HARMLESS},
+        {"ulimits: {nproc: 9, rtprio: 1}", "\"ulimits\" for rtprio", HARMLESS},
+        {"sysctls: {net.core.somaxconn: 65536}", "\"sysctls\" for net.core.somaxconn", HARMLESS},
+        {"logging: {options: {max-size: 257m}}", "the size of the logs (max-size times max-file) of web above 512m",
+         HARMLESS},
+        {"logging: {options: {max-file: 52}}", "the size of the logs", HARMLESS},
+        {"logging: {options: {max-size: 9999999t, max-file: 100}}", "web", HARMLESS},
+        {"logging: {options: {max-size: 1k, max-file: 101}}", "\"logging\"", HARMLESS},
+        {"logging: {options: {tag: sshd}}", "\"logging\"", HARMLESS},
+        {"logging: {options: {mode: non-blocking, max-buffer-size: 9g}}", "\"logging\"", HARMLESS},
         {"blkio_config: {weight: 1000}", "\"blkio_config\"", HARMLESS},
         {"dns: 127.0.0.53", "\"dns\"", HARMLESS},
         {"logging: {driver: journald}", "\"logging\"", HARMLESS},
@@ -131,6 +145,40 @@ static void test_each_use_needs_a_grant(void **state) {
                 if (key_find_root(side_version(&side), &why) != (grants[i].danger == ROOT))
                         fail_msg("%s: %s", grants[i].line, why.text);
         }
+}
+
+/* A key may add each, also to a new service, and take it back. An administrator's restriction stays all the same. */
+static void test_harmless_settings_need_no_grant(_unused_ void **state) {
+        static const char *const lines[] = {
+                "logging: {driver: json-file, options: {max-size: 100m, max-file: 5, compress: 'true', tag: web}}",
+                "logging: {options: {max-size: 0.25 GB}}",
+                "logging: {driver: local}",
+                "logging: {driver: none}",
+                "volumes: ['/etc/localtime:/etc/localtime:ro', '/usr/share/zoneinfo:/usr/share/zoneinfo:ro']",
+                "ulimits: {nofile: {soft: 65536, hard: 1048576}, nproc: 65535, core: 0}",
+                "sysctls: {net.core.somaxconn: 1024, net.ipv4.tcp_keepalive_time: 30}",
+                "oom_score_adj: 500",
+                "cpu_shares: 512",
+                "cpuset: '0'",
+                "mem_limit: 64m\n    memswap_limit: 128m\n    mem_swappiness: 10",
+                "runtime: runc\n    userns_mode: host\n    isolation: default",
+        };
+        const StringList shared = {0};
+
+        for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+                _cleanup_free_ char *text = str_printf(WEB "    %s\n" OTHER "    %s\n", lines[i], lines[i]);
+                _cleanup_side_ Side plain = {0}, with = {0};
+
+                expect((Case){WEB, text, .refusal = NULL});
+                draft_side(WEB, &plain);
+                draft_side(text, &with);
+                assert_int_equal(side_check_after(&plain, &with, &plain, (DeployBounds){0}, &shared, NULL), 0);
+        }
+        expect((Case){WEB, WEB "    mem_limit: 64m\n    memswap_limit: 129m\n", .refusal = "memswap_limit"});
+        expect((Case){WEB "    cpu_shares: 2\n", WEB "    cpu_shares: 512\n", .refusal = "without this setting"});
+        expect((Case){WEB "    ulimits: {nproc: 9}\n", WEB "    ulimits: {nproc: 9, nofile: 9}\n", .refusal = NULL});
+        expect((Case){WEB "    logging: {options: {max-size: 9g}}\n", WEB "    logging: {options: {max-size: 5g}}\n",
+                      .refusal = NULL});
 }
 
 static void test_ordinary_changes_are_free(void **state) {
@@ -499,6 +547,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_own_keys_in_the_store_need_no_grant),
                 cmocka_unit_test(test_each_use_needs_a_grant),
+                cmocka_unit_test(test_harmless_settings_need_no_grant),
                 cmocka_unit_test(test_ordinary_changes_are_free),
                 cmocka_unit_test(test_a_grant_is_for_one_service_and_one_value),
                 cmocka_unit_test(test_volumes_and_networks_of_others),

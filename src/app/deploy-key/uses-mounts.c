@@ -1,4 +1,5 @@
 /* Lists the paths and volumes that a service takes from outside of its application. */
+#include "app/deploy-key/harmless.h"
 #include "app/deploy-key/listing.h"
 #include "app/draft/engine-socket.h"
 #include "base/json.h"
@@ -6,7 +7,6 @@
 #include "fleet/unit/volume-name.h"
 
 #define TMPFS_OPTIONS "exec gid mode noatime nodev noexec nosuid nr_inodes relatime ro rw size uid"
-#define CLOCK_PATHS "/etc/localtime /etc/timezone /usr/share/zoneinfo"
 
 /* Links inside of a bundle's folder may lead anywhere. The runner keeps those of the folder volume within that. */
 bool uses_is_of_project(const UseListing *listing, const char *source) {
@@ -28,10 +28,10 @@ static void add_access(const UseListing *listing, UseFinding finding, const char
 /* Each engine's socket makes a service root on its machine, and a first draft cannot know which of them it will get. */
 static void add_path(const UseListing *listing, const char *source, bool is_read_only) {
         const char *path = app_unify_socket(source);
-        const bool is_clock = is_read_only && is_listed(CLOCK_PATHS, slice_from(path));
+        const bool is_clock = is_read_only && str_equals(path, "/etc/timezone");
         const UseFinding finding = {is_clock ? USE_GRANTED | USE_COPIABLE : USE_ROOT, .key = "volumes", .entry = path};
 
-        if (!uses_is_of_project(listing, path))
+        if (!uses_is_of_project(listing, path) && !(is_read_only && harmless_path(path)))
                 add_access(listing, finding, "the machine's path", is_read_only);
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "app/deploy-key/harmless.h"
 #include "app/deploy-key/listing.h"
 #include "base/app-keys.h"
 #include "base/app-labels.h"
@@ -21,7 +22,7 @@
 #define OWN_HOST_FIELDS                                                                                                \
         "Binds CapAdd CapDrop CpuPeriod CpuQuota DnsOptions DnsSearch ExtraHosts GroupAdd Init IpcMode Memory "        \
         "MemoryReservation Mounts NanoCpus NetworkMode PidMode PidsLimit PortBindings SecurityOpt "                    \
-        "ShmSize Tmpfs VolumesFrom"
+        "ShmSize Sysctls Tmpfs Ulimits VolumesFrom"
 
 #define DEFAULT_CAPABILITIES                                                                                           \
         "CAP_AUDIT_WRITE CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_FSETID CAP_KILL CAP_MKNOD CAP_NET_BIND_SERVICE "    \
@@ -54,9 +55,7 @@ static const struct {
         {"ReadonlyPaths", "security_opt", USE_ROOT},
         {"ReadonlyRootfs", "read_only", USE_KEPT},
         {"Runtime", "runtime", USE_GRANTED | USE_COPIABLE},
-        {"Sysctls", "sysctls", USE_GRANTED},
         {"UTSMode", "uts", USE_ROOT},
-        {"Ulimits", "ulimits", USE_GRANTED | USE_COPIABLE},
         {"UsernsMode", "userns_mode", USE_GRANTED | USE_COPIABLE}, /* the engine has no user namespaces */
 };
 
@@ -99,14 +98,6 @@ void uses_add(const UseListing *listing, UseFinding finding, const char *format,
 
 /* ---- plain fields ---- */
 
-/* These fields can give more than the default, or less. */
-static bool is_restriction(const char *field, const json_t *value) {
-        for (size_t i = 0; str_equals(field, "Ulimits") && i < json_array_size(value); i++)
-                if (json_int(json_array_get(value, i), "Hard") >= 0)
-                        return true;
-        return str_equals(field, "OomScoreAdj") && json_integer_value(value) > 0;
-}
-
 static void add_field(const UseListing *listing, const char *field, const json_t *value) {
         UseFinding finding = {.flags = USE_ROOT, .detail = value};
         const json_t *item;
@@ -120,8 +111,10 @@ static void add_field(const UseListing *listing, const char *field, const json_t
                 if (strncmp(field, host_fields[i].field, length + !host_fields[i].field[length]) == 0)
                         finding = (UseFinding){host_fields[i].flags, host_fields[i].key, .detail = value};
         }
-        if (is_restriction(field, value))
+        if (str_equals(field, "OomScoreAdj") && json_integer_value(value) > 0)
                 finding.flags |= USE_KEPT;
+        if (value == json_object_get(listing->host, field) && harmless_field(field, listing->host))
+                finding.flags &= ~(UseFlags)USE_GRANTED;
         if (!str_equals(field, "Devices")) {
                 uses_add(listing, finding, "this setting of \"%s\"", finding.key ?: field);
                 return;
@@ -138,6 +131,28 @@ void uses_add_fields(const UseListing *listing, const json_t *object, const char
         json_object_foreach ((json_t *)object, field, value)
                 if (!is_listed(own, slice_from(field)))
                         add_field(listing, field, value);
+}
+
+/* A limit can give more than the default, or less. */
+static void add_kernel_settings(const UseListing *listing) {
+        const json_t *value;
+        const char *name;
+        size_t i;
+
+        json_array_foreach (json_object_get(listing->host, "Ulimits"), i, value) {
+                const json_int_t soft = json_int(value, "Soft"), hard = json_int(value, "Hard");
+                UseFinding finding = {USE_COPIABLE, "ulimits", json_text(value, "Name"), .detail = value};
+
+                if (!harmless_ulimit(finding.entry, soft, hard))
+                        finding.flags |= USE_GRANTED;
+                if (hard >= 0)
+                        finding.flags |= USE_KEPT;
+                uses_add(listing, finding, "this setting of \"ulimits\" for %s", finding.entry);
+        }
+        json_object_foreach (json_object_get(listing->host, "Sysctls"), name, value)
+                if (!harmless_sysctl(name, json_as_text(value)))
+                        uses_add(listing, (UseFinding){USE_GRANTED, "sysctls", name, .detail = value},
+                                 "this setting of \"sysctls\" for %s", name);
 }
 
 /* A deploy sets these itself, over what the file says. On a volume, the file could name another application. */
@@ -279,6 +294,7 @@ static void read_amounts(const json_t *body, uint64_t amounts[static AMOUNTS]) {
                                    : (json_amount(host, "NanoCpus") + NANO_PER_MILLI / 2) / NANO_PER_MILLI);
         amounts[AMOUNT_PIDS] = limit_of(json_amount(host, "PidsLimit"));
         amounts[AMOUNT_RESERVED_MEMORY] = json_amount(host, "MemoryReservation");
+        amounts[AMOUNT_LOG] = harmless_log_bytes(json_object_get(json_object_get(host, "LogConfig"), "Config"));
         amounts[AMOUNT_STOP] = json_int(body, "StopTimeout") < 0 ? AMOUNT_UNLIMITED : json_amount(body, "StopTimeout");
 }
 
@@ -311,6 +327,7 @@ int uses_list(KeyVersion version, const Service *service, bool is_granted, Uses 
         uses_add_fields(&listing, listing.body, OWN_FIELDS);
         uses_add_fields(&listing, listing.host, OWN_HOST_FIELDS);
         uses_add_labels(&listing, json_object_get(listing.body, "Labels"), "labels");
+        add_kernel_settings(&listing);
         add_privileges(&listing);
         add_namespace(&listing, "IpcMode", "ipc");
         add_namespace(&listing, "PidMode", "pid");
