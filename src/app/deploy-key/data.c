@@ -1,20 +1,35 @@
-/* Keeps a deploy key from leaving data behind, and from weakening its copies. */
+/*
+ * Keeps a deploy key from leaving the administrator's data behind, and from weakening its copies. What keys have added since
+ * the granted version, a key may also remove. No deploy deletes a volume, so that data is kept.
+ */
 #include "app/deploy-key/internal.h"
 #include "app/draft/copying.h"
 #include "fleet/unit/application-keys.h"
 
 static const char *const file_keys[COPY_KEY_RECOVER] = {"copy_every", "copy_keep", "copy_pause", "copy_to"};
 
-/* This goes by the current version, since a service that a key has added has data, too. Returns whether it has refused. */
-static bool check_kept(const KeyCheck *check, const Service *old) {
+static bool writes_data(const Service *service) {
+        return service->writes_data && service->data.keys.length > 0;
+}
+
+static bool have_common(const StringList *first, const StringList *second) {
+        for (size_t i = 0; i < first->length; i++)
+                if (string_list_contains(second, first->items[i]))
+                        return true;
+        return false;
+}
+
+/* A service must keep the data that it has now and had in the granted version. Returns whether it has refused. */
+static bool check_kept(const KeyCheck *check, const Service *old, const Service *granted) {
         const Service *service = version_service(check->wanted.version, old->name);
         const Refusal refusal = {GRAVITY_DATA, old->name, .key = "volumes"};
-        const bool writes = old->writes_data && old->data.keys.length > 0;
+        const bool writes = writes_data(old) && writes_data(granted);
+        const bool has_run = application_replicas(check->app, old) > 0 && application_replicas(check->app, granted) > 0;
         bool has_refused = false;
 
-        if (!writes && old->own_volumes.length == 0)
+        if (!writes && !have_common(&old->own_volumes, &granted->own_volumes))
                 return false;
-        if (!service || (application_replicas(check->app, service) == 0 && application_replicas(check->app, old) > 0)) {
+        if (!service || (application_replicas(check->app, service) == 0 && has_run)) {
                 key_refuse(check, (Refusal){GRAVITY_DATA, .service = old->name}, "remove %s, which has data",
                            old->name);
                 return true;
@@ -24,7 +39,8 @@ static bool check_kept(const KeyCheck *check, const Service *old) {
                 return true;
         }
         for (size_t i = 0; i < old->volumes.length; i++) {
-                if (string_list_contains(&service->volumes, old->volumes.items[i]))
+                if (string_list_contains(&service->volumes, old->volumes.items[i]) ||
+                    !string_list_contains(&granted->volumes, old->volumes.items[i]))
                         continue;
                 key_refuse(check, refusal, "take the data in %s away from %s", old->volumes.items[i], old->name);
                 has_refused = true;
@@ -98,9 +114,12 @@ static void check_recovery(const KeyCheck *check, const Service *service) {
 }
 
 void key_check_data(const KeyCheck *check) {
-        version_foreach (check->app->current, old)
-                if (!check_kept(check, old)) /* the paths would only say the same again */
+        version_foreach (check->app->current, old) {
+                const Service *granted = version_service(check->granted.version, old->name);
+
+                if (granted && !check_kept(check, old, granted)) /* the paths would only say the same again */
                         check->refusals->lacks_memory |= key_check_data_paths(check, old) < 0;
+        }
         version_foreach (check->wanted.version, service) {
                 check_copies(check, service);
                 check_recovery(check, service);

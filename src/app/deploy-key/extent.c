@@ -91,12 +91,27 @@ static char *place_of(const KeyMount *mount, const char *path) {
         return str_printf("%s%s%s", mount->source, mount->part, path + strlen(mount->target));
 }
 
-static int check_path(const KeyCheck *check, const char *service, const KeyMounts *running, const KeyMounts *wanted,
-                      const char *path) {
-        const KeyMount *old = key_mounts_find(running, path), *mount = key_mounts_find(wanted, path);
+/* The mounts of one service in the three versions. */
+typedef struct MountSides {
+        KeyMounts granted, running, wanted;
+} MountSides;
+
+static void mount_sides_deinit(MountSides *sides) {
+        key_mounts_deinit(&sides->granted);
+        key_mounts_deinit(&sides->running);
+        key_mounts_deinit(&sides->wanted);
+}
+
+/* Otherwise a key has put the data there, or there is none. */
+static bool is_granted_data(const MountSides *sides, const char *path) {
+        return is_data(key_mounts_find(&sides->granted, path)) && is_data(key_mounts_find(&sides->running, path));
+}
+
+static int check_path(const KeyCheck *check, const char *service, const MountSides *sides, const char *path) {
+        const KeyMount *old = key_mounts_find(&sides->running, path), *mount = key_mounts_find(&sides->wanted, path);
         _cleanup_free_ char *before = NULL, *after = NULL;
 
-        if (!is_data(old))
+        if (!is_granted_data(sides, path))
                 return 0;
         if (!version_service(check->wanted.version, service)) {
                 key_refuse(check, (Refusal){GRAVITY_DATA, .service = service}, "remove %s, which has data", service);
@@ -119,27 +134,28 @@ static void check_instances(const KeyCheck *check, const Service *old, const Key
         const unsigned has = application_replicas(check->app, version_service(check->wanted.version, old->name));
         const unsigned granted = application_replicas(check->app, version_service(check->granted.version, old->name));
 
-        if (!is_data(mount) || has >= had || (has > 0 && (has >= granted || !strstr(mount->source, APP_INSTANCE))))
+        if (has >= min_of(had, granted) || (has > 0 && !strstr(mount->source, APP_INSTANCE)))
                 return;
         if (version_service(check->wanted.version, old->name)) /* otherwise check_path() has refused it */
                 key_refuse(check, (Refusal){GRAVITY_DATA, .service = old->name},
                            "remove instance %u of %s, which has data at %s", has + 1, old->name, mount->target);
 }
 
-/* What a path leads to changes only at a mount point, so those of both sides stand for all paths. */
+/* What a path leads to changes only at a mount point, so those of the three sides stand for all paths. */
 int key_check_data_paths(const KeyCheck *check, const Service *old) {
-        _cleanup_key_mounts_ KeyMounts running = {0}, wanted = {0};
+        _cleanup_(mount_sides_deinit) MountSides sides = {0};
+        const KeyMounts *const all[] = {&sides.running, &sides.wanted, &sides.granted};
 
-        if (key_mounts_list(check->running, old->name, &running) < 0 ||
-            key_mounts_list(check->wanted, old->name, &wanted) < 0)
+        if (key_mounts_list(check->granted, old->name, &sides.granted) < 0 ||
+            key_mounts_list(check->running, old->name, &sides.running) < 0 ||
+            key_mounts_list(check->wanted, old->name, &sides.wanted) < 0)
                 return -ENOMEM;
-        key_mounts_foreach (&running, mount) {
-                if (check_path(check, old->name, &running, &wanted, mount->target) < 0)
-                        return -ENOMEM;
-                check_instances(check, old, mount);
-        }
-        key_mounts_foreach (&wanted, mount)
-                if (check_path(check, old->name, &running, &wanted, mount->target) < 0)
-                        return -ENOMEM;
+        for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+                key_mounts_foreach (all[i], mount)
+                        if (check_path(check, old->name, &sides, mount->target) < 0)
+                                return -ENOMEM;
+        key_mounts_foreach (&sides.running, mount)
+                if (is_granted_data(&sides, mount->target))
+                        check_instances(check, old, mount);
         return 0;
 }

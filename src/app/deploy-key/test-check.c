@@ -432,6 +432,40 @@ static void test_data_and_copies_stay(void **state) {
         expect_each(cases, ARRAY_SIZE(cases));
 }
 
+#define DB_AND_NEW "volumes: {rows: , new: }\nservices:\n  db:\n    image: db\n"
+
+static void test_a_key_takes_back_the_data_that_it_has_added(_unused_ void **state) {
+        static const struct {
+                const char *granted, *running, *wanted, *refusal;
+        } cases[] = {
+                {WEB, DB "  web: {image: web}\n", WEB, NULL},
+                {WEB, DB "  web: {image: web}\n", DB "    scale: 0\n  web: {image: web}\n", NULL},
+                {WEB, WEB "    volumes: [./files:/files, /unnamed]\n", WEB, NULL},
+                {DB, DB OTHER "    volumes: [rows:/rows]\n", DB, NULL},
+                {DB, DB_AND_NEW "    volumes: [rows:/rows, new:/new]\n", DB, NULL},
+                {DB "    scale: 0\n", DB, DB "    scale: 0\n", NULL},
+                {DB, DB_AND_NEW "    volumes: [rows:/rows, new:/new]\n", DB_AND_NEW "    volumes: [new:/new]\n",
+                 "take the data in project_rows"},
+                {DB, DB_AND_NEW "    volumes: [rows:/rows, new:/new]\n",
+                 DB_AND_NEW "    volumes: [rows:/new, new:/rows]\n", "take the data at /rows"},
+                {DB, DB OTHER "    volumes: [rows:/rows]\n",
+                 "volumes: {rows: }\nservices:\n" OTHER "    volumes: [rows:/rows]\n", "remove db"},
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_side_ Side granted = {0}, running = {0}, wanted = {0};
+                Error error = ERROR_NONE;
+                int r;
+
+                draft_side(cases[i].granted, &granted);
+                draft_side(cases[i].running, &running);
+                draft_side(cases[i].wanted, &wanted);
+                r = side_check_after(&granted, &running, &wanted, (DeployBounds){0}, &(StringList){0}, &error);
+                if (cases[i].refusal ? !strstr(error.text, cases[i].refusal) : r != 0)
+                        fail_msg("case %zu: %s", i, error.text);
+        }
+}
+
 #define THEIRS(mounts) "volumes: {vol: {external: true}}\n" WEB "    volumes: [" mounts "]\n"
 #define PART(path) "{type: volume, source: vol, target: /v, read_only: true, volume: {subpath: " path "}}"
 #define OWN(mounts) "volumes: {vol: }\n" WEB "    volumes: [" mounts "]\n"
@@ -555,6 +589,7 @@ int main(void) {
                 cmocka_unit_test(test_restrictions_stay),
                 cmocka_unit_test(test_instances_and_limits_have_bounds),
                 cmocka_unit_test(test_data_and_copies_stay),
+                cmocka_unit_test(test_a_key_takes_back_the_data_that_it_has_added),
                 cmocka_unit_test(test_grants_have_an_extent),
                 cmocka_unit_test(test_paths_lie_in_the_archive),
                 cmocka_unit_test(test_keys_off_the_list_are_refused),

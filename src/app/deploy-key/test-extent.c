@@ -1,5 +1,6 @@
 /*
- * No edit that a deploy key gets through widens what a container can reach, or takes its data away.
+ * No edit that a deploy key gets through widens what a container can reach, or takes the granted data away. A key can
+ * always go back to the granted version.
  *
  * The test draws projects as small structs, and edits them at random. The checker gets them as Compose files. The oracle
  * shares no code with it: it has a world of numbered folders, mounts them into each container, and looks at every path.
@@ -133,8 +134,8 @@ static const char *find_widening(const World *granted, const World *wanted, size
         return net_of(wanted, box) > net_of(granted, box) ? "reaches more networks" : NULL;
 }
 
-static const char *find_loss(const World *running, const World *wanted, size_t box) {
-        const Sight before = look_around(running, box), after = look_around(wanted, box);
+static const char *find_loss(const World *granted, const World *wanted, size_t box) {
+        const Sight before = look_around(granted, box), after = look_around(wanted, box);
 
         for (unsigned path = 2; path < PATHS; path++) {
                 const Attachment old = before.at[path], now = after.at[path];
@@ -144,7 +145,7 @@ static const char *find_loss(const World *running, const World *wanted, size_t b
                 if (now.tree != old.tree || now.folder != old.folder || now.right != WRITE ||
                     before.owners[path] != after.owners[path])
                         return "has lost data";
-                if (old.tree == UNNAMED && wanted->boxes[box].instances < running->boxes[box].instances)
+                if (old.tree == UNNAMED && wanted->boxes[box].instances < granted->boxes[box].instances)
                         return "has lost an instance with data";
         }
         return NULL;
@@ -305,7 +306,7 @@ static void judge(uint64_t seed, const World *granted, const World *running, con
         _cleanup_buffer_ Buffer first = BUFFER_INIT, second = BUFFER_INIT, third = BUFFER_INIT;
 
         for (size_t box = 0; box < SERVICES; box++) {
-                const char *fault = find_widening(granted, wanted, box) ?: find_loss(running, wanted, box);
+                const char *fault = find_widening(granted, wanted, box) ?: find_loss(granted, wanted, box);
 
                 if (!fault)
                         continue;
@@ -342,6 +343,8 @@ static void push_edits(uint64_t seed, Tally *tally) {
                         continue;
                 }
                 judge(seed, &first, &current, &next);
+                if (side_check_after(&granted, &wanted, &granted, (DeployBounds){0}, &shared, &error) < 0)
+                        fail_msg("seed %u: no way back: %s", (unsigned)seed, error.text);
                 tally->accepted += !version_has_same_services(wanted.draft.version, running.draft.version);
                 side_deinit(&running);
                 running = wanted;

@@ -138,7 +138,13 @@ def test_a_new_volume_is_never_that_of_another(one):
         for script in ("", "true"):
             key.ok("deploy own", project({"web": service(script, volumes=["rows:/rows"])}, volumes={"rows": {}}))
             assert app.inspect("web.1")["Mounts"][0]["Name"] == "own.added.rows" and app.sh("web", "ls /rows") == ""
-        assert "take all data that it writes away" in refusal(key, "rollback own 1")
+        app.sh("web", "echo kept >/rows/file")
+        key.ok("rollback own 1")
+        cache = service(volumes=["rows:/rows", "/etc/localtime:/etc/localtime:ro"], logging={"options": {"max-size": "1m"}})
+        key.ok("deploy own", project({"web": service(), "cache": cache}, volumes={"rows": {}}))
+        assert app.sh("cache", "cat /rows/file") == "kept"
+        assert "its data is kept" in key.ok("deploy own", project({"web": service()}))
+        assert len(app.ps()) == 1 and one.sh("m1", "docker run --rm -v own.added.rows:/rows bb cat /rows/file") == "kept\n"
         app.file = {"services": {"web": service(volumes=["old:/old"])}, "volumes": {"old": {"name": "own_rows", "external": True}}}
         app.deploy()
         assert app.sh("web", "cat /old/file") == "theirs"
