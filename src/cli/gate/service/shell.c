@@ -14,18 +14,26 @@
 
 enum { LOOK_MSEC = 200 };
 
-/* Returns false if the client has gone meanwhile. */
+static bool take_slot(int slots, const GateRequest *request) {
+        for (unsigned slot = 0; slot < SLOTS_OF_COMMANDS; slot++)
+                if (slot_try(slots, request->id, slot))
+                        return true;
+        return false;
+}
+
+/* Returns false if the client has gone meanwhile. Of two that arrive together, the second looks again before it complains. */
 static bool wait_for_slot(int slots, const GateRequest *request) {
-        for (bool is_first = true;; is_first = false) {
-                for (unsigned slot = 0; slot < SLOTS_OF_COMMANDS; slot++)
-                        if (slot_try(slots, request->id, slot))
-                                return true;
-                if (is_first)
+        const SlotLine line = slot_line_join(slots, request->id, clock_monotonic());
+
+        for (unsigned looks = 0; !slot_line_is_first(slots, line) || !take_slot(slots, request); looks++) {
+                if (looks == 1)
                         cli_complain(GATE_PROGRAM, "this key runs %d commands on this machine; waiting until one ends",
                                      SLOTS_OF_COMMANDS);
                 if (poll(&(struct pollfd){.fd = STDOUT_FILENO}, 1, LOOK_MSEC) > 0)
                         return false;
         }
+        slot_line_leave(slots, line);
+        return true;
 }
 
 static int fail_closed(int number) {
