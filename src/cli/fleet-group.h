@@ -21,6 +21,7 @@ typedef struct FleetGroup {
         bool knows_keys;             /* likewise of the keys of applications */
         bool old;                    /* speaks as fleetctl */
         const struct DeployKey *key; /* whose command it runs; NULL: it has full access */
+        struct Ticket *ticket;       /* that the gate has taken for that command; may be NULL */
         FleetClient client;
         Error error;         /* of the client's last failure */
         Ui ui;               /* puts the machines' names into its complaints */

@@ -3,20 +3,13 @@
  * An application as the cluster has it: its records, its lock and its units. docs/formats/applications.md describes the
  * records. Unless a comment says otherwise, functions return 0, or UI_FAILED after they have told the Ui why.
  */
+#include "app/deploy/ticket.h"
 #include "app/draft/draft.h"
 #include "app/model/application.h"
 #include "app/model/deploy-key.h"
 #include "app/report/notes.h"
 #include "client/docker/client.h"
 #include "client/fleet/units.h"
-
-typedef struct AppLock {
-        const char *name;
-        char *holder;  /* the lock's value; NULL: it is not held */
-        pid_t renewer; /* the child process that renews it */
-        int pipe;      /* the renewer releases the lock when this is closed */
-        Usec checked;
-} AppLock;
 
 /* See paths.h. The others are those of AppKnown. */
 typedef struct AppPaths {
@@ -36,7 +29,8 @@ typedef struct App {
         json_int_t index; /* of the head in the store; 0: there is none yet */
         json_t *foreign;  /* name → true, for other units whose names begin alike; NULL before the first look */
         uint64_t changes;
-        AppLock lock, writers_lock;
+        Lease lock, writers_lock;
+        Ticket *ticket; /* borrowed: the place that the gate has taken for this command; may be NULL */
 
         /* For the plan: */
         Notes *notes;          /* NULL: no person reads it, so nothing is held back */
@@ -132,9 +126,12 @@ int app_read_bundle(App *app, const char *bundle, json_t **ret);
 
 /* ---- lock.c ---- */
 
-/* Waits until no other command changes the application. The lock is renewed until app_unlock(). */
+/* Waits until the commands that came earlier have changed the application. The lock is renewed until app_unlock(). */
 int app_lock(App *app);
 void app_unlock(App *app);
+
+/* Only waits until the command's ticket is the first, or has run out. Another command may still hold the lock. */
+int app_await_front(App *app);
 
 /* The lock of the whole cluster that a change holds from its last check for second writers until its head shows it. */
 int app_lock_writers(App *app);

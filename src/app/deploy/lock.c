@@ -1,16 +1,8 @@
-/*
- * Lets one command at a time change an application. The lock is a key that runs out after 30 s. A child process renews
- * it, because the command itself blocks while it asks the user or reads files. That process also releases the lock as
- * soon as the command has ended, in whichever way.
- */
+/* Lets one command at a time change an application, in the order in which they have come. */
 #include <assert.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
-#include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "app/deploy/app.h"
@@ -19,10 +11,9 @@
 #include "base/json.h"
 #include "base/random.h"
 
-#define LOCKS "/faering/v1/application-locks/"
 #define WRITERS_LOCK "@writers" /* no application can have this name */
 
-enum { RENEW_MSEC = 5000, LOOK_MSEC = 250, ANSWER_SEC = 5, QUIET_LOOKS = 8 };
+enum { LOOK_MSEC = 250, QUIET_LOOKS = 8 };
 
 char *app_user(const App *app) {
         char host[HOST_NAME_MAX + 1] = "";
@@ -33,71 +24,6 @@ char *app_user(const App *app) {
         user = getpwuid(getuid());
         (void)gethostname(host, sizeof(host) - 1);
         return str_printf("%s@%s", getenv("SUDO_USER") ?: user ? user->pw_name : "?", host);
-}
-
-/* The request works only while the lock has this command's value. */
-static char *own_target(const AppLock *lock) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-
-        (void)buffer_printf(&target, LOCKS "%s?value=", lock->name);
-        (void)url_encode(&target, URL_SEGMENT, slice_from(lock->holder));
-        return buffer_steal_string(&target, NULL);
-}
-
-static void renew(const App *app, const AppLock *lock, int pipe) {
-        static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
-        HttpCallSpec spec = {.url = &app->fleet->endpoint,
-                             .target = own_target(lock),
-                             .body = slice_from(lock->holder),
-                             .head_timeout = ANSWER_SEC * USEC_PER_SEC};
-        HttpClient *http;
-        uv_loop_t loop;
-        bool ends = false;
-
-        for (size_t i = 0; i < ARRAY_SIZE(ignored); i++)
-                (void)signal(ignored[i], SIG_IGN);
-        for (int fd = 0; fd <= STDERR_FILENO; fd++) /* whoever reads the command's output must see its end */
-                (void)dup2(open("/dev/null", O_RDWR | O_CLOEXEC), fd);
-        http = spec.target && uv_loop_init(&loop) == 0 ? http_client_new(&loop, http_client_config(app->fleet->http))
-                                                       : NULL;
-        while (http && !ends) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                Error error;
-
-                ends = poll(&(struct pollfd){.fd = pipe, .events = POLLIN}, 1, RENEW_MSEC) > 0;
-                spec.method = ends ? "DELETE" : "PUT";
-                ends |= json_call(&loop, http, &spec, &answer, &error) == 0 && answer.status == 409;
-        }
-        _exit(0);
-}
-
-static int start_renewer(const App *app, AppLock *lock) {
-        int ends[2];
-
-        if (pipe2(ends, O_CLOEXEC) < 0)
-                return -errno;
-        lock->renewer = fork();
-        if (lock->renewer == 0) {
-                (void)close(ends[1]);
-                renew(app, lock, ends[0]);
-        }
-        (void)close(ends[0]);
-        lock->pipe = ends[1];
-        return lock->renewer < 0 ? -errno : 0;
-}
-
-static int tell_holder(App *app, const char *name) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = app_request(app, "GET", NULL, &answer, LOCKS "%s", name);
-        const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
-
-        if (code == 0 && *holder)
-                ui_complain(app->ui,
-                            "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 "
-                            "s at most",
-                            (int)strcspn(holder, " "), holder,
-                            str_equals(name, app->name) ? name : "another application");
-        return code;
 }
 
 int app_check_key(App *app) {
@@ -113,72 +39,136 @@ int app_check_key(App *app) {
         return 0;
 }
 
-/* It says whom it waits for after `quiet_looks`. */
-static int take(App *app, const char *name, unsigned quiet_looks, AppLock *lock) {
-        _cleanup_free_ char *user = app_user(app), *target = str_printf(LOCKS "%s?index=0", name), *holder = NULL;
+static void tell_of_holder(const App *app, Slice holder, const char *what) {
+        ui_complain(app->ui,
+                    "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 s at most",
+                    (int)holder.length, holder.data, what);
+}
+
+/* The user hears again whenever the command has moved up. `told` is SIZE_MAX at first. */
+static void tell_of_queue(const App *app, const QueueView *view, size_t *told) {
+        const size_t before = view->ahead + (view->holder.length > 0);
+
+        if (before >= *told)
+                return;
+        if (view->holder.length > 0 && (*told == SIZE_MAX || view->ahead == 0))
+                tell_of_holder(app, view->holder, app->name);
+        if (view->ahead == 1)
+                ui_complain(app->ui, "a command of %.*s has come earlier, and goes first", (int)view->first.length,
+                            view->first.data);
+        else if (view->ahead > 1)
+                ui_complain(app->ui, "%zu commands have come earlier, and go first", view->ahead);
+        *told = before;
+}
+
+/* `lock` stays zeroed if another command has it. */
+static int try_lock(App *app, const char *name, Lease *lock) {
+        _cleanup_free_ char *user = app_user(app), *target = str_printf(LEASES "%s?index=0", name), *holder = NULL;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error = ERROR_NONE;
         uint64_t token;
-        int r;
 
         random_secret(&token, sizeof(token));
         holder = user && target ? str_printf("%s %016" PRIx64, user, token) : NULL;
         if (!holder)
                 return app_out_of_memory(app);
-        for (unsigned looks = 0;; looks++) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code = app_send(
-                        app, &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
-                        &answer);
-
-                if (code != 0)
-                        return code;
-                if (answer.status == 200)
-                        break;
-                if (answer.status == 404)
-                        return ui_fail(app->ui,
-                                       "this machine's faering-fleet knows no applications; it needs a later release");
-                if (answer.status != 409)
-                        return app_fail_refused(app, &answer);
-                if (looks == quiet_looks && tell_holder(app, name) != 0)
-                        return UI_FAILED;
-                (void)poll(NULL, 0, LOOK_MSEC);
-        }
-        *lock = (AppLock){.name = name, .holder = take_ptr(holder), .pipe = -1};
-        r = start_renewer(app, lock);
-        if (r < 0)
-                return ui_fail(app->ui, "cannot start the process that renews the lock: %s", strerror(-r));
-        return 0;
+        if (app_send(app, &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
+                     &answer) != 0)
+                return UI_FAILED;
+        if (answer.status == 409)
+                return 0;
+        if (answer.status != 200)
+                return app_fail_refused(app, &answer);
+        return ui_check(app->ui, lease_keep(app->fleet, name, holder, lock, &error), &error);
 }
 
-static void release(AppLock *lock) {
-        if (!lock->holder)
-                return;
-        if (lock->pipe >= 0)
-                (void)close(lock->pipe);
-        if (lock->renewer > 0)
-                (void)waitpid(lock->renewer, NULL, 0);
-        free(lock->holder);
-        *lock = (AppLock){0};
+int app_await_front(App *app) {
+        _cleanup_free_ char *user = app_user(app);
+        QueueWaiter waiter = {.application = app->name, .user = user, .place = app->ticket->place};
+        Error error = ERROR_NONE;
+        size_t told = SIZE_MAX;
+
+        if (!user)
+                return app_out_of_memory(app);
+        for (;;) {
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                QueueView view;
+
+                if (ticket_look(app->fleet, &waiter, &answer, &view, &error) < 0)
+                        return ui_fail(app->ui, "%s", error.text);
+                if (view.ahead == 0 || !view.has_ticket)
+                        return 0;
+                tell_of_queue(app, &view, &told);
+                (void)poll(NULL, 0, LOOK_MSEC);
+        }
+}
+
+static int wait_in_queue(App *app, Ticket *ticket) {
+        _cleanup_free_ char *user = app_user(app);
+        QueueWaiter waiter = {.application = app->name, .user = user};
+        Error error = ERROR_NONE;
+        size_t told = SIZE_MAX;
+
+        if (!user)
+                return app_out_of_memory(app);
+        for (;;) {
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                QueueView view;
+
+                waiter.place = ticket->place;
+                if (ticket_look(app->fleet, &waiter, &answer, &view, &error) < 0)
+                        return ui_fail(app->ui, "%s", error.text);
+                if (queue_is_turn(&view) && try_lock(app, app->name, &app->lock) != 0)
+                        return UI_FAILED;
+                if (app->lock.holder)
+                        return 0;
+                if (!view.has_ticket && ticket_take(app->fleet, app->name, user, ticket, &error) < 0)
+                        return ui_fail(app->ui, "%s", error.text);
+                if (!queue_is_turn(&view))
+                        tell_of_queue(app, &view, &told);
+                (void)poll(NULL, 0, LOOK_MSEC);
+        }
 }
 
 int app_lock(App *app) {
-        const int code = take(app, app->name, 0, &app->lock);
+        Ticket own = {0}, *ticket = app->ticket ?: &own;
+        const int code = wait_in_queue(app, ticket);
 
+        ticket_deinit(ticket);
         return code != 0 ? code : app_check_key(app);
 }
 
-/* The renewer of the later lock has inherited the pipe of the earlier one, so it must end first. */
 void app_unlock(App *app) {
-        release(&app->writers_lock);
-        release(&app->lock);
+        lease_end(&app->writers_lock);
+        lease_end(&app->lock);
 }
 
+static int tell_of_writer(App *app) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int code = app_request(app, "GET", NULL, &answer, LEASES WRITERS_LOCK);
+        const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
+
+        if (code == 0 && *holder)
+                tell_of_holder(app, (Slice){holder, strcspn(holder, " ")}, "another application");
+        return code;
+}
+
+/* It is held for a moment only, so it has no queue. */
 int app_lock_writers(App *app) {
         assert(app->lock.holder && !app->writers_lock.holder);
-        return take(app, WRITERS_LOCK, QUIET_LOOKS, &app->writers_lock);
+        for (unsigned looks = 0;; looks++) {
+                if (try_lock(app, WRITERS_LOCK, &app->writers_lock) != 0)
+                        return UI_FAILED;
+                if (app->writers_lock.holder)
+                        return 0;
+                if (looks == QUIET_LOOKS && tell_of_writer(app) != 0)
+                        return UI_FAILED;
+                (void)poll(NULL, 0, LOOK_MSEC);
+        }
 }
 
 void app_unlock_writers(App *app) {
-        release(&app->writers_lock);
+        lease_end(&app->writers_lock);
 }
 
 int app_check_lock(App *app) {
@@ -188,9 +178,9 @@ int app_check_lock(App *app) {
         int code;
 
         assert(app->lock.holder);
-        if (app->lock.checked > 0 && now - app->lock.checked < RENEW_MSEC * USEC_PER_MSEC)
+        if (app->lock.checked > 0 && now - app->lock.checked < LEASE_RENEWAL)
                 return 0;
-        target = own_target(&app->lock);
+        target = lease_target(&app->lock);
         code = target ? app_send(app,
                                  &(FleetRequest){.method = "PUT",
                                                  .target = target,

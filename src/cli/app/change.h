@@ -12,7 +12,8 @@
 /* From now on, the group's complaints call services by their names. */
 static inline App app_of_group(FleetGroup *group, const char *name) {
         group->client.services = &group->services;
-        return (App){.fleet = &group->client, .ui = &group->ui, .name = name, .key = group->key};
+        return (App){
+                .fleet = &group->client, .ui = &group->ui, .name = name, .key = group->key, .ticket = group->ticket};
 }
 
 static inline int app_open_in(App *app, FleetGroup *group, const char *name, bool changes) {

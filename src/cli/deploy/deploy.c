@@ -33,6 +33,7 @@ typedef struct Deploy {
         ComposeRequest request;
         DeployProxies proxies;
         char *name, *subject;
+        char *application; /* the name that counts */
         StringList scale;
         DeployVariables variables;
         StringList wishes[PUBLISH_WISHES]; /* as they were given */
@@ -75,6 +76,7 @@ static void deploy_deinit(Deploy *deploy) {
         json_decref(deploy->names);
         free(deploy->name);
         free(deploy->subject);
+        free(deploy->application);
         for (size_t i = 0; i < COPY_KEYS; i++)
                 free(deploy->copy_options[i]);
         copy_settings_deinit(&deploy->copies);
@@ -365,14 +367,65 @@ static int draft_until_settled(Deploy *deploy) {
         return 0;
 }
 
+/* The providers of DNS serve the whole cluster, so a deploy key cannot set them. */
+static int read_domains(FleetGroup *group, Deploy *deploy) {
+        ComposeProject *project = &deploy->project.compose;
+        const json_t *own = json_object_get(project->model, "x-faering");
+
+        if (deploy->only.named.length > 0)
+                return 0;
+        if (!group->key)
+                return deploy_dns_read(&group->ui, project, &deploy->variables, &deploy->domains);
+        if (json_object_get(own, "dns") &&
+            compose_warn(project, own, "dns",
+                         "dns stays as an administrator has deployed it, since a deploy key cannot change it") < 0)
+                return fleet_fail(group, "out of memory");
+        return 0;
+}
+
+static int read_project(FleetGroup *group, Deploy *deploy) {
+        const int code =
+                deploy_read_project(group, !deploy->print, &deploy->variables, &deploy->request, &deploy->project);
+
+        if (code != 0)
+                return code;
+        if (deploy->proxies.code != 0)
+                return deploy->proxies.code;
+        if (project_is_empty(&group->ui, &deploy->project) && !deploy->print)
+                return CLI_FAILED;
+        return read_domains(group, deploy);
+}
+
+/* A command that was ahead in the queue may have stored other variables, and this one must not bring the old ones back. */
+static int take_turn(Deploy *deploy) {
+        const Project unread = {.deletes_files = deploy->project.deletes_files};
+        _cleanup_(project_deinit) Project earlier = {0};
+        App *app = &deploy->app;
+        bool have_changed = false;
+
+        if (deploy->dry)
+                return 0;
+        if (app_lock(app) != 0 || deploy_variables_look_again(&deploy->variables, app, &have_changed) != 0)
+                return CLI_FAILED;
+        if (!have_changed)
+                return 0;
+        earlier = deploy->project;
+        deploy->project = unread;
+        json_decref(take_ptr(deploy->domains));
+        if (read_project(app_group(app), deploy) != 0)
+                return CLI_FAILED;
+        if (!str_equals(app->name, deploy->project.compose.name))
+                return ui_fail(app->ui, "the project has got another name while this command waited. Run it again");
+        return deploy_only_check(&deploy->only, app->ui, &deploy->project, &deploy->scale);
+}
+
 /* An archive comes from no folder, and leaves the application's origin as it is. */
 static int open_for_key(Deploy *deploy) {
         App *app = &deploy->app;
 
         if (checkout_read_archive(app, &deploy->checkout) != 0)
                 return CLI_FAILED;
-        if ((!deploy->dry && app_lock(app) != 0) || app_read(app, false) != 0 ||
-            project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
+        if (app_read(app, false) != 0 || project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
             confinement_read(app, &deploy->confinement) != 0)
                 return CLI_FAILED;
         if (confinement_check_project(app, &deploy->confinement, &deploy->project) != 0)
@@ -383,8 +436,8 @@ static int open_for_key(Deploy *deploy) {
 static int open_for_person(Deploy *deploy) {
         App *app = &deploy->app;
 
-        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || (!deploy->dry && app_lock(app) != 0) ||
-            app_read(app, false) != 0 || checkout_claim(app, &deploy->project, &deploy->checkout) != 0)
+        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || app_read(app, false) != 0 ||
+            checkout_claim(app, &deploy->project, &deploy->checkout) != 0)
                 return CLI_FAILED;
         return project_keep_placement(app->ui, &deploy->project, app->state.current);
 }
@@ -393,6 +446,8 @@ static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
         int code;
 
+        if (take_turn(deploy) != 0)
+                return CLI_FAILED;
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
         if (deploy->subject)
@@ -505,22 +560,6 @@ static int read_names(FleetGroup *group, Deploy *deploy) {
                 for (size_t i = 0; i < deploy->wishes[wish].length; i++)
                         if (app_publish_read_option(wish, deploy->wishes[wish].items[i], deploy->names, &error) < 0)
                                 return fleet_refuse(group, "%s", error.text);
-        return 0;
-}
-
-/* The providers of DNS serve the whole cluster, so a deploy key cannot set them. */
-static int read_domains(FleetGroup *group, Deploy *deploy) {
-        ComposeProject *project = &deploy->project.compose;
-        const json_t *own = json_object_get(project->model, "x-faering");
-
-        if (deploy->only.named.length > 0)
-                return 0;
-        if (!group->key)
-                return deploy_dns_read(&group->ui, project, &deploy->variables, &deploy->domains);
-        if (json_object_get(own, "dns") &&
-            compose_warn(project, own, "dns",
-                         "dns stays as an administrator has deployed it, since a deploy key cannot change it") < 0)
-                return fleet_fail(group, "out of memory");
         return 0;
 }
 
@@ -659,20 +698,17 @@ static int run_deploy(void *userdata, VerbCall *call) {
         code = read_copy_options(group, &deploy);
         if (code != 0)
                 return code;
-        code = deploy_read_project(group, !deploy.print, &deploy.variables, &deploy.request, &deploy.project);
+        code = read_project(group, &deploy);
         if (code != 0)
                 return code;
-        if (deploy.proxies.code != 0)
-                return deploy.proxies.code;
-        if (project_is_empty(&group->ui, &deploy.project) && !deploy.print)
-                return CLI_FAILED;
-        if (read_domains(group, &deploy) != 0)
-                return CLI_FAILED;
         if (deploy.print)
                 return project_print(&group->ui, &deploy.project, &deploy.scale, &deploy.copies, deploy.names);
         if (deploy_only_check(&deploy.only, &group->ui, &deploy.project, &deploy.scale) != 0)
                 return CLI_FAILED;
-        deploy.app = app_of_group(group, deploy.project.compose.name);
+        deploy.application = strdup(deploy.project.compose.name);
+        if (!deploy.application)
+                return fleet_fail(group, "out of memory");
+        deploy.app = app_of_group(group, deploy.application);
         deploy.app.is_named = deploy.name;
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;

@@ -69,6 +69,7 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         if (list_own(group, given, &own) < 0)
                 return fleet_fail(group, "out of memory");
         request->environment = own.items;
+        request->stored = NULL; /* they depend on the name, also when the project is read again */
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
                 r = app_variables_load(&group->client, name, &variables->stored, &problem);
@@ -95,6 +96,21 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
                 return fleet_fail(group, "%s", problem.text);
         if (asks_cluster && (!name || !str_equals(name, project->compose.name)))
                 return fleet_fail(group, "the application's name depends on its own variables. Give it with --name");
+        return 0;
+}
+
+int deploy_variables_look_again(DeployVariables *variables, const App *app, bool *ret_have_changed) {
+        _cleanup_app_variables_ AppVariables now = {0};
+        const json_t *before = variables->stored.values;
+        Error error = ERROR_NONE;
+
+        if (app_variables_load(app->fleet, app->name, &now, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        *ret_have_changed = now.serial != variables->stored.serial || (before && !json_equal(now.values, before));
+        if (!*ret_have_changed)
+                return 0;
+        app_variables_deinit(&variables->stored);
+        string_list_deinit(&variables->for_dns);
         return 0;
 }
 

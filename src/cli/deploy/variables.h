@@ -22,6 +22,9 @@ void deploy_variables_deinit(DeployVariables *variables);
 int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
                         Project *project);
 
+/* Asks whether the stored ones are others by now. Then it forgets them, and the project must be read again. */
+int deploy_variables_look_again(DeployVariables *variables, const App *app, bool *ret_have_changed);
+
 /*
  * Release 0.4.0 kept the stored variables out of env_file, and an upgrade must restart nothing. So the first function has
  * the next drafts do the same for the services that still run that way. The second ends that for those whose finished unit

@@ -22,5 +22,15 @@ void gate_command_deinit(GateCommand *command);
 /* Fills the zeroed `command`. Pure. With `error`: -EINVAL for a mistake, and -EPERM for what the key may not do. -ENOMEM. */
 int gate_command_parse(const char *text, const DeployKey *key, GateCommand *command, Error *error);
 
-/* command-run.c: runs it in this process, within the key's reach, through this machine's fleet. Returns the exit code. */
-int gate_command_run(const DeployKey *key, const GateCommand *command);
+/* ---- command-run.c. Each function talks to this machine's fleet, and leaves no connection open ---- */
+
+struct Ticket;
+
+/* A deploy takes its place in the application's queue before its archive arrives. Other commands leave `ticket` zeroed. */
+int gate_command_enqueue(const DeployKey *key, const GateCommand *command, struct Ticket *ticket, Error *error);
+
+/* Waits until no earlier command is in the queue. Returns the exit code. */
+int gate_command_await(const DeployKey *key, struct Ticket *ticket);
+
+/* Runs it in this process, within the key's reach. Returns the exit code. */
+int gate_command_run(const DeployKey *key, const GateCommand *command, struct Ticket *ticket);

@@ -329,7 +329,7 @@ def test_commands_beyond_the_capacity_wait_and_other_keys_go_on(site, one):
         with site.key.start("deploy site") as silent:
             wait_until("it has the slot for archives", lambda: len(site.host.sh(f"pgrep --uid {USER} --full 'gate serve'").split()) == 7)
             second = sessions.enter_context(site.key.start("deploy site"))
-            read_until(second, "another deploy of this key runs")
+            read_until(second, "a command of key:ci has come earlier")
             ninth = sessions.enter_context(site.key.start("ps site"))
             read_until(ninth, "waiting until one ends")
             other.ok("deploy site", archive(site.files()))

@@ -1,12 +1,15 @@
 """One knows what runs: the commits of versions, the deploys that a plan undoes, and the order of pushes that wait."""
+import contextlib
 import json
 import shlex
+import subprocess
 from collections.abc import Iterator
 
 import pytest
-from applications import QUICK_CHECK, Application, service
-from deploy_keys import Key, keyed_machines, needs_sshd
+from applications import CHECK, QUICK_CHECK, Application, service
+from deploy_keys import Key, archive, keyed_machines, needs_sshd, read_until
 from host_machines import HostMachines
+from waiting import wait_until
 
 pytestmark = needs_sshd
 
@@ -81,3 +84,37 @@ def test_versions_name_their_commits_and_a_plan_each_one_that_it_undoes(pair):
         assert f"{third[:7]}-dirty" in app.app("versions")
         said = pair.sh("m1", f"cd {app.folder}; git checkout -qf {second}; faering deploy --dry-run 2>&1")
         assert said.count("undoes the newer version") == 2 and "version 2," not in said, said
+
+
+def test_deploys_that_wait_keep_their_order_through_different_voters(pair):
+    """Each push is sent when the one before it waits. The owner's variable is set in between, after later pushes could have read it."""
+    def push(number: int, machine: str, sign: str) -> subprocess.Popen:
+        check = {**CHECK, "start_period": "200s"} if number == 1 else QUICK_CHECK
+        web = service(environment={"NUMBER": number, "WORD": "${WORD}"}, healthcheck=check)
+        process = sessions.enter_context(key.start(f"deploy line --subject {number}", machine=machine))
+        process.stdin.write(archive({"compose.yaml": json.dumps({"services": {"web": web}})}))
+        process.stdin.close()
+        read_until(process, sign)
+        return process
+
+    with Application(pair, "line", {"web": service(environment={"WORD": "${WORD}"}, healthcheck=QUICK_CHECK)}) as app, contextlib.ExitStack() as sessions:
+        pair.sh("m1", "faering app env set line WORD=old")
+        app.deploy()
+        key = Key(pair, "pusher")
+        key.allow("line")
+        waiting = [push(1, "m1", "replacing"), push(2, "m1", "another deploy of this key"), push(3, "m2", "a command of key:pusher")]
+        setting = sessions.enter_context(subprocess.Popen(pair.command("exec", "m2", "--", "faering", "app", "env", "set", "line", "WORD=new"),
+                                                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0))
+        read_until(setting, "2 commands have come earlier")
+        app.services["web"]["environment"]["NUMBER"] = "owner"
+        owner = sessions.enter_context(subprocess.Popen(app.command("--subject", "owner"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0))
+        read_until(owner, "3 commands have come earlier")
+        waiting += [setting, owner, push(4, "m2", "4 commands"), push(5, "m1", "5 commands")]
+        release = ["faering", "app", "exec", "line", "web", "--", "sh", "-c", 'test "$NUMBER" = 1 && >/tmp/well']
+        wait_until("the first push runs", lambda: pair.run("m1", *release).returncode == 0)
+        for process in waiting:
+            said = process.stdout.read().decode()
+            assert process.wait() == 0, said
+        assert [row.get("subject") for row in json.loads(app.app("versions", "--json"))] == [None, "1", "2", "3", "owner", "4", "5"]
+        assert "variable WORD" in app.app("diff", "4", "5") and app.sh("web", "echo $NUMBER $WORD") == "5 new"
+        assert not json.loads(pair.sh("m1", "curl -sf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks"))["records"]

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "app/deploy/ticket.h"
 #include "base/log.h"
 #include "base/pass-files.h"
 #include "cli/gate/service/gate.h"
@@ -44,6 +45,7 @@ typedef struct Session {
         Usec checked, confirmed; /* when the key was last asked for, and when it last counted */
         GateCommand command;
         char *name; /* in the journal. It has no options, because their values may be secrets */
+        Ticket ticket;
         Jail jail;
         Relay relay;
 } Session;
@@ -77,6 +79,8 @@ static int unpack(Session *session, Error *error) {
         while (!slot_try(slots, session->key.id, SLOT_ARCHIVE))
                 (void)poll(NULL, 0, TURN_MSEC);
         (void)close(slots);
+        if (session->ticket.place > 0)
+                (void)close(session->ticket.lease.socket);
         (void)alarm(ARCHIVE_MINUTES_MAX * SECONDS_PER_MINUTE);
         r = jail_enter(&session->jail, JAIL_WITHOUT_FLEET, error);
         if (r < 0)
@@ -98,13 +102,16 @@ static int run_child(Session *session, Stage stage, int socket) {
         (void)close(null);
         (void)close(session->files[GATE_FILE_OUTPUT]);
         (void)close(session->files[GATE_FILE_ERRORS]);
+        /* A push that took the key's slot out of turn would wait for an earlier one that needs the slot. */
+        if (stage == STAGE_UNPACK && gate_command_await(&session->key, &session->ticket) != 0)
+                return CLI_FAILED;
         if (stage == STAGE_UNPACK)
                 return unpack(session, &error) < 0 ? cli_fail(GATE_PROGRAM, "%s", error.text) : CLI_OK;
         (void)close(session->files[GATE_FILE_INPUT]);
         (void)close(session->files[GATE_FILE_SLOT]);
         if (jail_enter(&session->jail, JAIL_WITH_FLEET, &error) < 0)
                 return cli_fail(GATE_PROGRAM, "%s", error.text);
-        return gate_command_run(&session->key, &session->command);
+        return gate_command_run(&session->key, &session->command, &session->ticket);
 }
 
 /* ---- watching over them ---- */
@@ -189,8 +196,11 @@ static int run_stage(Session *session, Stage stage, Error *error) {
 /* Returns as run_stage() does. */
 static int run_command(Session *session, Error *error) {
         const GateCommand *command = &session->command;
-        int r = jail_build(&session->jail, command->takes_archive, error);
+        int r = gate_command_enqueue(&session->key, command, &session->ticket, error);
 
+        if (r < 0)
+                return r;
+        r = jail_build(&session->jail, command->takes_archive, error);
         if (r < 0)
                 return r;
         r = command->takes_archive ? run_stage(session, STAGE_UNPACK, error) : 0;
@@ -258,6 +268,7 @@ int gate_serve(void) {
                 relay_complain(&session.relay,
                                "%zu bytes of the output were left out, because the client read too slowly",
                                session.relay.dropped);
+        ticket_deinit(&session.ticket);
         jail_deinit(&session.jail);
         slot_release(session.files[GATE_FILE_SLOT], session.request.id, SLOT_ARCHIVE);
         log_info("%s: ended with exit code %d", session.name ?: "a key that is not confirmed", code);
