@@ -1,7 +1,10 @@
 /* Asks git about a project, and keeps a project from taking over the application of another. */
 #include "app/deploy/checkout.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
@@ -84,6 +87,28 @@ static bool is_dirty(const Checkout *checkout) {
         return r == -EMSGSIZE || (r >= 0 && buffer_length(&changes) > 0);
 }
 
+/*
+ * Files from "git archive" have the time of their commit, and copied ones that of the copy. People edit the Compose files
+ * and .env of an old folder, so those do not count. The folder may be large, so only its top counts.
+ */
+static int64_t find_newest(const ComposeProject *project) {
+        DIR *folder = opendir(project->directory);
+        int64_t newest = 0;
+
+        if (!folder)
+                return 0;
+        for (const struct dirent *entry = readdir(folder); entry; entry = readdir(folder)) {
+                struct stat about;
+
+                if (entry->d_name[0] == '.' || string_list_contains(&project->files, entry->d_name))
+                        continue;
+                if (fstatat(dirfd(folder), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0)
+                        newest = max_of(newest, (int64_t)about.st_mtime);
+        }
+        (void)closedir(folder);
+        return newest;
+}
+
 int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         _cleanup_free_ char *remotes = NULL, *listing = NULL;
         Origin *origin = &checkout->origin;
@@ -93,6 +118,7 @@ int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         origin->folder = checkout_name_folder(checkout->directory);
         if (!origin->folder)
                 return app_out_of_memory(app);
+        checkout->newest = find_newest(&project->compose);
         origin->path = ask_git(checkout, (const char *[4]){"rev-parse", "--show-prefix"});
         if (!origin->path)
                 return 0;

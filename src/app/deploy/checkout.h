@@ -7,6 +7,7 @@ typedef struct Checkout {
         const char *directory; /* borrowed from the project; NULL for the archive of a deploy key */
         Origin origin;
         Commit commit;
+        int64_t newest; /* when the code in the folder last changed, in seconds since 1970 */
 } Checkout;
 
 void checkout_deinit(Checkout *checkout);

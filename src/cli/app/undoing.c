@@ -117,6 +117,15 @@ static void warn(App *app, const AppPlan *plan, const Version *version, const ch
                  buffer_length(why) > 0 ? ": " : "", text_of(why));
 }
 
+static bool has_older_files(const AppPlan *plan, const Version *version) {
+        const Checkout *checkout = plan->checkout;
+
+        if (!checkout || !checkout->directory)
+                return false;
+        return max_of(checkout->newest, checkout->commit.time) <
+               (version->commit.time > 0 ? version->commit.time : version->time);
+}
+
 /* Returns whether it has warned. */
 static bool warn_of_version(App *app, const AppPlan *plan, const Newer *newer) {
         const Commit *commit = &newer->version->commit;
@@ -135,11 +144,11 @@ static bool warn_of_version(App *app, const AppPlan *plan, const Newer *newer) {
                 warn(app, plan, newer->version, "undoes", &why);
                 return true;
         }
-        if (newer->kinship != KINSHIP_UNKNOWN || newer->rebuilt.length == 0 || app->key)
+        if (newer->kinship != KINSHIP_UNKNOWN || newer->rebuilt.length == 0 || !has_older_files(plan, newer->version))
                 return false;
         (void)buffer_append_string(&why, "it has built new code for ");
         app_list_some(&newer->rebuilt, &why);
-        (void)buffer_append_string(&why, ", and git cannot tell whether this folder has that");
+        (void)buffer_append_string(&why, ", and the files in this folder are older");
         warn(app, plan, newer->version, "may undo", &why);
         return true;
 }

@@ -76,8 +76,10 @@ def test_versions_name_their_commits_and_a_plan_each_one_that_it_undoes(pair):
         assert said.count("undoes the newer version") == 2 and f"this checkout lacks its commit {second[:7]}" in said, said
         said = pair.sh("m1", "faering app rollback shop 1 --dry-run 2>&1")
         assert said.count("undoes the newer version") == 2 and third[:7] in said, said
-        said = pair.sh("m1", f"cp -r {app.folder} /srv/plain; cd /srv/plain; rm -r .git; faering deploy --name shop --dry-run 2>&1")
-        assert said.count("may undo the newer version") == 2, said
+        for commit, undone in ((team.first, 2), (second, 1), (third, 0)):
+            said = pair.sh("m1", f"""mkdir /srv/{commit}; cd /srv/{commit}; git -C {team.clone} archive {commit} | tar -x; touch compose.yaml
+                faering deploy --name shop --dry-run 2>&1""")
+            assert said.count("may undo the newer version") == undone, said
 
         pair.sh("m1", f"cd {app.folder}; {GIT} pull -q {team.clone}; echo tried >code")
         assert "undo" not in app.deploy()
