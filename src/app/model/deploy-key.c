@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "app/model/names.h"
-#include "app/model/pairs.h"
 #include "base/deploy-keys.h"
 #include "base/encode.h"
 #include "base/json.h"
@@ -14,7 +13,10 @@
 
 #define FINGERPRINT_PREFIX "SHA256:"
 
-enum { DIGEST_BYTES = 32, KEY_BYTES_MAX = 4096 };
+/* The name of a preview is part of its host name. Without underscores, its volumes and networks are like no other preview's. */
+#define PREVIEW_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
+
+enum { DIGEST_BYTES = 32, KEY_BYTES_MAX = 4096, PATTERN_MAX = 48 };
 
 /* A key is a row of fields with their lengths, and the first is its type (RFC 4253, 5656 and 8709; OpenSSH's PROTOCOL.u2f). */
 static const struct {
@@ -36,7 +38,46 @@ void deploy_key_deinit(DeployKey *key) {
         free(key->name);
         free(key->by);
         string_list_deinit(&key->images);
+        pairs_deinit(&key->previews.publish);
         *key = (DeployKey){0};
+}
+
+int preview_pattern_check(const char *pattern, Error *error) {
+        const size_t length = strspn(pattern, PREVIEW_CHARACTERS);
+
+        if (length > 0 && length <= PATTERN_MAX && pattern[0] != '-' && str_equals(pattern + length, "*"))
+                return 0;
+        return error_set(error, -EINVAL,
+                         "\"%.100s\" cannot be a pattern for previews. A pattern begins with a letter or digit, has up "
+                         "to %d small letters, digits and dashes, and ends with *, as 'shop-pr-*' does",
+                         pattern, PATTERN_MAX);
+}
+
+bool deploy_key_opens(const DeployKey *key, const char *application) {
+        const size_t prefix = strcspn(key->application, "*"), length = strlen(application);
+
+        if (!deploy_key_is_for_previews(key))
+                return str_equals(key->application, application);
+        return length > prefix && length <= APP_NAME_MAX && strncmp(application, key->application, prefix) == 0 &&
+               strspn(application, PREVIEW_CHARACTERS) == length && application[length - 1] != '-';
+}
+
+char *deploy_key_preview_host(const DeployKey *key, const char *application) {
+        const char *domain = key->previews.publish.keys.items[0] + strlen("*");
+
+        return str_printf("%s%.*s", application, (int)strcspn(domain, "/"), domain);
+}
+
+int deploy_key_preview_names(const DeployKey *key, const char *application, json_t *given) {
+        const Pairs *publish = &key->previews.publish;
+
+        for (size_t i = 0; i < publish->keys.length; i++) {
+                _cleanup_free_ char *name = str_printf("%s%s", application, publish->keys.items[i] + strlen("*"));
+
+                if (!name || json_object_set_new(given, name, json_string(publish->values.items[i])) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 static bool is_whole(Slice bytes, Slice type, size_t fields) {
@@ -129,6 +170,23 @@ int deploy_key_id_of(const char *fingerprint, char ret[static DEPLOY_KEY_ID_TEXT
         return set_id(buffer_data(&digest), ret);
 }
 
+/* A preview without one of its limits would have none. */
+static bool has_valid_application(const json_t *record) {
+        static const char *const needed[] = {"maxInstances", "maxMemory", "maxMillicpus", "maxPreviews", "expireAfter"};
+        json_t *publish = json_object_get(record, "publish"), *target;
+        const char *application = json_text(record, "application"), *name;
+
+        if (!preview_is_pattern(application))
+                return app_name_check(application, NULL) == 0;
+        for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
+                if (json_amount(record, needed[i]) == 0)
+                        return false;
+        json_object_foreach (publish, name, target)
+                if (!str_starts_with(name, "*.") || !json_is_string(target))
+                        return false;
+        return json_object_size(publish) > 0 && preview_pattern_check(application, NULL) == 0;
+}
+
 int deploy_key_read(const json_t *record, DeployKey *key, Error *error) {
         if (json_int(record, "format") > DEPLOY_KEY_FORMAT)
                 return error_set(error, -ENOTSUP,
@@ -136,8 +194,7 @@ int deploy_key_read(const json_t *record, DeployKey *key, Error *error) {
                                  "Use the release that wrote it, or a later one",
                                  json_text(record, "name"), (long long)json_int(record, "format"), DEPLOY_KEY_FORMAT);
         if (json_int(record, "format") != DEPLOY_KEY_FORMAT || !json_is_boolean(json_object_get(record, "readOnly")) ||
-            app_name_check(json_text(record, "application"), NULL) < 0 ||
-            deploy_key_check_name(json_text(record, "name"), NULL) < 0 ||
+            !has_valid_application(record) || deploy_key_check_name(json_text(record, "name"), NULL) < 0 ||
             deploy_key_set_public(key, slice_from(json_text(record, "key")), NULL) < 0)
                 return error_set(error, -EINVAL, "the store's record of a deploy key cannot be read");
         key->application = strdup(json_text(record, "application"));
@@ -149,17 +206,28 @@ int deploy_key_read(const json_t *record, DeployKey *key, Error *error) {
         key->bounds = (DeployBounds){.instances = json_amount(record, "maxInstances"),
                                      .memory = json_amount(record, "maxMemory"),
                                      .millicpus = json_amount(record, "maxMillicpus")};
+        key->previews.most = json_amount(record, "maxPreviews");
+        key->previews.lifetime = json_amount(record, "expireAfter");
         if (!key->application || !key->name || !key->by ||
+            pairs_read(json_object_get(record, "publish"), &key->previews.publish) < 0 ||
             list_read(json_object_get(record, "images"), &key->images) < 0)
                 return error_set(error, -ENOMEM, "out of memory");
         return 0;
 }
 
 json_t *deploy_key_write(const DeployKey *key) {
-        return json_pack("{s:i, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:I, s:I, s:I, s:o}", "format", DEPLOY_KEY_FORMAT,
-                         "application", key->application, "name", key->name, "key", key->public_key, "by", key->by,
-                         "time", (json_int_t)key->time, "readOnly", key->is_read_only, "amountsToRoot",
-                         key->amounts_to_root, "maxInstances", (json_int_t)key->bounds.instances, "maxMemory",
-                         (json_int_t)key->bounds.memory, "maxMillicpus", (json_int_t)key->bounds.millicpus, "images",
-                         json_from_list(&key->images));
+        const PreviewRules *rules = &key->previews;
+        json_auto_t *record = json_pack(
+                "{s:i, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:I, s:I, s:I, s:o}", "format", DEPLOY_KEY_FORMAT,
+                "application", key->application, "name", key->name, "key", key->public_key, "by", key->by, "time",
+                (json_int_t)key->time, "readOnly", key->is_read_only, "amountsToRoot", key->amounts_to_root,
+                "maxInstances", (json_int_t)key->bounds.instances, "maxMemory", (json_int_t)key->bounds.memory,
+                "maxMillicpus", (json_int_t)key->bounds.millicpus, "images", json_from_list(&key->images));
+
+        if (deploy_key_is_for_previews(key) &&
+            json_object_update_new(record,
+                                   json_pack("{s:o, s:I, s:I}", "publish", pairs_write(&rules->publish), "maxPreviews",
+                                             (json_int_t)rules->most, "expireAfter", (json_int_t)rules->lifetime)) < 0)
+                return NULL;
+        return take_ptr(record);
 }

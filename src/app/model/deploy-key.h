@@ -1,7 +1,8 @@
 #pragma once
-/* A deploy key: a public ssh key that opens one application (docs/formats/deploy-keys.md). Pure. */
+/* A deploy key: a public ssh key that opens one application, or the previews whose names fit a pattern (docs/formats/deploy-keys.md). Pure. */
 #include <jansson.h>
 
+#include "app/model/pairs.h"
 #include "base/error.h"
 #include "base/str.h"
 
@@ -18,21 +19,52 @@ typedef struct DeployBounds {
         uint64_t millicpus; /* likewise */
 } DeployBounds;
 
+/* What a key for previews may create. Its bounds are the limits of each. */
+typedef struct PreviewRules {
+        Pairs publish;     /* "*.DOMAIN[/PATH]" → its target as in app/draft/publish.h. All have the same domain */
+        uint64_t most;     /* previews at a time */
+        uint64_t lifetime; /* seconds after the last push */
+} PreviewRules;
+
 /* Zeroed is empty. It owns its texts. */
 typedef struct DeployKey {
         char id[DEPLOY_KEY_ID_TEXT]; /* the SHA-256 of the public key, in hexadecimal digits */
         char *public_key;            /* "TYPE BASE64", without options or a comment */
-        char *application, *name;
+        char *application;           /* or a pattern, such as "shop-pr-*" */
+        char *name;
         char *by; /* who has allowed it */
         int64_t time;
         bool is_read_only;
         bool amounts_to_root; /* the administrator accepts that */
         DeployBounds bounds;
-        StringList images; /* further repositories that it may use */
+        StringList images;     /* further repositories that it may use */
+        PreviewRules previews; /* only with a pattern */
 } DeployKey;
 
 void deploy_key_deinit(DeployKey *key);
 #define _cleanup_deploy_key_ _cleanup_(deploy_key_deinit)
+
+/* Whether the word is meant as a pattern, and not as the name of an application. */
+static inline bool preview_is_pattern(const char *word) {
+        return strchr(word, '*') != NULL;
+}
+
+/* -EINVAL with `error`. */
+int preview_pattern_check(const char *pattern, Error *error);
+
+/* `key` may be NULL. */
+static inline bool deploy_key_is_for_previews(const DeployKey *key) {
+        return key && preview_is_pattern(key->application);
+}
+
+/* Whether it may name the application. That of a pattern must also be its own preview, which only the head says. */
+bool deploy_key_opens(const DeployKey *key, const char *application);
+
+/* The host name of that preview, which the caller frees. NULL without memory. */
+char *deploy_key_preview_host(const DeployKey *key, const char *application);
+
+/* Sets the preview's names in `given`, as app_publish_read_option() does. -ENOMEM. */
+int deploy_key_preview_names(const DeployKey *key, const char *application, json_t *given);
 
 /* Sets `public_key` and `id` from the line of a .pub file. -EINVAL with `error`, -ENOMEM. */
 int deploy_key_set_public(DeployKey *key, Slice line, Error *error);

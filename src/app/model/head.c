@@ -251,6 +251,30 @@ ChangeVerb head_unfinished(const Head *head) {
         return head->change.verb == CHANGE_NONE && head->pending > 0 ? CHANGE_DEPLOY : head->change.verb;
 }
 
+/* ---- a preview ---- */
+
+void preview_mark_deinit(PreviewMark *mark) {
+        free(mark->pattern);
+        free(mark->key);
+        *mark = (PreviewMark){0};
+}
+
+/* 0.4.0 leaves the member alone. An administrator's deploy with that release has added a version, or has noted a grant. */
+static int read_preview(const json_t *own, Head *head) {
+        if (!*json_text(own, "pattern") || json_count(own, "last") != head->last || head->granted > 0)
+                return 0;
+        head->preview = (PreviewMark){strdup(json_text(own, "pattern")), strdup(json_text(own, "key")),
+                                      json_int(own, "expires"), json_flag(own, "ending")};
+        return head->preview.pattern && head->preview.key ? 0 : -ENOMEM;
+}
+
+static json_t *write_preview(const Head *head) {
+        const PreviewMark *mark = &head->preview;
+
+        return json_pack("{s:s, s:s, s:I, s:b, s:I}", "pattern", mark->pattern, "key", mark->key, "expires",
+                         (json_int_t)mark->expires, "ending", mark->is_ending, "last", (json_int_t)head->last);
+}
+
 /* ---- the head ---- */
 
 void head_deinit(Head *head) {
@@ -263,6 +287,7 @@ void head_deinit(Head *head) {
         pairs_deinit(&head->renamed);
         json_decref(head->networks);
         free(head->builder);
+        preview_mark_deinit(&head->preview);
         json_decref(head->unknown);
         *head = (Head){0};
 }
@@ -271,7 +296,7 @@ int head_read(const json_t *record, Head *head) {
         static const char *const known[] = {"format",    "current",     "pending", "last",     "versions",
                                             "abandoned", "scale",       "copies",  "publish",  "orders",
                                             "origin",    "change",      "volumes", "networks", "renamed",
-                                            "builder",   "startsFirst", "removed", "granted"};
+                                            "builder",   "startsFirst", "removed", "granted",  "preview"};
 
         head->unknown = json_copy((json_t *)record);
         for (size_t i = 0; i < ARRAY_SIZE(known); i++)
@@ -288,7 +313,8 @@ int head_read(const json_t *record, Head *head) {
             read_numbers(json_object_get(record, "abandoned"), &head->abandoned) < 0 ||
             list_read(json_object_get(record, "volumes"), &head->volumes) < 0 ||
             pairs_read(json_object_get(record, "renamed"), &head->renamed) < 0 ||
-            read_text(record, "builder", &head->builder) < 0 || read_options(record, &head->options) < 0)
+            read_text(record, "builder", &head->builder) < 0 || read_options(record, &head->options) < 0 ||
+            read_preview(json_object_get(record, "preview"), head) < 0)
                 return -ENOMEM;
         return read_change(record, head);
 }
@@ -307,6 +333,7 @@ json_t *head_write(const Head *head) {
                                                       json_pack("{s:I, s:I}", "version", (json_int_t)head->granted,
                                                                 "last", (json_int_t)head->granted_until)) < 0) ||
             (head->change.verb != CHANGE_NONE && json_object_set_new(record, "change", write_change(head)) < 0) ||
+            (head_is_preview(head) && json_object_set_new(record, "preview", write_preview(head)) < 0) ||
             (json_is_object(head->unknown) && json_object_update_missing(record, head->unknown) < 0))
                 return NULL;
         return take_ptr(record);

@@ -86,6 +86,15 @@ void change_deinit(Change *change);
 /* Fills the zeroed `to`, but for what a later change inherits. -ENOMEM. */
 int change_copy(Change *to, const Change *from);
 
+/* It says that a key has created the application as its preview. Zeroed is none. */
+typedef struct PreviewMark {
+        char *pattern, *key; /* of that key's permission, and the key's name */
+        int64_t expires;     /* seconds since 1970 */
+        bool is_ending;      /* its removal has begun */
+} PreviewMark;
+
+void preview_mark_deinit(PreviewMark *mark);
+
 /* Zeroed is that of a new application. */
 typedef struct Head {
         unsigned current, pending, last; /* 0: none */
@@ -101,11 +110,16 @@ typedef struct Head {
         char *builder;     /* may be NULL */
         bool starts_first; /* by default. An application from before this rule has to ask for it */
         bool is_removed;
+        PreviewMark preview;
         json_t *unknown; /* the members that a later release has added; may be NULL */
 } Head;
 
 void head_deinit(Head *head);
 #define _cleanup_head_ _cleanup_(head_deinit)
+
+static inline bool head_is_preview(const Head *head) {
+        return head->preview.pattern != NULL;
+}
 
 /* Fills the zeroed `head`. -ENOMEM. */
 int head_read(const json_t *record, Head *head);
