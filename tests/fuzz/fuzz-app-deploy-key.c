@@ -1,5 +1,5 @@
 /*
- * What a deploy key may add to a plain application: any project is refused with a line, or its containers have nothing from
+ * What a deploy key may add to a plain application, or push as a preview: any project is refused with a line, or its containers have nothing from
  * outside. This judges that by rules of its own, and not by those of app/deploy-key.
  */
 #include <assert.h>
@@ -48,6 +48,36 @@ static void check_container(const json_t *container) {
                        is_own_source(json_text(item, "Name")));
 }
 
+/* `host` is the only name that it may publish. */
+static void check_version(const Side *wanted, const char *host) {
+        version_foreach (wanted->draft.version, service) {
+                assert(service->replicas <= 1 && !service->is_global && service->ports.length == 0);
+                assert(service->bridges.length == 0);
+                for (size_t i = 0; i < service->publish.keys.length; i++)
+                        assert(str_equals(service->publish.keys.items[i], host));
+                for (size_t i = 0; i < service->n_cluster; i++)
+                        assert(str_starts_with(service->cluster[i].network, "project"));
+                for (size_t i = 0; i < service->volumes.length; i++)
+                        assert(is_own_source(service->volumes.items[i]));
+                check_container(json_object_get(wanted->containers, service->name));
+        }
+}
+
+static void check_preview(Slice text) {
+        _cleanup_string_list_ StringList refusals = {0};
+        _cleanup_side_ Side side = {0};
+
+        if (side_push_preview(text, &side, &refusals, &(Error){0}) < 0 || refusals.length > 0)
+                return;
+        check_version(&side, "project.preview.test");
+        version_foreach (side.draft.version, service) {
+                const json_t *body = json_object_get(json_object_get(side.containers, service->name), "create");
+                const json_int_t memory = json_int(json_object_get(body, "HostConfig"), "Memory");
+
+                assert(memory > 0 && memory <= 256 << 20 && !service->copies[COPY_KEY_EVERY]);
+        }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_side_ Side granted = {0}, wanted = {0};
         Error error = ERROR_NONE;
@@ -57,19 +87,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         if (side_draft((Slice){length ? (const char *)bytes : "", length}, &wanted, &error) < 0 ||
             !str_equals(wanted.project.name, "project"))
                 return 0;
+        check_preview((Slice){(const char *)bytes, length});
         r = side_check(&granted, &wanted, (DeployBounds){0}, &(StringList){0}, &error);
         if (r < 0) {
                 assert(r == -EPERM && strstr(error.text, "key"));
                 return 0;
         }
-        version_foreach (wanted.draft.version, service) {
-                assert(service->replicas <= 1 && !service->is_global && service->ports.length == 0);
-                assert(service->publish.keys.length == 0 && service->bridges.length == 0);
-                for (size_t i = 0; i < service->n_cluster; i++)
-                        assert(str_starts_with(service->cluster[i].network, "project"));
-                for (size_t i = 0; i < service->volumes.length; i++)
-                        assert(is_own_source(service->volumes.items[i]));
-                check_container(json_object_get(wanted.containers, service->name));
-        }
+        check_version(&wanted, "");
         return 0;
 }

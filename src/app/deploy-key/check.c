@@ -6,9 +6,10 @@
 #include "app/deploy-key/harmless.h"
 #include "app/deploy-key/internal.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 
-enum { MILLI = 1000, MIB = 1 << 20, FREE_STOP_SEC = 300 };
+enum { MILLI = 1000, MIB = 1 << 20 };
 
 static const struct {
         const char *noun, *option;
@@ -80,7 +81,7 @@ void key_refuse(const KeyCheck *check, Refusal refusal, const char *format, ...)
         va_end(arguments);
         if (refusal.option)
                 (void)buffer_printf(&advice, "An administrator allows it with \"faering app allow %s %s --%s\"",
-                                    check->app->name, check->key->name, refusal.option);
+                                    shell_word(check->key->application).text, check->key->name, refusal.option);
         if (refusal.subject)
                 (void)buffer_printf(&identity, "%s\n%s", refusal.service, refusal.subject);
         if (check->project)
@@ -103,6 +104,11 @@ int key_word_refusals(const KeyCheck *check, StringList *lines) {
         const char *app = check->app->name;
         _cleanup_buffer_ Buffer advice = BUFFER_INIT;
 
+        if (deploy_key_is_for_previews(check->key))
+                return key_refusals_word(check->refusals,
+                                         "Leave that out of the preview with a profile, or with a further Compose file "
+                                         "and -f",
+                                         lines);
         (void)buffer_printf(&advice, "An administrator allows %s ", check->refusals->length > 1 ? "them" : "it");
         if (check->project)
                 (void)buffer_printf(&advice, "by deploying this once with \"faering deploy --name %s\"", app);
@@ -137,8 +143,18 @@ static Gravity gravity_of(const Use *use) {
         return use->flags & USE_COPIABLE ? GRAVITY_SETTING : GRAVITY_REACH;
 }
 
+/* The permission for previews has "*.DOMAIN/PATH" where a preview has "APP.DOMAIN/PATH". */
+static bool is_name_of_preview(const KeyCheck *check, const char *name) {
+        const StringList *names = &check->key->previews.publish.keys;
+
+        for (size_t i = 0; is_named_after(check->app->name, name, '.') && i < names->length; i++)
+                if (str_equals(name + strlen(check->app->name), names->items[i] + strlen("*")))
+                        return true;
+        return false;
+}
+
 static bool lacks_grant(const KeyCheck *check, const Pairing *pairing, const Use *use) {
-        if (!(use->flags & (USE_GRANTED | USE_ROOT)))
+        if (!(use->flags & (USE_GRANTED | USE_ROOT)) || (use->published && is_name_of_preview(check, use->published)))
                 return false;
         if (use->network && (!check->shared || !string_list_contains(check->shared, use->network)))
                 return false;
@@ -155,8 +171,10 @@ static void check_uses(const KeyCheck *check, const Pairing *pairing) {
                         continue;
                 if (use->key && str_equals(use->key, "volumes") && *use->entry) /* one mount has several uses */
                         refusal.subject = use->entry;
-                key_refuse(check, refusal, "give %s %s, which the last deploy with full access has not given to it",
-                           pairing->service, use->phrase);
+                key_refuse(check, refusal, "give %s %s, which %s", pairing->service, use->phrase,
+                           deploy_key_is_for_previews(check->key)
+                                   ? "a preview cannot have"
+                                   : "the last deploy with full access has not given to it");
         }
         for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
@@ -180,8 +198,8 @@ static void write_amount(Amount which, uint64_t amount, Buffer *to) {
 
 static void check_amount(const KeyCheck *check, const Pairing *pairing, Amount which) {
         const DeployBounds *set = &check->key->bounds;
-        const uint64_t bounds[AMOUNTS] = {set->memory,   set->millicpus,    0, set->memory, set->millicpus,
-                                          FREE_STOP_SEC, HARMLESS_LOG_BYTES};
+        const uint64_t bounds[AMOUNTS] = {set->memory,  set->millicpus,    0, set->memory, set->millicpus,
+                                          KEY_STOP_SEC, HARMLESS_LOG_BYTES};
         const uint64_t wanted = pairing->wanted->amounts[which], granted = pairing->granted->amounts[which];
         const bool only_bound_counts = pairing->is_new && granted == AMOUNT_UNLIMITED && bounds[which] > 0;
         const uint64_t most = only_bound_counts ? bounds[which] : max_of(granted, bounds[which]);

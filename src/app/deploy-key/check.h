@@ -12,6 +12,9 @@
 /* Without a bound on instances, a key may add so many services, with one instance each. */
 enum { KEY_NEW_SERVICES = 5 };
 
+/* A key may raise stop_grace_period so far. */
+enum { KEY_STOP_SEC = 300 };
+
 typedef struct KeyVersion {
         const Version *version;   /* may be NULL */
         const json_t *containers; /* service → its container.json */
@@ -31,7 +34,7 @@ typedef struct KeyCheck {
 } KeyCheck;
 
 /* Refuses the keys that are not on the list, and the paths that lie outside of the folder `archive`. */
-void key_check_project(const ComposeProject *project, const char *archive, KeyRefusals *refusals);
+void key_check_project(const ComposeProject *project, const char *archive, const DeployKey *key, KeyRefusals *refusals);
 
 void key_check_version(const KeyCheck *check);
 

@@ -17,6 +17,7 @@ typedef struct Use {
         const char *key; /* of the service in the Compose file; may be NULL */
         char *entry;     /* what the entry of that key says, to find its line */
         char *network;   /* NULL, or one of the application's own: the use counts only if others are in that */
+        char *published; /* NULL, or the name that this use publishes */
 } Use;
 
 /* The limits and reservations of an instance. */
@@ -47,6 +48,9 @@ void uses_deinit(Uses *uses);
 
 /* uses.c: fills the zeroed `uses`. With `is_granted` it adds those that these imply. -ENOMEM. */
 int uses_list(KeyVersion version, const Service *service, bool is_granted, Uses *uses);
+
+/* Whether a program acts on labels of that name. */
+bool uses_is_reserved_label(const char *name);
 
 static inline bool uses_have(const Uses *uses, const char *identity) {
         return map_get(&uses->identities, slice_from(identity)) != NULL;

@@ -87,6 +87,7 @@ static const struct {
 typedef struct ProjectCheck {
         const ComposeProject *project;
         const char *archive;
+        bool is_preview;
         KeyRefusals *refusals;
 } ProjectCheck;
 
@@ -95,8 +96,12 @@ static void refuse(const ProjectCheck *check, const json_t *node, const char *ke
         Error placed = ERROR_NONE, advice = ERROR_NONE;
 
         (void)compose_refuse(check->project, node, key, &placed, "%s", text);
-        (void)error_set(&advice, 0, "%s, or let an administrator deploy this file with \"faering deploy --name %s\"",
-                        cure, check->project->name);
+        if (check->is_preview)
+                (void)error_set(&advice, 0, "%s", cure);
+        else
+                (void)error_set(&advice, 0,
+                                "%s, or let an administrator deploy this file with \"faering deploy --name %s\"", cure,
+                                check->project->name);
         key_refusals_add(check->refusals, GRAVITY_UNCHECKED, NULL, placed.text, advice.text);
 }
 
@@ -159,9 +164,10 @@ static void check_service(const ProjectCheck *check, const json_t *service) {
         check_inside(check, build, "context");
 }
 
-void key_check_project(const ComposeProject *project, const char *archive, KeyRefusals *refusals) {
+void key_check_project(const ComposeProject *project, const char *archive, const DeployKey *key,
+                       KeyRefusals *refusals) {
         static const char *const kinds[] = {"configs", "secrets"};
-        const ProjectCheck check = {project, archive, refusals};
+        const ProjectCheck check = {project, archive, deploy_key_is_for_previews(key), refusals};
         const json_t *value;
         const char *name;
 

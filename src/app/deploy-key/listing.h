@@ -23,6 +23,7 @@ typedef struct UseFinding {
         UseFlags flags;
         const char *key, *entry, *network;
         const json_t *detail; /* it belongs to the identity, and is not shown */
+        const char *published;
 } UseFinding;
 
 void uses_add(const UseListing *listing, UseFinding finding, const char *format, ...) _printf_(3, 4);

@@ -8,6 +8,7 @@ app_deploy_key_sources = files(
   'loss-variables.c',
   'loss.c',
   'mounts.c',
+  'preview.c',
   'refusals.c',
   'shared.c',
   'uses-mounts.c',
@@ -17,5 +18,5 @@ app_deploy_key_sources = files(
 libapp_deploy_key = static_library('app-deploy-key', app_deploy_key_sources, include_directories: source_root, dependencies: [app_dep])
 app_deploy_key_dep = declare_dependency(link_with: libapp_deploy_key, dependencies: [app_dep])
 
-unit_tests += [{'folder': 'app/deploy-key', 'dependencies': [app_deploy_key_dep], 'names': ['extent', 'loss', 'check']}]
+unit_tests += [{'folder': 'app/deploy-key', 'dependencies': [app_deploy_key_dep], 'names': ['extent', 'loss', 'check', 'preview']}]
 fuzzers += [{'name': 'app-deploy-key', 'dependencies': [app_deploy_key_dep]}]

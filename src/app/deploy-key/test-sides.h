@@ -1,6 +1,7 @@
 #pragma once
 /* For tests: drafts the two sides of a check from projects of app/compose/test-disk.h, and checks them as a deploy does. */
 #include "app/deploy-key/check.h"
+#include "app/deploy-key/preview.h"
 #include "app/draft/test-project.h"
 #include "base/text.h"
 
@@ -18,15 +19,16 @@ static inline void side_deinit(Side *side) {
 #define _cleanup_side_ _cleanup_(side_deinit)
 
 /* As in a cluster, a service with other settings has another bundle. Its image has no VOLUME. */
-static inline int side_draft(Slice text, Side *side, Error *error) {
+static inline int side_draft_loaded(Slice text, const Pairs *publish, Side *side, Error *error) {
         const ComposeDisk disk = {read_bundle, &text};
-        const AppInput input = {.project = &side->project, .disk = &disk, .look = look_by_name, .home = "/home/user"};
+        const AppInput input = {.project = &side->project,
+                                .disk = &disk,
+                                .look = look_by_name,
+                                .home = "/home/user",
+                                .known.publish = publish};
         json_auto_t *image = json_pack("{s:s}", "use", "image");
-        int r = load_bundle(text, &side->project, error);
+        int r = app_draft(&input, &side->draft, error);
 
-        if (r < 0)
-                return r;
-        r = app_draft(&input, &side->draft, error);
         if (r < 0)
                 return r;
         r = app_copying_settle(&side->project, &side->draft, error);
@@ -44,6 +46,12 @@ static inline int side_draft(Slice text, Side *side, Error *error) {
                         return -ENOMEM;
         }
         return 0;
+}
+
+static inline int side_draft(Slice text, Side *side, Error *error) {
+        const int r = load_bundle(text, &side->project, error);
+
+        return r < 0 ? r : side_draft_loaded(text, NULL, side, error);
 }
 
 static inline KeyVersion side_version(const Side *side) {
@@ -64,9 +72,26 @@ static inline int side_refuse(const Side *granted, const Side *running, const Si
                                 .shared = shared,
                                 .refusals = &refusals};
 
-        key_check_project(&wanted->project, "/project", &refusals);
+        key_check_project(&wanted->project, "/project", key, &refusals);
         key_check_version(&check);
         return key_word_refusals(&check, lines);
+}
+
+/* The first push of a preview with three instances, 256 MiB and 0.7 processors. A failure is a mistake in the project. */
+static inline int side_push_preview(Slice text, Side *side, StringList *lines, Error *error) {
+        _cleanup_deploy_key_ DeployKey key = {
+                .application = strdup("pro*"), .name = strdup("ci"), .bounds = {3, 256 << 20, 700}};
+        _cleanup_pairs_ Pairs publish = {0};
+        const Side none = {0};
+        int r = load_bundle(text, &side->project, error);
+
+        if (r < 0)
+                return r;
+        if (!key.application || !key.name || pairs_set(&key.previews.publish, "*.preview.test", "web:80") < 0 ||
+            pairs_set(&publish, "project.preview.test", "web:80") < 0 || preview_adapt(&side->project, &key.bounds) < 0)
+                return -ENOMEM;
+        r = side_draft_loaded(text, &publish, side, error);
+        return r < 0 ? r : side_refuse(&none, &none, side, &key, &(StringList){0}, lines);
 }
 
 /* A refusal is -EPERM, with as many of its lines as `error` holds. */

@@ -35,7 +35,8 @@ static Place place_in_bridge(const UseListing *listing, const char *name) {
 }
 
 static UseFinding finding_in(Place place) {
-        return (UseFinding){USE_GRANTED, "networks", place.network, place.is_own ? place.network : NULL, NULL};
+        return (UseFinding){USE_GRANTED, "networks", place.network, place.is_own ? place.network : NULL,
+                            .detail = NULL};
 }
 
 static void add_membership(const UseListing *listing, Place place) {
@@ -175,11 +176,11 @@ void uses_add_ports(const UseListing *listing) {
                 for (i = 0; i < published[k]->keys.length; i++) {
                         const char *name = published[k]->keys.items[i];
 
-                        uses_add(
-                                listing,
-                                (UseFinding){USE_GRANTED, .key = "x-faering", .entry = k == 0 ? "publish" : "redirect"},
-                                "the published %s%s", app_publish_is_tcp(name) ? "port " : "name ",
-                                app_publish_shown(name));
+                        uses_add(listing,
+                                 (UseFinding){USE_GRANTED, .key = "x-faering", .entry = k == 0 ? "publish" : "redirect",
+                                              .published = name},
+                                 "the published %s%s", app_publish_is_tcp(name) ? "port " : "name ",
+                                 app_publish_shown(name));
                         /* The service could then get a certificate that outlasts the key. */
                         if (app_publish_passes_through(pairs_get(&listing->service->publish_options, name)))
                                 uses_add(listing, (UseFinding){USE_GRANTED, .key = "x-faering", .entry = "publish"},

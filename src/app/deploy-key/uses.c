@@ -65,6 +65,7 @@ void uses_deinit(Uses *uses) {
                 free(use->phrase);
                 free(use->entry);
                 free(use->network);
+                free(use->published);
         }
         free(uses->items);
         map_deinit(&uses->identities);
@@ -91,8 +92,10 @@ void uses_add(const UseListing *listing, UseFinding finding, const char *format,
                      .phrase = strdup(text_of(&phrase)),
                      .key = finding.key,
                      .entry = strdup(finding.entry ?: ""),
-                     .network = finding.network ? strdup(finding.network) : NULL};
+                     .network = finding.network ? strdup(finding.network) : NULL,
+                     .published = finding.published ? strdup(finding.published) : NULL};
         uses->lacks_memory |= !use->identity || !use->phrase || !use->entry || (finding.network && !use->network) ||
+                              (finding.published && !use->published) ||
                               map_put(&uses->identities, slice_from(use->identity), use->identity, NULL) < 0;
 }
 
@@ -165,17 +168,22 @@ static bool is_set_by_deploy(const UseListing *listing, const char *label, const
 }
 
 /* Our programs act on some labels, and so do proxies that read docker.sock. */
-void uses_add_labels(const UseListing *listing, const json_t *labels, const char *key) {
+bool uses_is_reserved_label(const char *name) {
         static const char *const reserved[] = {"faering.", "com.docker.", "traefik.", "caddy"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
+                if (strncasecmp(name, reserved[i], strlen(reserved[i])) == 0)
+                        return true;
+        return false;
+}
+
+void uses_add_labels(const UseListing *listing, const json_t *labels, const char *key) {
         const json_t *value;
         const char *name;
 
         json_object_foreach ((json_t *)labels, name, value)
-                for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
-                        if (strncasecmp(name, reserved[i], strlen(reserved[i])) == 0 &&
-                            !is_set_by_deploy(listing, name, json_as_text(value)))
-                                uses_add(listing, (UseFinding){USE_GRANTED, key, name, .detail = value},
-                                         "this label %s", name);
+                if (uses_is_reserved_label(name) && !is_set_by_deploy(listing, name, json_as_text(value)))
+                        uses_add(listing, (UseFinding){USE_GRANTED, key, name, .detail = value}, "this label %s", name);
 }
 
 static void add_privileges(const UseListing *listing) {

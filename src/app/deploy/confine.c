@@ -286,7 +286,7 @@ int confinement_check_project(App *app, const Confinement *confinement, Project 
         _cleanup_string_list_ StringList staying = {0};
         Look look = {.project = project, .refusals = &refusals};
 
-        key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, &refusals);
+        key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, app->key, &refusals);
         if (app_note_data_paths(app) != 0 || rename_new_volumes(app, project->draft.version) != 0 ||
             project_redraft(app->ui, project, &known) != 0)
                 return UI_FAILED;
