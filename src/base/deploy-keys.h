@@ -5,6 +5,9 @@
 /* The directory of the store that has a record for each key. */
 #define DEPLOY_KEY_RECORDS "/_faering/deploy-keys"
 
+/* The keys for previews have their own, because release 0.4.0 could list no key beside a record that it cannot read. */
+#define PREVIEW_KEY_RECORDS "/_faering/preview-keys"
+
 /* The user as whom a key logs in, and as whom its commands run. */
 #define DEPLOY_KEY_USER "faering-deploy"
 

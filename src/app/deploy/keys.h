@@ -12,7 +12,7 @@ typedef struct DeployKeys {
 void deploy_keys_deinit(DeployKeys *keys);
 #define _cleanup_deploy_keys_ _cleanup_(deploy_keys_deinit)
 
-/* Those of one application, or with NULL of all, sorted by application and name. A daemon of 0.3.0 has none. */
+/* Those of one application or pattern, or with NULL of all, sorted by application and name. A daemon of 0.3.0 has none. */
 int deploy_keys_load(FleetClient *fleet, const char *application, DeployKeys *keys, Error *error);
 
 /* Fills the zeroed `key`. -ENOKEY: the cluster has none with that ID. */

@@ -250,6 +250,7 @@ static const Route routes[] = {
         {"/faering/v1", "application-locks", .handle = fleet_application_locks_handle},
         {"/faering/v1", "application-versions", .handle = fleet_application_versions_handle},
         {"/faering/v1", "deploy-keys", .handle = fleet_deploy_keys_handle},
+        {"/faering/v1", "preview-keys", .handle = fleet_preview_keys_handle},
         {"/faering/v1", "drills", .handle = fleet_drills_handle},
         {"/faering/v1", "engine", .handle = fleet_engine_tunnel_handle, .judges = true},
         {"/faering/v1", "entrance", .handle = fleet_entrance_handle},

@@ -135,6 +135,10 @@ void fleet_deploy_keys_handle(FleetApi *api, HttpRequest *request, const char *n
         pass_on(api, request, DEPLOY_KEY_RECORDS, name, false);
 }
 
+void fleet_preview_keys_handle(FleetApi *api, HttpRequest *request, const char *name) {
+        pass_on(api, request, PREVIEW_KEY_RECORDS, name, false);
+}
+
 void fleet_drills_handle(FleetApi *api, HttpRequest *request, const char *name) {
         pass_on(api, request, "/_faering/drills", name, false);
 }

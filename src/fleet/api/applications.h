@@ -9,6 +9,7 @@ void fleet_applications_handle(FleetApi *api, HttpRequest *request, const char *
 void fleet_application_versions_handle(FleetApi *api, HttpRequest *request, const char *name);
 void fleet_application_locks_handle(FleetApi *api, HttpRequest *request, const char *name);
 void fleet_deploy_keys_handle(FleetApi *api, HttpRequest *request, const char *name);
+void fleet_preview_keys_handle(FleetApi *api, HttpRequest *request, const char *name);
 
 /* Lists the applications that have keys of their own in the store, or deletes all keys of one. */
 void fleet_application_keys_handle(FleetApi *api, HttpRequest *request, const char *name);

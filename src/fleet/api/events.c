@@ -7,7 +7,7 @@
 
 #define APPLICATION_ACTIONS                                                                                            \
         "started updated rolled-back scaled restarted stopped removed failed allowed disallowed drilled drill-failed"
-#define APPLICATION_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_-"
+#define APPLICATION_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_-*" /* a pattern of previews has the last */
 
 /* ---- GET ---- */
 

@@ -167,6 +167,8 @@ static int read_gates(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_keys_ Keys keys = {0}, reports = {0};
         int r = system_get(gathering->system, STORE_HERE, DEPLOY_KEY_RECORDS, READ_LOCAL, &keys, error);
 
+        if (r >= 0 && keys.paths.length == 0)
+                r = system_get(gathering->system, STORE_HERE, PREVIEW_KEY_RECORDS, READ_LOCAL, &keys, error);
         if (r < 0 || keys.paths.length == 0)
                 return r;
         r = system_get(gathering->system, STORE_HERE, GATE_REPORTS, READ_LOCAL, &reports, error);
