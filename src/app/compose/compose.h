@@ -18,6 +18,8 @@ typedef struct ComposeDisk {
         void *userdata;
 } ComposeDisk;
 
+struct ComposeProject;
+
 typedef struct ComposeRequest {
         const char *directory;                 /* the absolute working directory */
         const char *name;                      /* --name; NULL: as Compose chooses */
@@ -29,6 +31,9 @@ typedef struct ComposeRequest {
         /* Gives the value of a variable that is interpolated and set nowhere, or NULL. It is borrowed. May be NULL. */
         const char *(*supply)(void *userdata, Slice name);
         void *userdata;
+        /* Changes the model at the end of compose_load(), and gets `adaptation`. -ENOMEM. May be NULL. */
+        int (*adapt)(struct ComposeProject *project, const void *adaptation);
+        const void *adaptation;
 } ComposeRequest;
 
 typedef enum ComposeInputKind {

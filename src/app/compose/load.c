@@ -447,6 +447,8 @@ int compose_load(const ComposeRequest *request, const ComposeDisk *disk, Compose
         project.directory = strdup(l->directory);
         if (!project.directory || json_object_update_missing(project.variables, l->borrowed) < 0)
                 return -ENOMEM;
+        if (request->adapt && request->adapt(&project, request->adaptation) < 0)
+                return -ENOMEM;
         *ret = project;
         project = (ComposeProject){0};
         return 0;

@@ -7,6 +7,7 @@
 #include "app/deploy/keys.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/paths.h"
+#include "app/deploy/previews.h"
 #include "app/draft/diff.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
@@ -30,7 +31,7 @@ static unsigned find_granted(const Application *state) {
         const Version *current = state->current;
         const Head *head = &state->head;
 
-        if (!current)
+        if (!current || head_is_preview(head))
                 return 0;
         if (is_by_key(current) || (head->granted > 0 && current->number <= head->granted_until))
                 return head->granted;
@@ -309,6 +310,8 @@ int confinement_check_version(App *app, const Confinement *confinement, const Ve
         _cleanup_string_list_ StringList shared = {0};
         const Look look = {version, project, &shared, .refusals = &refusals};
 
+        if (deploy_key_is_for_previews(app->key) && project && preview_check_host(app) != 0)
+                return UI_FAILED;
         if (app_check_key(app) != 0 || check_releases(app, version) != 0 ||
             list_shared(app, version, confinement->granted, &shared) != 0 || add_refusals(app, confinement, look) != 0)
                 return UI_FAILED;
@@ -353,6 +356,8 @@ void app_warn_of_root(App *app, const Version *version, const json_t *bundles) {
 int app_grant_current(App *app, bool is_resumed) {
         Head *head = &app->state.head;
 
+        if (head_is_preview(head)) /* it stays the key's alone */
+                return 0;
         if (is_resumed && is_by_key(app->state.current)) /* nobody has read its file */
                 return 0;
         if (find_granted(&app->state) != head->current || (head->granted > 0 && head->granted != head->current)) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "client/docker/lines.h"
 #include "client/fleet/names.h"
 
@@ -67,8 +68,8 @@ int confined_images_refuse(const ConfinedImages *images, const json_t *service, 
         if (ask(images, name, &answer) != 0)
                 return UI_FAILED;
         (void)compose_refuse(images->wishes->project, service, "image", &error,
-                             "the image %.200s %s. " APPLICATION_IMAGE_ADVICE, name, why, images->app->name,
-                             json_text(answer.json, "Repository"));
+                             "the image %.200s %s. " APPLICATION_IMAGE_ADVICE, name, why,
+                             shell_word(images->app->key->application).text, json_text(answer.json, "Repository"));
         return ui_fail(images->app->ui, "%s", error.text);
 }
 

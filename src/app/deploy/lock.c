@@ -34,7 +34,7 @@ int app_check_key(App *app) {
                 return 0;
         if (deploy_key_load(app->fleet, app->key->id, &now, &error) < 0)
                 return ui_fail(app->ui, "%s. Nothing was changed", error.text);
-        if (now.is_read_only || !str_equals(now.application, app->name))
+        if (now.is_read_only || !deploy_key_opens(&now, app->name))
                 return ui_fail(app->ui, "the key may no longer change %s. Nothing was changed", app->name);
         return 0;
 }

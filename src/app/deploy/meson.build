@@ -14,6 +14,7 @@ app_deploy_sources = files(
   'neighbours.c',
   'one-offs.c',
   'paths.c',
+  'previews.c',
   'project-files.c',
   'project.c',
   'prune.c',

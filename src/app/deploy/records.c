@@ -3,6 +3,7 @@
 
 #include "app/deploy/app.h"
 #include "app/deploy/event.h"
+#include "app/deploy/previews.h"
 #include "base/json-write.h"
 #include "base/json.h"
 #include "base/service-names.h"
@@ -199,6 +200,8 @@ int app_read(App *app, bool must_exist) {
         (void)json_object_del(record, "index");
         if (head_read(record, &state->head) < 0)
                 return app_out_of_memory(app);
+        if (preview_check_owner(app) != 0)
+                return UI_FAILED;
         if (must_exist && (!record || state->head.is_removed))
                 return complain_unknown(app);
         if ((state->head.current > 0 && app_read_version(app, state->head.current, &state->current) != 0) ||

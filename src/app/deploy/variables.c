@@ -11,9 +11,16 @@
 #include "client/fleet/secrets.h"
 
 /* No application's name begins with an underscore, so this is not the bundle of a service. */
-#define BUNDLE "_variables.%s"
+#define BUNDLE "_variables."
 
 enum { VARIABLES_FORMAT = 1, READS_MAX = 5 };
+
+/* No application's name has a dot either, so that of a pattern is nobody else's. */
+static char *name_bundle(const char *application) {
+        const size_t length = strcspn(application, "*");
+
+        return str_printf(BUNDLE "%.*s%s", (int)length, application, application[length] ? ".previews" : "");
+}
 
 void app_variables_deinit(AppVariables *variables) {
         json_decref(variables->values);
@@ -68,7 +75,7 @@ static int read_newest(FleetClient *fleet, const char *name, AppVariables *newes
 }
 
 int app_variables_load(FleetClient *fleet, const char *application, AppVariables *variables, Error *error) {
-        _cleanup_free_ char *name = str_printf(BUNDLE, application);
+        _cleanup_free_ char *name = name_bundle(application);
         int r = -ESTALE;
 
         if (!name)
@@ -82,8 +89,7 @@ int app_variables_store(FleetClient *fleet, const char *application, const AppVa
         json_auto_t *record =
                 json_pack("{s:i, s:I, s:O, s:b}", "format", VARIABLES_FORMAT, "serial", variables->serial + 1,
                           "variables", variables->values, "envFile", variables->reach_env_file);
-        _cleanup_free_ char *name = str_printf(BUNDLE, application),
-                            *text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
+        _cleanup_free_ char *name = name_bundle(application), *text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
         _cleanup_free_ char *stored = NULL;
         int r;
 
