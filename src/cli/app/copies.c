@@ -170,7 +170,7 @@ void app_describe_copies(const App *app, const Version *version) {
         const Note uncopied = {.kind = NOTE_RISK,
                                .is_known = app->state.current && version_is_tied(app->state.current)};
 
-        if (!version_is_tied(version))
+        if (!version_is_tied(version) || head_is_preview(&app->state.head))
                 return;
         if (*every)
                 describe_terms(app, version);

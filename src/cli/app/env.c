@@ -94,15 +94,41 @@ static int read_file(App *app, const char *path, IfStored if_stored, json_t *giv
         return 0;
 }
 
+/* Those of previews have no application, and are changed under the lock of the name that their pattern begins with. */
+static int lock(App *app, AppName *room, App *holder) {
+        (void)snprintf(room->text, sizeof(room->text), "%.*s", (int)strcspn(app->name, "*"), app->name);
+        *holder = app_of_group(app_group(app), room->text);
+        if (app_lock(holder) != 0)
+                return CLI_FAILED;
+        return preview_is_pattern(app->name) ? 0 : app_read(app, false);
+}
+
+static void tell_of_change(const App *app, const char *names) {
+        const PreviewMark *mark = &app->state.head.preview;
+
+        if (preview_is_pattern(app->name)) {
+                printf("The next push of each preview %s will apply the change to %s.\n", app->name, names);
+                return;
+        }
+        printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
+               app->name, names);
+        if (head_is_preview(&app->state.head))
+                ui_complain(app->ui, "warning: %s is a preview, so its next push replaces its variables by those of %s",
+                            app->name, mark->pattern);
+        app_warn_of_near_name(app);
+}
+
 /* `changes` has a text for each variable to set, and null for each to remove. */
 static int change(App *app, json_t *changes, IfStored if_stored) {
         _cleanup_app_variables_ AppVariables variables = {0};
         _cleanup_buffer_ Buffer names = BUFFER_INIT, kept = BUFFER_INIT, replaced = BUFFER_INIT;
         Error error = {.text = "out of memory"};
+        AppName locked;
+        _cleanup_app_ App holder = {0};
         const char *name;
         json_t *value;
 
-        if (app_lock(app) != 0 || app_read(app, false) != 0 || load(app, &variables) != 0)
+        if (lock(app, &locked, &holder) != 0 || load(app, &variables) != 0)
                 return CLI_FAILED;
         json_object_foreach (changes, name, value) {
                 const json_t *stored = json_object_get(variables.values, name);
@@ -129,15 +155,13 @@ static int change(App *app, json_t *changes, IfStored if_stored) {
                 printf("%s keeps the stored %s.\n", app->name, text_of(&kept));
         if (buffer_length(&names) == 0)
                 return CLI_OK;
-        if (app_check_lock(app) != 0)
+        if (app_check_lock(&holder) != 0)
                 return CLI_FAILED;
         if (app_variables_store(app->fleet, app->name, &variables, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (buffer_length(&replaced) > 0)
                 printf("This replaces the stored %s.\n", text_of(&replaced));
-        printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
-               app->name, text_of(&names));
-        app_warn_of_near_name(app);
+        tell_of_change(app, text_of(&names));
         return CLI_OK;
 }
 
@@ -200,7 +224,10 @@ int app_verb_env(void *userdata, VerbCall *call) {
         action = verb_spell_out(call->arguments.items[0]);
         words = call->arguments.items + 2;
         app = app_of_group(group, call->arguments.items[1]);
-        if (app_name_check(app.name, NULL) < 0)
+        if (preview_is_pattern(app.name) && !strchr(app.name, '=') &&
+            preview_pattern_check(app.name, &group->error) < 0)
+                return fleet_refuse(group, "%s", group->error.text);
+        if (app_name_check(app.name, NULL) < 0 && preview_pattern_check(app.name, NULL) < 0)
                 return fleet_refuse(group,
                                     "the name of the application must follow the action, as in \"env set shop NAME\"");
         if (str_equals(action, "set") && (*words || file) && !as_json)

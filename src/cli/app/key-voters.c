@@ -20,6 +20,7 @@ typedef struct Survey {
         JsonAnswer overview; /* has the releases */
         StringList off;      /* the addresses at which no store answers */
         Keys reports;
+        bool is_for_previews;
 } Survey;
 
 static void survey_deinit(Survey *survey) {
@@ -44,6 +45,8 @@ static VoterState judge(const Survey *survey, const Machine *voter, Error *why) 
         const json_t *machines = json_object_get(survey->overview.json, "machines");
         const char *release = json_text(json_find(machines, "id", voter->id), "version");
 
+        if (survey->is_for_previews && release_is_before(release, "0.5"))
+                return error_set(why, VOTER_REFUSES, "it runs release 0.4.0 or earlier, without previews. Upgrade it");
         if (report && json_int(report, "format") != GATE_REPORT_FORMAT)
                 return error_set(why, VOTER_REFUSES, "its report has the format of a later release");
         if (report && !*json_text(report, "problem"))
@@ -112,7 +115,7 @@ static int take_survey(System *system, FleetClient *fleet, Survey *survey, Error
 }
 
 int key_voters_report(KeyVoters *voters, const App *app, const DeployKey *key) {
-        _cleanup_(survey_deinit) Survey survey = {0};
+        _cleanup_(survey_deinit) Survey survey = {.is_for_previews = deploy_key_is_for_previews(key)};
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
         const char *address = NULL;
         int code = CLI_OK;
@@ -141,8 +144,9 @@ int key_voters_report(KeyVoters *voters, const App *app, const DeployKey *key) {
                         code = CLI_FAILED;
         }
         if (address)
-                printf("It works through %s. For example:\n\n    %sssh " DEPLOY_KEY_USER "@%s %s %s\n", text_of(&names),
-                       key->is_read_only ? "" : "git archive HEAD | ", address, key->is_read_only ? "ps" : "deploy",
-                       app->name);
+                printf("It works through %s. For example:\n\n    %sssh " DEPLOY_KEY_USER "@%s %s %.*s%s\n",
+                       text_of(&names), key->is_read_only ? "" : "git archive HEAD | ", address,
+                       key->is_read_only ? "ps" : "deploy", (int)strcspn(app->name, "*"), app->name,
+                       survey.is_for_previews ? "1" : "");
         return code;
 }

@@ -6,17 +6,18 @@
 #include "app/deploy/event.h"
 #include "app/deploy/keys.h"
 #include "base/deploy-keys.h"
+#include "base/duration.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "cli/app/change.h"
 #include "cli/app/key-voters.h"
+#include "cli/app/preview-rules.h"
 #include "cli/app/verbs.h"
 #include "host/installer/keys.h"
 #include "os/user-file.h"
 
-#define NOT_GIVEN UINT64_MAX
-
-enum { MILLI = 1000, CPUS_MAX = 100000, CONTAINER_MEMORY_MIN = 6 << 20 };
+enum { MILLI = 1000, DAY_SEC = 24 * 3600, CPUS_MAX = 100000, CONTAINER_MEMORY_MIN = 6 << 20 };
 
 /* `word` is a name or a fingerprint. */
 static DeployKey *find_key(const DeployKeys *keys, const char *application, const char *word) {
@@ -54,13 +55,15 @@ typedef enum Choice { CHOICE_NOT_GIVEN, CHOICE_OFF, CHOICE_ON } Choice;
 typedef struct Wishes {
         char *name;
         Choice read_only, amounts_to_root;
-        DeployBounds bounds; /* each may be NOT_GIVEN */
+        DeployBounds bounds; /* each may be WISH_NOT_GIVEN */
         StringList images;
+        PreviewWishes previews;
 } Wishes;
 
 static void wishes_deinit(Wishes *wishes) {
         free(wishes->name);
         string_list_deinit(&wishes->images);
+        string_list_deinit(&wishes->previews.publish);
 }
 
 static int read_choice(void *target, const char *text, Error *error) {
@@ -79,6 +82,18 @@ static int read_cpus(void *target, const char *text, Error *error) {
         if (end == text || *end || !(cpus >= 0 && cpus <= CPUS_MAX))
                 return error_set(error, -EINVAL, "expected a number of processors, such as 1.5");
         *(uint64_t *)target = (uint64_t)(cpus * MILLI + 0.5);
+        return 0;
+}
+
+static int read_count(void *target, const char *text, Error *error) {
+        return str_parse_u64(slice_from(text), INT64_MAX, target) < 0 ? error_set(error, -EINVAL, "expected a number")
+                                                                      : 0;
+}
+
+/* A bare 7 would mean seconds, and delete the previews at once. */
+static int read_lifetime(void *target, const char *text, Error *error) {
+        if (duration_parse_with_units(slice_from(text), target) < 0 || *(Usec *)target == WISH_NOT_GIVEN)
+                return error_set(error, -EINVAL, "expected a time with its unit, such as 7d");
         return 0;
 }
 
@@ -119,7 +134,7 @@ static int apply_wishes(Wishes *wishes, const char *word, DeployKey *key, Error 
         if (wishes->amounts_to_root != CHOICE_NOT_GIVEN)
                 key->amounts_to_root = wishes->amounts_to_root == CHOICE_ON;
         for (size_t i = 0; i < ARRAY_SIZE(own); i++)
-                if (given[i] != NOT_GIVEN)
+                if (given[i] != WISH_NOT_GIVEN)
                         *own[i] = min_of(given[i], (uint64_t)INT64_MAX);
         for (size_t i = 0; i < wishes->images.length; i++) {
                 const char *image = wishes->images.items[i];
@@ -146,14 +161,14 @@ static int check_others(const DeployKeys *keys, const DeployKey *key, Error *err
                         return error_set(error, -EEXIST,
                                          "this key opens %s, and a key opens only one application. Make another one "
                                          "with \"ssh-keygen -t ed25519\", or first run \"faering app disallow %s %s\"",
-                                         other->application, other->application, other->name);
+                                         other->application, shell_word(other->application).text, other->name);
                 if (!is_same_key && str_equals(other->application, key->application) &&
                     str_equals(other->name, key->name))
                         return error_set(
                                 error, -EEXIST,
                                 "%s has another key of the name %s. Give another --name, or first run \"faering app "
                                 "disallow %s %s\"",
-                                key->application, key->name, key->application, key->name);
+                                key->application, key->name, shell_word(key->application).text, key->name);
         }
         return 0;
 }
@@ -181,20 +196,49 @@ static int check_root(App *app, const DeployKey *key, bool takes_back) {
                 why.text, app->name);
 }
 
+/* Another key would deploy it without the limits of previews. */
+static int check_application(App *app, const DeployKey *key, bool takes_back) {
+        const PreviewMark *mark = &app->state.head.preview;
+
+        if (app_read(app, false) != 0)
+                return CLI_FAILED;
+        if (head_is_preview(&app->state.head))
+                return ui_fail(
+                        app->ui,
+                        "%s is a preview, which only its own key opens. Nothing was changed. To change that key, "
+                        "run \"faering app allow %s %s\" with the options",
+                        app->name, shell_word(mark->pattern).text, mark->key);
+        return check_root(app, key, takes_back);
+}
+
+static void announce(App *app, const DeployKey *key) {
+        printf("The key %s may %s %s%s.\n", key->name, key->is_read_only ? "read the status and the logs of" : "deploy",
+               app->name, key->is_read_only ? "" : ", and so can read all its secrets and data");
+        if (!app->state.current)
+                ui_complain(app->ui,
+                            "warning: %s has not been deployed yet. Until you deploy it once yourself, the key can "
+                            "give it no port and no published name",
+                            app->name);
+        app_warn_of_near_name(app);
+}
+
 static int allow(App *app, const char *word, Wishes *wishes) {
         _cleanup_deploy_keys_ DeployKeys keys = {0};
         _cleanup_deploy_key_ DeployKey key = {0};
         _cleanup_(key_voters_deinit) KeyVoters voters = {0};
         Error error = {.text = "out of memory"};
+        const bool is_pattern = preview_is_pattern(app->name);
         bool takes_back;
 
-        if (app_name_check(app->name, &error) < 0 || deploy_keys_load(app->fleet, NULL, &keys, &error) < 0)
+        if ((is_pattern ? preview_pattern_check(app->name, &error) : app_name_check(app->name, &error)) < 0 ||
+            deploy_keys_load(app->fleet, NULL, &keys, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         takes_back = wishes->amounts_to_root == CHOICE_OFF && find_key(&keys, app->name, word);
         if (choose_key(&keys, app->name, word, &key, &error) < 0 || apply_wishes(wishes, word, &key, &error) < 0 ||
+            preview_rules_apply(&wishes->previews, &wishes->bounds, &key, &error) < 0 ||
             check_others(&keys, &key, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        if (app_read(app, false) != 0 || check_root(app, &key, takes_back) != 0)
+        if (!is_pattern && check_application(app, &key, takes_back) != 0)
                 return CLI_FAILED;
         free(key.by);
         key.by = app_user(app);
@@ -204,19 +248,16 @@ static int allow(App *app, const char *word, Wishes *wishes) {
                 return ui_fail(app->ui, "%s", error.text);
         app_record_event(app, "allowed", NULL, "can be %s with the key %s", key.is_read_only ? "read" : "deployed",
                          key.name);
-        printf("The key %s may %s %s%s.\n", key.name, key.is_read_only ? "read the status and the logs of" : "deploy",
-               app->name, key.is_read_only ? "" : ", and so can read all its secrets and data");
-        if (!app->state.current)
-                ui_complain(app->ui,
-                            "warning: %s has not been deployed yet. Until you deploy it once yourself, the key can "
-                            "give it no port and no published name",
-                            app->name);
-        app_warn_of_near_name(app);
+        if (!is_pattern)
+                announce(app, &key);
+        else if (preview_rules_announce(app, &key) != 0)
+                return CLI_FAILED;
         return key_voters_report(&voters, app, &key);
 }
 
 int app_verb_allow(void *group, VerbCall *call) {
-        _cleanup_(wishes_deinit) Wishes wishes = {.bounds = {NOT_GIVEN, NOT_GIVEN, NOT_GIVEN}};
+        _cleanup_(wishes_deinit) Wishes wishes = {.bounds = {WISH_NOT_GIVEN, WISH_NOT_GIVEN, WISH_NOT_GIVEN},
+                                                  .previews = {.most = WISH_NOT_GIVEN, .lifetime = WISH_NOT_GIVEN}};
         const Option options[] = {
                 {"name", 0, OPTION_STRING, "NAME", NULL,
                  "the key's name in versions and events (default: the file's name)", &wishes.name, NULL},
@@ -233,15 +274,25 @@ int app_verb_allow(void *group, VerbCall *call) {
                 {"amounts-to-root", 0, OPTION_CALL, NULL, NULL,
                  "accept that the application's privileges make the key's holder root; =false takes that back",
                  &wishes.amounts_to_root, read_choice},
+
+                OPTIONS_HEADING("Options for previews"),
+                {"publish", 0, OPTION_LIST, "SERVICE:PORT=*.DOMAIN[/PATH]", NULL,
+                 "serve that port of each preview, with its name in place of the *", &wishes.previews.publish, NULL},
+                {"max-previews", 0, OPTION_CALL, "N", NULL, "how many previews the key may have (default: 10)",
+                 &wishes.previews.most, read_count},
+                {"expire-after", 0, OPTION_CALL, "TIME", NULL,
+                 "remove a preview with its data after so long without a push (default: 7d)", &wishes.previews.lifetime,
+                 read_lifetime},
                 {0},
         };
         _cleanup_app_ App app = {0};
 
-        call->hint = "KEY is the file of a public ssh key, or the name of a key that is allowed already.";
+        call->hint = "KEY is the file of a public ssh key, or the name of a key that is allowed already. With a "
+                     "pattern such as 'shop-pr-*' for APP, the key creates previews of such names.";
         if (!verb_read(call, options))
                 return call->exit_code;
         app = app_of_group(group, call->arguments.items[0]);
-        if (wishes.bounds.memory > 0 && wishes.bounds.memory < CONTAINER_MEMORY_MIN)
+        if (!preview_is_pattern(app.name) && wishes.bounds.memory > 0 && wishes.bounds.memory < CONTAINER_MEMORY_MIN)
                 ui_complain(app.ui,
                             "warning: --max-memory is %llu bytes, which is too little for any container. Write it as "
                             "512m or 1.5g",
@@ -254,6 +305,8 @@ int app_verb_allow(void *group, VerbCall *call) {
 static void write_access(const Cell *cell) {
         if (json_flag(cell->row, "readOnly"))
                 cell_put(cell, "read-only");
+        else if (preview_is_pattern(json_text(cell->row, "application")))
+                cell_put(cell, "previews");
         else
                 cell_put(cell, json_flag(cell->row, "amountsToRoot") ? "root" : "deploy");
 }
@@ -272,6 +325,13 @@ static void write_bounds(const Cell *cell) {
                 (void)buffer_printf(&text, ",cpus=%g", (double)millicpus / MILLI);
         for (size_t i = 0; i < json_array_size(images); i++)
                 (void)buffer_printf(&text, ",image=%s", json_item(images, i));
+        if (json_int(cell->row, "maxPreviews") > 0) {
+                const char *name = json_object_iter_key(json_object_iter(json_object_get(cell->row, "publish")));
+
+                (void)buffer_printf(
+                        &text, ",previews=%lld,expire=%gd,host=%.*s", (long long)json_int(cell->row, "maxPreviews"),
+                        (double)json_int(cell->row, "expireAfter") / DAY_SEC, (int)strcspn(name, "/"), name);
+        }
         cell_put(cell, text_of(&text) + (buffer_length(&text) > 0));
 }
 
@@ -358,6 +418,8 @@ int app_verb_disallow(void *group, VerbCall *call) {
                 return ui_fail(app.ui, "%s has no key \"%s\"; \"faering app keys\" lists all", app.name, word);
         if (disallow(&app, key) != 0)
                 return CLI_FAILED;
+        if (deploy_key_is_for_previews(key))
+                return preview_rules_name_rest(&app, key);
         if (!key->is_read_only)
                 printf("What it has deployed keeps running. If it was stolen, deploy again and change the secrets.\n");
         return CLI_OK;

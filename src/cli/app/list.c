@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "app/deploy/previews.h"
 #include "app/draft/publish.h"
 #include "base/duration.h"
 #include "base/human.h"
@@ -281,6 +282,24 @@ static json_t *describe_app(const App *app) {
                          why ?: "");
 }
 
+/* Takes the row, and returns it. NULL without memory. */
+static json_t *add_preview(const Head *head, json_t *row) {
+        const PreviewMark *mark = &head->preview;
+        _cleanup_buffer_ Buffer note = BUFFER_INIT;
+        json_auto_t *own = row;
+
+        if (!head_is_preview(head))
+                return take_ptr(own);
+        (void)buffer_append_string(&note, json_text(row, "why"));
+        (void)buffer_printf(&note, "%sa preview of the key %s; it ", separate(&note), mark->key);
+        preview_describe_end(mark, &note);
+        if (json_object_update_new(row, json_pack("{s:s, s:{s:s, s:s, s:I, s:b}}", "why", buffer_string(&note),
+                                                  "preview", "pattern", mark->pattern, "key", mark->key, "expires",
+                                                  (json_int_t)mark->expires, "ending", mark->is_ending)) < 0)
+                return NULL;
+        return take_ptr(own);
+}
+
 int app_verb_list(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         static const Column columns[] = {
@@ -306,13 +325,15 @@ int app_verb_list(void *userdata, VerbCall *call) {
         if (code != 0)
                 return code;
         for (size_t i = 0; i < heads.names.length; i++) {
-                _cleanup_app_ App app = {0};
+                _cleanup_app_ App app = app_of_group(group, heads.names.items[i]);
+                const bool is_preview = head_is_preview(&heads.items[i]); /* it counts also without a version */
 
-                if (heads.items[i].is_removed)
+                if (heads.items[i].is_removed && !is_preview)
                         continue;
-                if (app_open_in(&app, group, heads.names.items[i], false) != 0)
+                if (app_read(&app, !is_preview) != 0)
                         code = CLI_FAILED;
-                else if (json_array_append_new(rows, describe_app(&app)) < 0)
+                else if (app.index > 0 &&
+                         json_array_append_new(rows, add_preview(&app.state.head, describe_app(&app))) < 0)
                         return app_out_of_memory(&app);
         }
         return app_print_rows(rows, as_json, columns) ?: code;

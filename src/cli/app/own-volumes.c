@@ -1,6 +1,7 @@
 /* A volume goes with its application only if that has made it, and nobody else names it. Paths never go. */
 #include "cli/app/own-volumes.h"
 
+#include <assert.h>
 #include <ctype.h>
 
 #include "app/draft/diff.h"
@@ -191,6 +192,30 @@ int own_volumes_find(App *app, OwnVolumes *own) {
         if (own->names.length == 0)
                 (void)buffer_append_string(&own->facts, "It has no volume to delete.");
         return buffer_failed(&own->facts) ? app_out_of_memory(app) : 0;
+}
+
+int own_volumes_remove_rest(App *app) {
+        _cleanup_(survey_deinit) Survey survey = {.app = app};
+        int code = CLI_OK;
+        json_t *volume;
+        size_t i;
+
+        assert(!application_latest(&app->state) && app->state.head.versions.length == 0);
+        if (look_around(&survey) != 0)
+                return CLI_FAILED;
+        json_array_foreach (json_object_get(survey.all, "volumes"), i, volume) {
+                const char *name = json_text(volume, "name"), *user = find_other_user(&survey, volume);
+
+                if (!is_own(&survey, name))
+                        continue;
+                if (app_check_lock(app) != 0)
+                        return CLI_FAILED;
+                if (user)
+                        code = ui_fail(app->ui, "%s stays, since %s uses it", name, user);
+                else if (volume_remove(app_group(app), volume) != 0)
+                        code = CLI_FAILED;
+        }
+        return code;
 }
 
 int own_volumes_remove(App *app, const OwnVolumes *own) {

@@ -18,5 +18,8 @@ void own_volumes_deinit(OwnVolumes *own);
 /* While the application still has its versions. It fails if one of them is on a machine that is away. */
 int own_volumes_find(App *app, OwnVolumes *own);
 
+/* Once its versions are forgotten: deletes all that is left of its own volumes, and fails unless none remains. */
+int own_volumes_remove_rest(App *app);
+
 /* Once its units are gone. One that fails does not keep the others. */
 int own_volumes_remove(App *app, const OwnVolumes *own);

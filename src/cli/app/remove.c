@@ -6,6 +6,7 @@
 #include "cli/app/change.h"
 #include "cli/app/naming.h"
 #include "cli/app/own-volumes.h"
+#include "cli/app/previews.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/volumes.h"
@@ -81,11 +82,19 @@ static void begin_plan(App *app, const char *more, bool yes) {
                          more);
 }
 
-static int ask_and_remove(App *app, const char *question, bool yes) {
+int app_take_down(App *app, bool yes) {
         AppChange change = {.request = {.verb = CHANGE_REMOVE, .version = application_latest(&app->state)}, .yes = yes};
+
+        app_warn_if_away(app);
+        if (app_disallow_all(app) != 0 || (change.request.version && app_drive(app, &change) != 0))
+                return CLI_FAILED;
+        return forget_versions(app);
+}
+
+static int ask_and_remove(App *app, const char *question, bool yes) {
         Error error = ERROR_NONE;
 
-        version_foreach (change.request.version, service)
+        version_foreach (application_latest(&app->state), service)
                 if (has_data_on_each_machine(service))
                         app_advise(app,
                                    "The data of %s stays on each machine, where \"docker volume rm\" deletes a volume.",
@@ -93,9 +102,7 @@ static int ask_and_remove(App *app, const char *question, bool yes) {
         app_end_plan(app);
         if (cli_ask(question, yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        app_warn_if_away(app);
-        if (app_disallow_all(app) != 0 || (change.request.version && app_drive(app, &change) != 0) ||
-            forget_versions(app) != 0)
+        if (app_take_down(app, yes) != 0)
                 return CLI_FAILED;
         app_record_event(app, "removed", NULL, "was removed");
         return 0;
@@ -125,6 +132,8 @@ int app_remove(App *app, bool yes) {
         printf("%s is removed. %s\n%s", app->name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:" : none,
                buffer_string(&volumes) ?: "");
+        if (head_is_preview(&app->state.head))
+                printf("It is a preview, so all that is kept will be deleted when it expires.\n");
         return keep_keys_and_variables(app, has_keys);
 }
 
@@ -155,6 +164,32 @@ static int remove_with_volumes(App *app, OwnFate fate, bool yes) {
         return app_leave_variables(app, true);
 }
 
+static int remove_preview(App *app, bool yes) {
+        Error error = ERROR_NONE;
+
+        begin_plan(app, " It is a preview, and all of its data and variables are deleted.", yes);
+        app_end_plan(app);
+        if (cli_ask("Remove it with its data?", yes, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        return app_end_preview(app, NULL);
+}
+
+/* A preview can be removed also while it has no version. */
+static int open_for_removal(App *app, FleetGroup *group, const char *name) {
+        _cleanup_app_ App look = app_of_group(group, name);
+
+        if (app_read(&look, false) != 0)
+                return CLI_FAILED;
+        if (!head_is_preview(&look.state.head))
+                return app_open_in(app, group, name, true);
+        *app = app_of_group(group, name);
+        if (app_lock(app) != 0 || app_read(app, false) != 0)
+                return CLI_FAILED;
+        return head_is_preview(&app->state.head)
+                       ? 0
+                       : ui_fail(app->ui, "%s is no longer a preview. Nothing was changed", name);
+}
+
 int app_verb_remove(void *group, VerbCall *call) {
         bool yes = false, with_volumes = false;
         const Option options[] = {
@@ -172,7 +207,11 @@ int app_verb_remove(void *group, VerbCall *call) {
         fate = yes && call->arguments.length == 0 ? OWN_SET_ASIDE : OWN_DELETED;
         if (!app_complete_arguments(group, call, (AppUse){.changes = true}))
                 return call->exit_code;
-        if (app_open_in(&app, group, call->arguments.items[0], true) != 0)
+        if (deploy_key_is_for_previews(((FleetGroup *)group)->key))
+                return app_remove_own_preview(group, call->arguments.items[0]);
+        if (open_for_removal(&app, group, call->arguments.items[0]) != 0)
                 return CLI_FAILED;
+        if (with_volumes && fate == OWN_DELETED && head_is_preview(&app.state.head))
+                return remove_preview(&app, yes);
         return with_volumes ? remove_with_volumes(&app, fate, yes) : app_remove(&app, yes);
 }
