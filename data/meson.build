@@ -31,6 +31,7 @@ units = [
   'faering-gate@.service',
   'faering-join.service',
   'faering-notify-boot.service',
+  'faering-previews.service',
   'faering-store.service',
   'locksmithd.service',
   'update-engine.service',

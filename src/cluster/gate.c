@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/paths.h"
 #include "os/run-program.h"
 
@@ -29,6 +30,31 @@ int gate_notice_keys(const Keys *keys, Error *error) {
         return systemctl("restart", "--no-block", GATE_OPEN_UNIT, error);
 }
 
+static bool has_preview(const Keys *heads) {
+        for (size_t i = 0; i < heads->values.length; i++) {
+                json_auto_t *head = json_loads(heads->values.items[i], 0, NULL);
+
+                if (json_object_get(head, "preview"))
+                        return true;
+        }
+        return false;
+}
+
+/* Each deploy writes its head several times, so systemd hears only of a change. One thread calls this. */
+int gate_notice_heads(const Keys *heads, Error *error) {
+        static bool timer_runs;
+        const bool is_needed = has_preview(heads) && gate_belongs_here();
+        int r;
+
+        if (is_needed == timer_runs)
+                return 0;
+        r = systemctl(is_needed ? "start" : "stop", "--no-block", GATE_EXPIRY_TIMER, error);
+        if (r < 0)
+                return r;
+        timer_runs = is_needed;
+        return 0;
+}
+
 bool gate_sshd_runs(void) {
         for (size_t i = 0; i < ARRAY_SIZE(sshd_units); i++)
                 if (is_active(sshd_units[i].service) || is_active(sshd_units[i].socket))
@@ -48,6 +74,7 @@ int gate_reload_sshd(Error *error) {
 }
 
 int gate_remove(Error *error) {
+        (void)systemctl("stop", GATE_EXPIRY_TIMER, NULL, NULL);
         (void)systemctl("stop", GATE_OPEN_UNIT, GATE_SOCKET_UNIT, NULL);
         if (unlink(GATE_DROP_IN) < 0)
                 return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot remove " GATE_DROP_IN);

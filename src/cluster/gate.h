@@ -8,12 +8,16 @@
 
 #define GATE_SOCKET_UNIT "faering-gate.socket"
 #define GATE_OPEN_UNIT "faering-gate-open.service"
+#define GATE_EXPIRY_TIMER "faering-previews.timer"
 
 /* Whether this machine is a voter of a cluster. */
 bool gate_belongs_here(void);
 
 /* The keeper's KeysChanged for the deploy keys. On a voter it starts GATE_OPEN_UNIT if there are any, and does not wait. */
 int gate_notice_keys(const Keys *keys, Error *error);
+
+/* Its KeysChanged for the heads of applications. On a voter, GATE_EXPIRY_TIMER runs while one of them is a preview's. */
+int gate_notice_heads(const Keys *heads, Error *error);
 
 /* Whether systemd runs sshd, or listens for it. */
 bool gate_sshd_runs(void);

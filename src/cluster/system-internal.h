@@ -14,7 +14,7 @@
 #define SYSTEM_STORE_GROUP "faering-store"
 #define SYSTEM_CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 
-enum { SYSTEM_LISTENERS_MAX = 8, SYSTEM_FOLLOWED_MAX = 4 };
+enum { SYSTEM_LISTENERS_MAX = 8, SYSTEM_FOLLOWED_MAX = 6 };
 
 typedef struct Followed Followed;
 

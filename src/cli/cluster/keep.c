@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "base/deploy-keys.h"
 #include "base/encode.h"
 #include "cli/cluster/cluster.h"
@@ -68,6 +69,12 @@ static int keep(System *system, Error *error) {
         if (r < 0)
                 return r;
         r = system_follow(system, DEPLOY_KEY_RECORDS, gate_notice_keys, error);
+        if (r < 0)
+                return r;
+        r = system_follow(system, PREVIEW_KEY_RECORDS, gate_notice_keys, error);
+        if (r < 0)
+                return r;
+        r = system_follow(system, APPLICATION_RECORDS "/heads", gate_notice_heads, error);
         if (r < 0)
                 return r;
         for (;;) {

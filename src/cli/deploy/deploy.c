@@ -2,12 +2,14 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "app/deploy-key/preview.h"
 #include "app/deploy/claims.h"
 #include "app/deploy/confine.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/fitness.h"
 #include "app/deploy/images.h"
 #include "app/deploy/paths.h"
+#include "app/deploy/previews.h"
 #include "app/deploy/project.h"
 #include "app/deploy/takeover.h"
 #include "app/draft/copying.h"
@@ -50,6 +52,7 @@ typedef struct Deploy {
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
         Confinement confinement; /* with a deploy key */
+        bool ends_preview;       /* an administrator deploys over one */
         Takeover takeover;
         AppPlan plan;
         AppChange change;
@@ -428,6 +431,9 @@ static int open_for_key(Deploy *deploy) {
         if (app_read(app, false) != 0 || project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
             confinement_read(app, &deploy->confinement) != 0)
                 return CLI_FAILED;
+        deploy->confinement.only = &deploy->only.named;
+        if (deploy_key_is_for_previews(app->key))
+                return push_open_preview(push_of(deploy), &deploy->variables.stored);
         if (confinement_check_project(app, &deploy->confinement, &deploy->project) != 0)
                 return push_explain(push_of(deploy), CLI_FAILED);
         return push_check_draft(push_of(deploy));
@@ -439,6 +445,7 @@ static int open_for_person(Deploy *deploy) {
         if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || app_read(app, false) != 0 ||
             checkout_claim(app, &deploy->project, &deploy->checkout) != 0)
                 return CLI_FAILED;
+        deploy->plan.has_changes = deploy->ends_preview = preview_take_over(app);
         return project_keep_placement(app->ui, &deploy->project, app->state.current);
 }
 
@@ -463,9 +470,6 @@ static int prepare(Deploy *deploy) {
                 return CLI_FAILED;
         if (app->key && push_check_version(push_of(deploy), deploy->bundles) != 0)
                 return CLI_FAILED;
-        if (app->key &&
-            confinement_check_version(app, &deploy->confinement, deploy->project.draft.version, &deploy->project) != 0)
-                return CLI_FAILED;
         if (app_check_new_ports(app, deploy->project.draft.version) != 0)
                 return CLI_FAILED;
         return settle_orders(deploy);
@@ -475,10 +479,11 @@ static int carry_out(Deploy *deploy) {
         App *app = &deploy->app;
         Version *drafted = deploy->project.draft.version;
         RolloutRequest *request = &deploy->change.request;
+        int code;
 
         if (takeover_confirm(&deploy->takeover, deploy->plan.has_changes, deploy->change.yes) != 0 ||
             deploy_dns_apply(app_group(app), deploy->domains, deploy->change.yes) != 0 ||
-            app_ask_terms(app, drafted, deploy->change.yes) != 0 ||
+            (!deploy_key_is_for_previews(app->key) && app_ask_terms(app, drafted, deploy->change.yes) != 0) ||
             (!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
@@ -488,7 +493,10 @@ static int carry_out(Deploy *deploy) {
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
         deploy->change.work = deploy->project.draft.work;
-        return request->version ? app_switch(app, &deploy->change) : app_out_of_memory(app);
+        if (!request->version)
+                return app_out_of_memory(app);
+        code = app_switch(app, &deploy->change);
+        return code == 0 && deploy->ends_preview ? app_write_head(app) : code; /* a switch to the same writes nothing */
 }
 
 static int end_dry_run(Deploy *deploy) {
@@ -575,11 +583,23 @@ static const char *find_general_option(const Deploy *deploy) {
         return deploy->print ? "--print" : NULL;
 }
 
-/* The argument of a key's deploy is its application. Nobody is there to ask. */
+static int adapt_to_preview(ComposeProject *project, const void *bounds) {
+        return preview_adapt(project, bounds);
+}
+
+/* The argument of a key's deploy is its application, which the gate has checked. Nobody is there to ask. */
 static int take_key(FleetGroup *group, VerbCall *call, Deploy *deploy) {
+        const DeployKey *key = group->key;
+
+        if (option_default(&deploy->name, call->arguments.items[0]) < 0)
+                return fleet_fail(group, "out of memory");
         string_list_deinit(&call->arguments);
         deploy->change.yes = true;
-        return option_default(&deploy->name, group->key->application) < 0 ? fleet_fail(group, "out of memory") : 0;
+        if (!deploy_key_is_for_previews(key))
+                return 0;
+        deploy->request.adapt = adapt_to_preview;
+        deploy->request.adaptation = &key->bounds;
+        return deploy_key_preview_names(key, deploy->name, deploy->names) < 0 ? fleet_fail(group, "out of memory") : 0;
 }
 
 /* Compose's "up" takes services where this command takes a file, and a service often has a folder of its name. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "app/deploy-key/loss.h"
+#include "app/deploy/previews.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -100,7 +101,7 @@ static int check_service(App *app, const LossCheck *check, AppSide wanted) {
         return ui_check(app->ui, loss_check_service(check, (AppSide){0}, wanted, &error), &error);
 }
 
-int push_check_version(Push push, const json_t *bundles) {
+static int check_losses(Push push, const json_t *bundles) {
         const LossCheck check = check_of(push);
         Error error = ERROR_NONE;
 
@@ -116,12 +117,39 @@ int push_check_version(Push push, const json_t *bundles) {
         return ui_check(push.app->ui, loss_check_version(&check, &error), &error);
 }
 
+/* A missing variable or file often explains a refusal, so the push hears of both. A preview has no administrator's deploy. */
+int push_check_version(Push push, const json_t *bundles) {
+        const int code =
+                confinement_check_version(push.app, push.confinement, push.project->draft.version, push.project);
+
+        if (!deploy_key_is_for_previews(push.app->key) && check_losses(push, bundles) != 0)
+                return UI_FAILED;
+        return code;
+}
+
+/* The key's present names take the place of those that earlier pushes have left in the head. */
+int push_open_preview(Push push, const AppVariables *variables) {
+        AppOptions *options = &push.app->state.head.options;
+        const Pairs earlier = options->publish;
+        int code;
+
+        options->publish = (Pairs){0};
+        code = confinement_check_project(push.app, push.confinement, push.project);
+        options->publish = earlier;
+        if (code != 0 || preview_claim(push.app, variables) != 0)
+                return UI_FAILED;
+        pairs_deinit(&options->publish);
+        pairs_deinit(&options->publish_instead);
+        return 0;
+}
+
 int push_explain(Push push, int code) {
         const LossCheck check = check_of(push);
         _cleanup_string_list_ StringList unset = {0};
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
-        if (!push.app->key || loss_list_unset(&check, &unset) < 0 || unset.length == 0)
+        if (!push.app->key || deploy_key_is_for_previews(push.app->key) || loss_list_unset(&check, &unset) < 0 ||
+            unset.length == 0)
                 return code;
         for (size_t i = 0; i < unset.length; i++)
                 text_list(&names, unset.items[i]);

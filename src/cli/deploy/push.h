@@ -2,6 +2,7 @@
 /* Refuses the deploy of a key that would lose something; app/deploy-key/loss.h decides. Functions return 0, or the exit code. */
 #include "app/deploy/checkout.h"
 #include "app/deploy/confine.h"
+#include "app/deploy/variables.h"
 
 /* All is borrowed. */
 typedef struct Push {
@@ -16,7 +17,10 @@ int push_note_inputs(Push push);
 /* After confinement_check_project(). */
 int push_check_draft(Push push);
 
-/* `bundles` has the entries of those that are not stored yet, by service. */
+/* In place of both for a preview: the first look, and then preview_claim(). */
+int push_open_preview(Push push, const AppVariables *variables);
+
+/* With confinement_check_version(). `bundles` has the entries of those that are not stored yet, by service. */
 int push_check_version(Push push, const json_t *bundles);
 
 /* push-plan.c: warns a person whose deploy uses what the pushes of a key will lack. `stored` has the cluster's variables. */

@@ -1,6 +1,8 @@
 /* Says in the plan where the stored variables arrive, and where they do not. It never prints a value. */
+#include "app/deploy/previews.h"
 #include "app/draft/diff.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 #include "cli/deploy/variables.h"
 
@@ -35,6 +37,8 @@ static void describe_usage(const DeployVariables *variables, const App *app, con
         json_object_foreach (variables->stored.values, name, value) {
                 const Usage usage = find_usage(variables, project, name);
 
+                if (usage == USAGE_NONE && str_equals(name, PREVIEW_HOST_VARIABLE))
+                        continue;
                 if (usage == USAGE_NONE)
                         text_list(&unused, name);
                 else if (!json_equal(value, json_object_get(project->variables, name)))
@@ -52,7 +56,7 @@ static void describe_usage(const DeployVariables *variables, const App *app, con
                          "nothing in this deploy uses these stored variables: %s. A service gets one with "
                          "${NAME} or "
                          "\"env_file: .env\", and \"faering app env unset %s NAME\" removes it",
-                         text_of(&unused), app->name);
+                         text_of(&unused), shell_word(app->key ? app->key->application : app->name).text);
 }
 
 static void warn_of_waiting(const App *app, const ComposeProject *project, const char *service) {

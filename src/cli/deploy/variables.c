@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "app/deploy/previews.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 
@@ -55,6 +56,13 @@ static void advise_name(FleetGroup *group, const ComposeRequest *request, const 
                                 heads.names.items[i], shell_word(heads.names.items[i]).text);
 }
 
+/* A preview never reads what is stored under its own name, which may be another application's. */
+static int load_stored(FleetClient *fleet, const DeployKey *key, const char *name, AppVariables *stored, Error *error) {
+        if (deploy_key_is_for_previews(key))
+                return preview_load_variables(fleet, key, name, stored, error);
+        return app_variables_load(fleet, name, stored, error);
+}
+
 int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
                         Project *project) {
         const StringList *given = &variables->given;
@@ -72,16 +80,17 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         request->stored = NULL; /* they depend on the name, also when the project is read again */
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
-                r = app_variables_load(&group->client, name, &variables->stored, &problem);
+                r = load_stored(&group->client, group->key, name, &variables->stored, &problem);
         if (name && group->key)
                 advice = str_printf(
                         "Variables that are not in git belong in the cluster, where they stand in for .env. An "
                         "administrator stores them with \"faering app env set %s --if-missing --env-file .env\", if "
                         "the key may read all of that file. Another env_file is stored in the same way, and .env takes "
                         "its place in the Compose file",
-                        name);
+                        shell_word(group->key->application).text);
         if (name)
-                storing = str_printf("To store it in the cluster instead, run \"faering app env set %s NAME\"", name);
+                storing = str_printf("To store it in the cluster instead, run \"faering app env set %s NAME\"",
+                                     shell_word(group->key ? group->key->application : name).text);
         request->stored = variables->stored.values;
         request->if_unset = storing;
         request->if_missing = advice;
@@ -104,7 +113,7 @@ int deploy_variables_look_again(DeployVariables *variables, const App *app, bool
         const json_t *before = variables->stored.values;
         Error error = ERROR_NONE;
 
-        if (app_variables_load(app->fleet, app->name, &now, &error) < 0)
+        if (load_stored(app->fleet, app->key, app->name, &now, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         *ret_have_changed = now.serial != variables->stored.serial || (before && !json_equal(now.values, before));
         if (!*ret_have_changed)

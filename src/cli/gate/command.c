@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "app/model/names.h"
 #include "base/deploy-keys.h"
 #include "base/encode.h"
 #include "base/help.h"
@@ -21,7 +22,7 @@ typedef struct GateOption {
         const char *argument, *help;
 } GateOption;
 
-typedef enum GateAccess { GATE_READS, GATE_READS_SETTINGS, GATE_CHANGES, GATE_DEPLOYS } GateAccess;
+typedef enum GateAccess { GATE_READS, GATE_READS_SETTINGS, GATE_CHANGES, GATE_REMOVES, GATE_DEPLOYS } GateAccess;
 
 typedef struct GateVerb {
         const char *name, *runs;
@@ -56,6 +57,7 @@ static const GateOption of_deploy[] = {
 };
 static const GateOption of_rollback[] = {WAIT, NO_ROLLBACK, DRY_RUN, YES, {0}};
 static const GateOption of_restart[] = {DRY_RUN, {0}};
+static const GateOption of_remove[] = {YES, {0}};
 static const GateOption of_listing[] = {{"output", 'o', "FORM", "text or json"}, {"json", 0, NULL, NULL}, {0}};
 static const GateOption of_logs[] = {
         {"follow", 'f', NULL, "follow the logs until interrupted"},
@@ -73,6 +75,7 @@ static const GateVerb verbs[] = {
         {"deploy", "deploy", "", 0, GATE_DEPLOYS, "deploy the tar archive on standard input", of_deploy},
         {"rollback", "rollback", " [VERSION]", 1, GATE_CHANGES, "go back to an earlier version", of_rollback},
         {"restart", "restart", " [SERVICE…]", NO_LIMIT, GATE_CHANGES, "restart the instances one by one", of_restart},
+        {"remove", "remove", "", 0, GATE_REMOVES, "remove the preview with all its data", of_remove},
         {"ps", "ps", "", 0, GATE_READS, "list the instances", of_listing},
         {"status", "ps", "", 0, GATE_READS, "list the instances, as ps does", of_listing},
         {"logs", "logs", " [SERVICE…]", NO_LIMIT, GATE_READS, "show what the services have written", of_logs},
@@ -82,6 +85,7 @@ static const GateVerb verbs[] = {
 
 void gate_command_deinit(GateCommand *command) {
         string_list_deinit(&command->words);
+        free(command->application);
         free(command->help);
         *command = (GateCommand){0};
 }
@@ -118,14 +122,19 @@ static int split(const char *text, StringList *words, Error *error) {
         return 0;
 }
 
+static bool has_verb(const DeployKey *key, const GateVerb *verb) {
+        return verb->access != GATE_REMOVES || deploy_key_is_for_previews(key);
+}
+
 static bool may_use(const DeployKey *key, const GateVerb *verb) {
         return !key->is_read_only || verb->access == GATE_READS;
 }
 
 static int write_overview(const DeployKey *key, GateCommand *command) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_free_ char *about =
-                str_printf("The key %s opens the application %s, and gives no shell.", key->name, key->application);
+        _cleanup_free_ char *about = str_printf(
+                "The key %s opens %s %s, and gives no shell.", key->name,
+                deploy_key_is_for_previews(key) ? "its own previews named" : "the application", key->application);
         const size_t column =
                 strlen("  rollback  [FROM [TO]]  ") + min_of(strlen(key->application), (size_t)HELP_COLUMNS / 4);
 
@@ -138,7 +147,7 @@ static int write_overview(const DeployKey *key, GateCommand *command) {
 
                 if (!term)
                         return -ENOMEM;
-                if (may_use(key, verb))
+                if (has_verb(key, verb) && may_use(key, verb))
                         help_row(&text, column, term, verb->summary);
         }
         (void)buffer_append_string(&text, "\n\"COMMAND --help\" lists the options.\n");
@@ -197,12 +206,19 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
                 return write_help(key, verb, options, command);
         if (arguments.length == 0 || arguments.length - 1 > verb->most)
                 return error_set(error, -EINVAL, "expected \"%s %s%s\"", verb->name, key->application, verb->arguments);
-        if (!str_equals(arguments.items[0], key->application))
+        if (deploy_key_is_for_previews(key) && !deploy_key_opens(key, arguments.items[0]))
+                return error_set(
+                        error, -EPERM,
+                        "the key %s opens only previews named %s, and not \"%.100s\". A name has up to %d small "
+                        "letters, digits and dashes, and does not end with a dash",
+                        key->name, key->application, arguments.items[0], APP_NAME_MAX);
+        if (!deploy_key_opens(key, arguments.items[0]))
                 return error_set(error, -EPERM, "the key %s opens only the application %s, and not \"%.100s\"",
                                  key->name, key->application, arguments.items[0]);
         command->changes = verb->access >= GATE_CHANGES;
         command->takes_archive = verb->access == GATE_DEPLOYS;
-        if (string_list_add(&command->words, "--") < 0)
+        command->application = strdup(arguments.items[0]);
+        if (!command->application || string_list_add(&command->words, "--") < 0)
                 return -ENOMEM;
         return string_list_add_all(&command->words, &arguments);
 }
@@ -219,7 +235,7 @@ int gate_command_parse(const char *text, const DeployKey *key, GateCommand *comm
         if (given.length == 0 || slice_find_word(slice_from("help --help -h"), ' ', slice_from(given.items[0])) >= 0)
                 return write_overview(key, command);
         for (const GateVerb *verb = verbs; verb < verbs + ARRAY_SIZE(verbs); verb++) {
-                if (!str_equals(verb->name, given.items[0]))
+                if (!str_equals(verb->name, given.items[0]) || !has_verb(key, verb))
                         continue;
                 if (!may_use(key, verb))
                         return error_set(error, -EPERM, "the key %s is read-only, so it cannot use \"%s\"", key->name,

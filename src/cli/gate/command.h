@@ -10,9 +10,10 @@ enum { GATE_COMMAND_MAX = 32768 }; /* bytes */
 
 /* Zeroed is empty. */
 typedef struct GateCommand {
-        StringList words; /* the verb, options of the list in their long form, "--", the application, and arguments */
-        char *help;       /* NULL, or what to print in place of running a verb */
-        bool changes;     /* it must go on to its end, also if the connection is lost */
+        StringList words;  /* the verb, options of the list in their long form, "--", the application, and arguments */
+        char *application; /* NULL with `help` */
+        char *help;        /* NULL, or what to print in place of running a verb */
+        bool changes;      /* it must go on to its end, also if the connection is lost */
         bool takes_archive;
 } GateCommand;
 
@@ -26,11 +27,17 @@ int gate_command_parse(const char *text, const DeployKey *key, GateCommand *comm
 
 struct Ticket;
 
+/* -ENOKEY with `error` if the key is for previews, and the command names an application that is not one of its own. */
+int gate_command_confirm(const DeployKey *key, const GateCommand *command, Error *error);
+
 /* A deploy takes its place in the application's queue before its archive arrives. Other commands leave `ticket` zeroed. */
 int gate_command_enqueue(const DeployKey *key, const GateCommand *command, struct Ticket *ticket, Error *error);
 
 /* Waits until no earlier command is in the queue. Returns the exit code. */
-int gate_command_await(const DeployKey *key, struct Ticket *ticket);
+int gate_command_await(const DeployKey *key, const GateCommand *command, struct Ticket *ticket);
 
 /* Runs it in this process, within the key's reach. Returns the exit code. */
 int gate_command_run(const DeployKey *key, const GateCommand *command, struct Ticket *ticket);
+
+/* Removes the previews that have expired, with full access. Returns the exit code. */
+int gate_expire(void);

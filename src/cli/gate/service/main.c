@@ -16,5 +16,7 @@ int main(int argc, char **argv) {
                 return gate_serve();
         if (argc == 2 && str_equals(argv[1], "open"))
                 return gate_open();
+        if (argc == 2 && str_equals(argv[1], "expire"))
+                return gate_expire();
         return cli_refuse(GATE_PROGRAM, "this user has no shell, and only serves the keys of \"faering app allow\"");
 }

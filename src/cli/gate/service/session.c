@@ -63,7 +63,7 @@ static int unpack(Session *session, Error *error) {
         const Receiving receiving = {.input = session->files[GATE_FILE_INPUT],
                                      .spool = jail_open_spool(error),
                                      .path = GATE_PROJECT,
-                                     .application = session->key.application,
+                                     .application = session->command.application,
                                      .mebibytes_max = ARCHIVE_MEBIBYTES_MAX,
                                      .entries_max = ARCHIVE_ENTRIES_MAX,
                                      .silence_seconds = ARCHIVE_SILENCE_SECONDS};
@@ -103,7 +103,7 @@ static int run_child(Session *session, Stage stage, int socket) {
         (void)close(session->files[GATE_FILE_OUTPUT]);
         (void)close(session->files[GATE_FILE_ERRORS]);
         /* A push that took the key's slot out of turn would wait for an earlier one that needs the slot. */
-        if (stage == STAGE_UNPACK && gate_command_await(&session->key, &session->ticket) != 0)
+        if (stage == STAGE_UNPACK && gate_command_await(&session->key, &session->command, &session->ticket) != 0)
                 return CLI_FAILED;
         if (stage == STAGE_UNPACK)
                 return unpack(session, &error) < 0 ? cli_fail(GATE_PROGRAM, "%s", error.text) : CLI_OK;
@@ -123,6 +123,8 @@ static int check_key(Session *session, Error *error) {
         if (clock_monotonic() - session->checked < CHECK_INTERVAL)
                 return 0;
         r = gate_load_key(session->key.id, &key, error);
+        if (r >= 0)
+                r = gate_command_confirm(&key, &session->command, error);
         session->checked = clock_monotonic();
         if (r < 0)
                 return r == -ENOKEY || session->checked - session->confirmed > DOUBT_MAX ? r : 0;
@@ -196,8 +198,11 @@ static int run_stage(Session *session, Stage stage, Error *error) {
 /* Returns as run_stage() does. */
 static int run_command(Session *session, Error *error) {
         const GateCommand *command = &session->command;
-        int r = gate_command_enqueue(&session->key, command, &session->ticket, error);
+        int r = gate_command_confirm(&session->key, command, error);
 
+        if (r < 0)
+                return r;
+        r = gate_command_enqueue(&session->key, command, &session->ticket, error);
         if (r < 0)
                 return r;
         r = jail_build(&session->jail, command->takes_archive, error);
@@ -223,7 +228,7 @@ static int run_request(Session *session, Error *error) {
         r = gate_command_parse(session->request.command, key, &session->command, error);
         session->name = str_printf("key %s, %s %s", key->name,
                                    r < 0 || session->command.help ? "asking about" : session->command.words.items[0],
-                                   key->application);
+                                   session->command.application ?: key->application);
         if (r == -EINVAL) {
                 relay_complain(&session->relay, "%s", error->text);
                 return CLI_USAGE;
