@@ -389,7 +389,8 @@ static void handle_slowness(Rollout *run, Unit *unit, const UnitVerdict *verdict
 static void note_use_of_data(Unit *unit, const UnitVerdict *verdict) {
         const Service *service = unit->part->service;
 
-        unit->part->has_run_on_data |= unit->is_new && (service->writes_data || service->kind == SERVICE_JOB) &&
+        unit->part->has_run_on_data |= (unit->is_new || is_stand_in(unit)) &&
+                                       (service->writes_data || service->kind == SERVICE_JOB) &&
                                        (verdict_is_running(verdict) || verdict->kind == VERDICT_DONE ||
                                         (*verdict->crash && verdict->reason != REASON_RETRYING));
 }
@@ -456,6 +457,10 @@ static void follow_start(Rollout *run, Unit *unit) {
         if (unit_desired(unit) == UNIT_LOADED &&
             (str_equals(instance->state.hash, instance->hash) || instance_finishes_run(instance))) {
                 succeed(run, unit, &verdict); /* how its runs go is up to its timer */
+                return;
+        }
+        if (str_equals(instance->state.sub, SUB_PAUSED) && str_equals(instance->state.hash, instance->hash)) {
+                succeed(run, unit, &verdict); /* its agent starts the timer after the run under way */
                 return;
         }
         follow_stop(run, unit);

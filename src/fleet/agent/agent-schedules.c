@@ -73,14 +73,16 @@ bool agent_schedule_pauses_timer(const AgentUnit *unit) {
         return service != unit && has_new_text(service);
 }
 
-/* A paused timer counts as active, as systemd's own does during a run. So the status goes on judging that run. */
+/*
+ * A paused timer counts as active, as systemd's own does during a run. So the status goes on judging that run. It does
+ * not count as launched, so that the next daemon starts it, of whichever release that is.
+ */
 void agent_schedule_describe(const AgentUnit *unit, StateRecord *record) {
         record->spares_runs = find_scheduled(unit);
         if (!unit->hold.is_paused)
                 return;
         record->active = "active";
         record->sub = SUB_PAUSED;
-        record->launched = true;
         record->interrupted = false;
         record->text = record->ended = "";
 }
