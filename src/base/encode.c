@@ -166,6 +166,18 @@ bool utf8_is_valid(Slice text) {
         return true;
 }
 
+Slice utf8_take_printable(Slice text, size_t *ret_length) {
+        const size_t length = utf8_sequence_length(text.data, text.length);
+        const uint8_t first = (uint8_t)text.data[0];
+
+        *ret_length = length > 0 ? length : 1;
+        if (length == 0)
+                return slice_from("?");
+        if (first < ' ' || first == 0x7f || (first == 0xc2 && (uint8_t)text.data[1] < 0xa0))
+                return slice_from(" ");
+        return (Slice){text.data, length};
+}
+
 Slice text_skip_mark(Slice text) {
         return text.length >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? (Slice){text.data + 3, text.length - 3} : text;
 }

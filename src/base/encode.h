@@ -25,6 +25,10 @@ int decode_base64(Buffer *buffer, Base64Alphabet alphabet, Slice text);
 size_t utf8_sequence_length(const char *bytes, size_t length);
 bool utf8_is_valid(Slice text);
 
+/* The first letter of a text that is not empty, for a terminal: "?" for an invalid byte, and a blank for a control character.
+ * *ret_length is the number of bytes that it stands for. */
+Slice utf8_take_printable(Slice text, size_t *ret_length);
+
 /* ---- text files as editors save them ---- */
 
 /* The text behind UTF-8's byte order mark, if it has one. */

@@ -2,6 +2,8 @@
 #include <assert.h>
 
 #include "app/model/application.h"
+#include "app/model/queue.h"
+#include "base/encode.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
@@ -30,7 +32,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         json_auto_t *record = json_loadb(text.data, text.length, 0, NULL);
         _cleanup_(instances_deinit) Instances instances = {0};
         _cleanup_(origin_deinit) Origin origin = {0};
+        const Commit listed = commit_from_listing(text), archived = commit_from_archive(text);
+        QueueWaiter waiter = {.application = "shop", .user = "key:ci", .place = 2};
 
+        assert(utf8_is_valid(slice_from(listed.subject)) && !strchr(listed.subject, '\n') && archived.time >= 0);
+        (void)queue_look(&waiter, record, 0);
+        assert(queue_look(&waiter, record, QUEUE_PATIENCE).ahead <= json_array_size(record));
         assert(origin_add_remote(&origin, text) == 0);
         if (json_is_object(record)) {
                 check_head(record);

@@ -14,13 +14,7 @@
 /* The places in a header of tar, as POSIX describes them for pax. */
 enum { TAR_BLOCK = 512, TAR_TIME = 136, TAR_TIME_DIGITS = 11, TAR_TYPE = 156, OCTAL = 8 };
 
-enum { SHA1_DIGITS = 40, DELETE = 0x7f, C1_LEAD = 0xc2, C1_END = 0xa0 };
-
-static bool is_control(const char *bytes) {
-        const uint8_t first = (uint8_t)bytes[0];
-
-        return first < ' ' || first == DELETE || (first == C1_LEAD && (uint8_t)bytes[1] < C1_END);
-}
+enum { SHA1_DIGITS = 40 };
 
 void commit_set_subject(Commit *commit, Slice text) {
         size_t length = 0, cut = 0;
@@ -29,12 +23,9 @@ void commit_set_subject(Commit *commit, Slice text) {
         text = slice_trim(text);
         (void)slice_split(&text, '\n', &line);
         line = slice_trim(line);
-        for (size_t at = 0; at < line.length;) {
-                const size_t valid = utf8_sequence_length(line.data + at, line.length - at);
-                Slice letter = {line.data + at, valid};
+        for (size_t at = 0, taken = 0; at < line.length; at += taken) {
+                const Slice letter = utf8_take_printable((Slice){line.data + at, line.length - at}, &taken);
 
-                if (valid == 0 || is_control(letter.data))
-                        letter = slice_from(valid == 0 ? "?" : " ");
                 if (length + letter.length > COMMIT_SUBJECT_MAX) {
                         memcpy(commit->subject + cut, ELLIPSIS, sizeof(ELLIPSIS));
                         return;
@@ -43,7 +34,6 @@ void commit_set_subject(Commit *commit, Slice text) {
                 length += letter.length;
                 if (length + strlen(ELLIPSIS) <= COMMIT_SUBJECT_MAX)
                         cut = length;
-                at += max_of(valid, (size_t)1);
         }
         commit->subject[length] = '\0';
 }

@@ -19,8 +19,16 @@ const char *docker_find_version(const char *name) {
         return colon && !strchr(colon, '/') ? colon : NULL;
 }
 
+/* A deploy replaces the two standard streams by ones that have no descriptor. */
+static int descriptor_of(FILE *out) {
+        if (out == stdout)
+                return STDOUT_FILENO;
+        return out == stderr ? STDERR_FILENO : fileno(out);
+}
+
 int docker_run_job(DockerClient *client, const char *target, const char *image, bool quiet, FILE *out) {
-        Lines lines = {.client = client, .out = out, .quiet = quiet, .terminal = isatty(fileno(out)), .file = -1};
+        Lines lines = {
+                .client = client, .out = out, .quiet = quiet, .terminal = isatty(descriptor_of(out)), .file = -1};
         _cleanup_free_ char *credentials = credentials_header(image);
         int code = credentials ? lines_post(&lines, target, credentials) : UI_FAILED;
 
