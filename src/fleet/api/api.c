@@ -263,7 +263,7 @@ static const Route routes[] = {
         {"/faering/v1", "changes", .handle = fleet_changes_handle},
         {"/faering/v1", "copy-archive", .handle = fleet_copy_archive_handle, .judges = true},
         {"/faering/v1", "copy-intake", .handle = fleet_copy_intake_handle, .judges = true},
-        {"/faering/v1", "done", .handle = fleet_done_handle, .only = "DELETE"},
+        {"/faering/v1", "done", .handle = fleet_done_handle},
         {"/faering/v1", "host-names", .handle = fleet_host_names_handle, .only = "PUT"},
         {"/faering/v1", "instances", .handle = fleet_instances_handle, .only = "GET", .is_single = true},
         {"/faering/v1", "transfers", .handle = fleet_transfers_handle},

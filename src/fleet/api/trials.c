@@ -7,6 +7,7 @@
 #include "fleet/api/volume-waits.h"
 #include "fleet/api/write.h"
 #include "fleet/registry/runs.h"
+#include "net/url.h"
 
 enum { STEADY_MSEC = VERDICT_STEADY / USEC_PER_MSEC, TIMEOUT_MSEC = 120000 };
 
@@ -269,7 +270,7 @@ void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path) 
 
 /* ---- done ---- */
 
-static void on_undone(void *userdata, const StoreReply *reply) {
+static void on_done_written(void *userdata, const StoreReply *reply) {
         TrialWrite *write = userdata;
 
         if (was_taken(write, reply))
@@ -288,7 +289,30 @@ static void begin_round(FleetApi *api, HttpRequest *request, const RegistryUnit 
                 return;
         fleet_write_describe(&write->base, (Event){.action = "restarted", .phrase = phrase}, NULL);
         fleet_write_check_sent(&write->base,
-                               registry_undo_done(api->registry, unit->name, unit->hash, on_undone, write));
+                               registry_undo_done(api->registry, unit->name, unit->hash, on_done_written, write));
+}
+
+/* A record that a later release wrote has no hashes here. */
+static void excuse_run(FleetApi *api, HttpRequest *request, const char *name) {
+        _cleanup_buffer_ Buffer given = BUFFER_INIT;
+        char text[UNIT_HASH_HEX_SIZE];
+        TrialWrite *write;
+        UnitHash hash;
+
+        if (url_query_get(http_request_query(request), "hash", &given) <= 0 ||
+            unit_hash_from_hex(buffer_text(&given), &hash) < 0) {
+                fleet_fail(request, 400, "hash must be that of a unit file");
+                return;
+        }
+        if (!fleet_find_unit(api, name) || registry_done(api->registry, name)->hashes.length == 0) {
+                fleet_fail(request, 409, "the unit has not finished with any file");
+                return;
+        }
+        unit_hash_to_hex(&hash, text);
+        write = write_new(api, request, name);
+        if (write)
+                fleet_write_check_sent(&write->base,
+                                       registry_excuse_run(api->registry, name, text, on_done_written, write));
 }
 
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -296,7 +320,11 @@ void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const Picture *picture = api->picture(api->userdata);
         const PictureUnit *pictured = unit && picture ? picture_unit(picture, path) : NULL;
 
-        if (!picture)
+        if (http_request_method(request) == HTTP_METHOD_PUT)
+                excuse_run(api, request, path);
+        else if (http_request_method(request) != HTTP_METHOD_DELETE)
+                fleet_fail(request, 405, "only PUT and DELETE supported against this resource");
+        else if (!picture)
                 fleet_fail(request, 500, "out of memory");
         else if (!pictured || !pictured->requirements->once)
                 fleet_fail(request, 404, pictured ? "the unit does not have Once=" : "unit does not exist");

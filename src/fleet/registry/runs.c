@@ -2,6 +2,7 @@
 
 #include "fleet/registry/runs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -255,37 +256,60 @@ static int swap(Registry *registry, const char *kind, const char *unit, Buffer *
                                   userdata);
 }
 
-static int put_done(Registry *registry, const char *unit, const char *hash, bool adds, uint64_t end, RegistryDone done,
-                    void *userdata) {
+/* The hashes in `last` are taken out, and go to the end in that order; those that are NULL are left out. `gone` may be NULL. */
+typedef struct DoneChange {
+        const char *last[2];
+        const char *gone; /* this also begins the next round */
+        uint64_t end;
+} DoneChange;
+
+static bool moves(const DoneChange *change, const char *hash) {
+        return str_equals(hash, change->last[0] ?: "") || str_equals(hash, change->last[1] ?: "") ||
+               str_equals(hash, change->gone ?: "");
+}
+
+static int put_done(Registry *registry, const char *unit, DoneChange change, RegistryDone done, void *userdata) {
         const RegistryRuns *runs = runs_find(registry, unit);
         const DoneRecord *record = registry_done(registry, unit);
-        size_t count = record->hashes.length + adds;
+        const size_t count = record->hashes.length + !change.gone;
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
         JsonWriter json = json_writer(&value);
 
         json_begin_object(&json);
         json_field_u64(&json, "format", RUNS_FORMAT);
-        json_field_u64(&json, "round", record->round + !adds);
+        json_field_u64(&json, "round", record->round + (change.gone != NULL));
         json_field_array(&json, "hashes");
         for (size_t i = count - min_of(count, (size_t)DONE_HASHES_MAX); i < record->hashes.length; i++)
-                if (!str_equals(record->hashes.items[i], hash))
+                if (!moves(&change, record->hashes.items[i]))
                         json_write_string(&json, slice_from(record->hashes.items[i]));
-        if (adds)
-                json_write_string(&json, slice_from(hash));
+        for (size_t i = 0; i < ARRAY_SIZE(change.last); i++)
+                if (change.last[i])
+                        json_write_string(&json, slice_from(change.last[i]));
         json_end_array(&json);
-        if (end > 0)
-                json_field_u64(&json, "finishedAt", end);
+        if (change.end > 0)
+                json_field_u64(&json, "finishedAt", change.end);
         json_end_object(&json);
         return swap(registry, "done", unit, &value, runs ? runs->done_index : 0, done, userdata);
 }
 
 int registry_add_done(Registry *registry, const char *unit, const StateRecord *finished, RegistryDone done,
                       void *userdata) {
-        return put_done(registry, unit, finished->hash, true, finished->since, done, userdata);
+        return put_done(registry, unit, (DoneChange){.last = {finished->hash}, .end = finished->since}, done, userdata);
+}
+
+int registry_excuse_run(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata) {
+        const DoneRecord *record = registry_done(registry, unit);
+        const char *last;
+
+        assert(record->hashes.length > 0);
+        last = record->hashes.items[record->hashes.length - 1];
+        return put_done(registry, unit,
+                        (DoneChange){.last = {str_equals(hash, last) ? NULL : hash, last}, .end = record->last_end},
+                        done, userdata);
 }
 
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata) {
-        return put_done(registry, unit, hash, false, 0, done, userdata);
+        return put_done(registry, unit, (DoneChange){.gone = hash}, done, userdata);
 }
 
 int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,

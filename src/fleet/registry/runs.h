@@ -89,6 +89,8 @@ UnitVerdict registry_verdict(const RegistryUnit *unit, const StateRecord *state)
 /* `finished` is the state of a run that has finished. */
 int registry_add_done(Registry *registry, const char *unit, const StateRecord *finished, RegistryDone done,
                       void *userdata);
+/* Counts a text as finished without a run. The last run stays the last. The record must have a hash. */
+int registry_excuse_run(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
 /* Takes the hash out, and begins the next round. */
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
 int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,
