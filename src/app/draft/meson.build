@@ -17,6 +17,8 @@ app_sources = files(
   'partial.c',
   'placement.c',
   'publish.c',
+  'recording.c',
+  'revise-variables.c',
   'revise.c',
   'roles.c',
   'schedule.c',
@@ -28,5 +30,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'partial', 'placement', 'records', 'sharing']}]
+unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'partial', 'placement', 'records', 'revise-variables', 'sharing']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}, {'name': 'own-proxy', 'dependencies': [app_dep]}]
