@@ -141,6 +141,28 @@ static int list_host_sockets(App *app, const ComposeProject *project, StringList
         return 0;
 }
 
+/* For project_gather(). */
+static int read_earlier(App *app, Project *project) {
+        const json_t *work;
+        const char *name;
+
+        json_decref(project->earlier);
+        project->earlier = json_object();
+        json_object_foreach (project->draft.work, name, work) {
+                const Service *old = application_service(&app->state, name);
+                json_auto_t *files = NULL, *container = NULL;
+
+                if (!old || !json_object_get(json_object_get(work, "container"), "folder"))
+                        continue;
+                if (app_read_bundle(app, old->bundle, &files) != 0)
+                        return UI_FAILED;
+                container = app_container_of(files);
+                if (container && json_object_set(project->earlier, name, container) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
 int app_settle_claims(App *app, Project *project) {
         json_auto_t *shared = json_object();
         _cleanup_string_list_ StringList host_sockets = {0};
@@ -179,6 +201,8 @@ int app_settle_claims(App *app, Project *project) {
                                            .has_old_machine = app->paths.has_old_machine});
         if (code != 0)
                 return code;
+        if (read_earlier(app, project) != 0)
+                return UI_FAILED;
         app->draft = &project->draft;
         neighbours_warn_of_new(app, &project->compose, project->draft.version);
         code = number_networks(app, project->draft.version, shared);

@@ -1,6 +1,8 @@
-/* Reads the files of a service into the entries of its bundle. Equal projects give equal bundles on every computer. */
+/* Reads the files of a service into the entries of its bundle. An equal project gives the running bundle again on every computer. */
 #include <errno.h>
+#include <limits.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "app/deploy/project.h"
 #include "app/deploy/upload.h"
@@ -66,6 +68,74 @@ static int mark_recreation(json_t *container, Service *service, const Service *o
                                       : 0;
 }
 
+/* `name` says which of its two names each upload gets. */
+static int add_seeds(json_t *container, const json_t *uploads, const char *name) {
+        json_t *upload;
+        size_t i;
+
+        json_array_foreach (uploads, i, upload)
+                if (json_object_set(upload, "incoming", json_object_get(upload, name)) < 0 ||
+                    json_array_append_new(json_object_get(container, "seeds"),
+                                          json_pack("{s:s, s:s, s:b}", "incoming", json_text(upload, name), "to",
+                                                    json_text(upload, "to"), "mirror", json_flag(upload, "mirror"))) <
+                            0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* The checkout is known by its computer and its folder. */
+static json_t *name_owners(const Project *project) {
+        char host[HOST_NAME_MAX + 1] = "", digest[APP_DIGEST_TEXT];
+        _cleanup_free_ char *place = NULL;
+
+        if (!project->has_owners)
+                return json_string(APP_NO_OWNERS);
+        (void)gethostname(host, sizeof(host) - 1);
+        place = str_printf("%s:%s", host, project->compose.directory);
+        return place && app_digest(slice_from(place), digest) == 0 ? json_string(digest) : NULL;
+}
+
+/* 1: nothing but the source of the owners differs from the earlier container.json, whose word on that it now has. -ENOMEM. */
+static int complete(json_t *container, const Project *project, Service *service, const Service *old, const char *name) {
+        const json_t *earlier = json_object_get(project->earlier, service->name);
+        const json_t *uploads = json_object_get(json_object_get(project->draft.work, service->name), "uploads");
+        json_t *owners = json_object_get(earlier, "owners");
+
+        if (add_seeds(container, uploads, name) < 0 ||
+            mark_cleaning(container, service, old, project->deletes_files) < 0 ||
+            mark_recreation(container, service, old) < 0 ||
+            (owners && json_object_set(container, "owners", owners) < 0))
+                return -ENOMEM;
+        return json_equal(container, earlier);
+}
+
+/*
+ * Neither another checkout nor an upgrade restarts a service by itself. So container.json says where its owners are from only
+ * when something else changes, too. Releases before 0.5.0 did not say it, and named an upload by its content alone.
+ */
+static int settle_container(json_t *container, const Project *project, Service *service, const Service *old) {
+        const json_t *earlier = json_object_get(project->earlier, service->name);
+        const char *name = project->has_owners ? "byRights" : "byContent";
+        int r;
+
+        if (earlier && !json_object_get(earlier, "owners")) {
+                json_auto_t *trial = json_deep_copy(container);
+                const char *cleaned = service->cleaned;
+
+                r = trial ? complete(trial, project, service, old, "byContent") : -ENOMEM;
+                if (r != 0)
+                        return r < 0 || json_object_update(container, trial) < 0 ? -ENOMEM : 0;
+                service->cleaned = cleaned;
+        }
+        r = complete(container, project, service, old, name);
+        if (r != 0)
+                return min_of(r, 0);
+        (void)json_object_del(container, "owners");
+        if (json_array_size(json_object_get(container, "seeds")) == 0)
+                return 0;
+        return json_object_set_new(container, "owners", name_owners(project)) < 0 ? -ENOMEM : 0;
+}
+
 static int gather(FilesGathered *gathered, const Project *project, Service *service, const Service *old, Error *error) {
         json_t *work = json_object_get(project->draft.work, service->name);
         json_t *container = json_object_get(work, "container"), *item;
@@ -83,18 +153,14 @@ static int gather(FilesGathered *gathered, const Project *project, Service *serv
                 r = app_name_upload(json_text(container, "application"), item, error);
                 if (r < 0)
                         return r;
-                if (json_array_append_new(json_object_get(container, "seeds"),
-                                          json_pack("{s:s, s:s, s:b}", "incoming", json_text(item, "incoming"), "to",
-                                                    json_text(item, "to"), "mirror", json_flag(item, "mirror"))) < 0)
-                        return -ENOMEM;
         }
         /* With this digest, a change of files alone gives a new container, too. */
         if (gathered->files && (app_digest_json(gathered->files, digest) < 0 ||
                                 json_object_set_new(container, "files", json_string(digest)) < 0))
                 return -ENOMEM;
-        if (mark_cleaning(container, service, old, project->deletes_files) < 0 ||
-            mark_recreation(container, service, old) < 0)
-                return -ENOMEM;
+        r = settle_container(container, project, service, old);
+        if (r < 0)
+                return r;
         text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
         r = text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
         if (r < 0)

@@ -12,6 +12,7 @@
 #include "app/draft/publish.h"
 #include "base/json.h"
 #include "os/user-file.h"
+#include "os/confined.h"
 
 /* A project is read more than once. */
 static int read_file(void *userdata, const char *path, Buffer *content) {
@@ -61,6 +62,7 @@ void project_deinit(Project *project) {
         app_draft_deinit(&project->draft);
         compose_project_deinit(&project->compose);
         string_list_deinit(&project->old_placement);
+        json_decref(take_ptr(project->earlier));
 }
 
 AppInput project_input(Project *project) {
@@ -142,6 +144,7 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
 
         if (!directory)
                 return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
+        project->has_owners = !process_is_confined;
         request->directory = directory;
         r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;

@@ -9,7 +9,9 @@ typedef struct Project {
         AppDraft draft;
         bool deletes_files;       /* --delete-files */
         StringList old_placement; /* of AppKnown */
-        size_t printed;           /* of its warnings */
+        bool has_owners;          /* those of its files mean something in a container. An archive has none */
+        json_t *earlier; /* service → its container.json so far, for those with files in the folder volume; may be NULL */
+        size_t printed; /* of its warnings */
 } Project;
 
 void project_deinit(Project *project);

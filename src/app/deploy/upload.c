@@ -40,7 +40,32 @@ static int hash_entry(EVP_MD_CTX *hash, const FTSENT *entry, size_t root, uint64
         return length < 0 ? -errno : 0;
 }
 
-static int hash_tree(EVP_MD_CTX *hash, const char *path, Error *error) {
+typedef struct Hashes {
+        EVP_MD_CTX *content, *rights;
+        bool is_mirror;
+        bool has_rights; /* some entry has counted for the second */
+} Hashes;
+
+static void hashes_deinit(Hashes *hashes) {
+        EVP_MD_CTX_free(hashes->content);
+        EVP_MD_CTX_free(hashes->rights);
+}
+
+/* A plain file of root is what a push brings, and so does not count. Nor does what every user may read and nobody writes to. */
+static void hash_rights(Hashes *hashes, const FTSENT *entry, size_t root) {
+        const struct stat *status = entry->fts_statp;
+        const mode_t plain = S_ISDIR(status->st_mode) || (status->st_mode & S_IXUSR) ? 0755 : 0644;
+        const uint64_t facts[] = {status->st_uid, status->st_gid, status->st_mode & 07777};
+
+        if (S_ISLNK(status->st_mode) || (hashes->is_mirror && (status->st_mode & plain) == plain) ||
+            (status->st_uid == 0 && status->st_gid == 0 && (status->st_mode & 07777) == plain))
+                return;
+        hashes->has_rights = true;
+        (void)EVP_DigestUpdate(hashes->rights, entry->fts_path + root, entry->fts_pathlen - root + 1);
+        (void)EVP_DigestUpdate(hashes->rights, facts, sizeof(facts));
+}
+
+static int hash_tree(Hashes *hashes, const char *path, Error *error) {
         FTS *walk = fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR,
                              by_name);
         const FTSENT *entry;
@@ -48,10 +73,14 @@ static int hash_tree(EVP_MD_CTX *hash, const char *path, Error *error) {
         int r = walk ? 0 : -ENOMEM;
 
         while (r == 0 && (entry = fts_read(walk))) {
-                if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
+                const size_t root = min_of(strlen(path), (size_t)entry->fts_pathlen);
+
+                if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
                         r = -entry->fts_errno;
-                else if (entry->fts_info != FTS_DP)
-                        r = hash_entry(hash, entry, min_of(strlen(path), (size_t)entry->fts_pathlen), &total);
+                } else if (entry->fts_info != FTS_DP) {
+                        hash_rights(hashes, entry, root);
+                        r = hash_entry(hashes->content, entry, root, &total);
+                }
                 if (r < 0)
                         (void)error_set_errno(error, r, "cannot read %s", entry->fts_path);
         }
@@ -60,23 +89,37 @@ static int hash_tree(EVP_MD_CTX *hash, const char *path, Error *error) {
         return r;
 }
 
+static int put_name(json_t *upload, const char *key, const char *app,
+                    const unsigned char bytes[static EVP_MAX_MD_SIZE]) {
+        char digest[APP_DIGEST_TEXT];
+
+        if (app_digest((Slice){(const char *)bytes, EVP_MAX_MD_SIZE}, digest) < 0)
+                return -ENOMEM;
+        return json_object_set_new(upload, key, json_sprintf("%s.incoming.%s", app, digest)) < 0 ? -ENOMEM : 0;
+}
+
 int app_name_upload(const char *app, json_t *upload, Error *error) {
-        EVP_MD_CTX *hash = EVP_MD_CTX_new();
+        _cleanup_(hashes_deinit) Hashes hashes = {
+                .content = EVP_MD_CTX_new(), .rights = EVP_MD_CTX_new(), .is_mirror = json_flag(upload, "mirror")};
         const char *to = json_text(upload, "to");
         unsigned char bytes[EVP_MAX_MD_SIZE] = {0};
-        char digest[APP_DIGEST_TEXT];
-        int r = hash && EVP_DigestInit(hash, EVP_sha256()) == 1 && EVP_DigestUpdate(hash, to, strlen(to) + 1) == 1
-                        ? hash_tree(hash, json_text(upload, "source"), error)
-                        : -ENOMEM;
+        int r;
 
-        if (r == 0)
-                (void)EVP_DigestFinal(hash, bytes, NULL);
-        EVP_MD_CTX_free(hash);
-        r = r ?: app_digest((Slice){(const char *)bytes, sizeof(bytes)}, digest);
-        return r
-                       ?: json_object_set_new(upload, "incoming", json_sprintf("%s.incoming.%s", app, digest)) < 0
-                          ? -ENOMEM
-                          : 0;
+        if (!hashes.content || !hashes.rights || EVP_DigestInit(hashes.content, EVP_sha256()) != 1 ||
+            EVP_DigestInit(hashes.rights, EVP_sha256()) != 1)
+                return -ENOMEM;
+        (void)EVP_DigestUpdate(hashes.content, to, strlen(to) + 1);
+        r = hash_tree(&hashes, json_text(upload, "source"), error);
+        if (r < 0)
+                return r;
+        (void)EVP_DigestFinal(hashes.content, bytes, NULL);
+        if (put_name(upload, "byContent", app, bytes) < 0)
+                return -ENOMEM;
+        if (hashes.has_rights) {
+                (void)EVP_DigestUpdate(hashes.rights, bytes, sizeof(bytes));
+                (void)EVP_DigestFinal(hashes.rights, bytes, NULL);
+        }
+        return put_name(upload, "byRights", app, bytes);
 }
 
 /* A child packs into a pipe while this process sends. */

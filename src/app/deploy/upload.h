@@ -3,7 +3,8 @@
 #include "app/deploy/app.h"
 #include "client/docker/client.h"
 
-/* Sets "incoming" of an entry of "uploads" to the name of that volume, which changes when the files do. */
+/* Gives an entry of "uploads" two names for that volume. "byContent" changes when the files do, and "byRights" also when their
+ * owners or modes do. The caller sets "incoming" to one of them. */
 int app_name_upload(const char *app, json_t *upload, Error *error);
 
 /* Sends those uploads of a service whose volumes are not in the array `sent`, and adds them. 0 or UI_FAILED. */

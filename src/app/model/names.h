@@ -19,6 +19,9 @@ enum {
 #define APP_IN_BUNDLE "/@bundle/"
 #define APP_IN_FOLDER "/@folder/"
 
+/* The "owners" of a container.json whose files come from a source without owners, such as an archive. */
+#define APP_NO_OWNERS "none"
+
 /* A volume that a deploy key has added is called "APP.added.KEY". */
 #define APP_ADDED_VOLUME ".added."
 

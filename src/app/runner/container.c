@@ -130,6 +130,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         seed.version = version = str_printf("%s%s", *incoming ? incoming : json_text(making->plan, "files"),
                                             seed.cleans ? " clean" : "");
         seed.is_upload = *incoming;
+        seed.owners = json_text(making->plan, "owners");
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
         r = from && key && version && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
         if (r < 0)

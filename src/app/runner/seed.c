@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "app/model/names.h"
+#include "app/runner/rights.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "os/file.h"
@@ -24,9 +25,10 @@ enum { PIECE = 1 << 16, DEPTH_MAX = 256 };
 typedef struct Merge {
         const Seed *seed;
         int root;
-        json_t *files; /* the list */
-        json_t *seen;  /* its keys that the source still has */
-        Buffer path;   /* of the current entry, from the root */
+        json_t *files;  /* the list */
+        json_t *rights; /* the list's records of owners and modes */
+        json_t *seen;   /* its keys that the source still has */
+        Buffer path;    /* of the current entry, from the root */
         StringList *conflicts;
         bool only_looks; /* for conflicts */
 } Merge;
@@ -87,13 +89,92 @@ static int copy_content(int from, const char *name, int root) {
         return length < 0 || fsync(out) < 0 ? -errno : 0;
 }
 
+/* ---- owners and modes ---- */
+
+/* NULL: the source has no owners, or is of a release that did not say. */
+static const char *checkout_of(const Seed *seed) {
+        return *seed->owners && !str_equals(seed->owners, APP_NO_OWNERS) ? seed->owners : NULL;
+}
+
+static Rights rights_of(const struct stat *status) {
+        return (Rights){{status->st_uid, status->st_gid, status->st_mode & 07777}};
+}
+
+static bool have_same_rights(const struct stat *a, const struct stat *b) {
+        return a->st_uid == b->st_uid && a->st_gid == b->st_gid && (a->st_mode & 07777) == (b->st_mode & 07777);
+}
+
+/* Changes the source's `status` into what a new entry begins with. A file that it replaces passes its owner and mode on. Otherwise,
+ * what has no owner belongs to the owner of its directory. */
+static void inherit_rights(const Seed *seed, int to, const char *to_name, struct stat *status) {
+        struct stat there;
+
+        if (seed->mirror)
+                return;
+        if (S_ISREG(status->st_mode) && fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISREG(there.st_mode))
+                status->st_mode = checkout_of(seed) ? there.st_mode : there.st_mode & ~(mode_t)(S_ISUID | S_ISGID);
+        else if (!str_equals(seed->owners, APP_NO_OWNERS) || fstat(to, &there) < 0)
+                return;
+        status->st_uid = there.st_uid;
+        status->st_gid = there.st_gid;
+}
+
+/* A change of the owner clears the setuid bit, so the mode comes last. */
+static int set_rights(int fd, const Rights *rights) {
+        if (fchown(fd, (uid_t)rights->of[RIGHT_USER], (gid_t)rights->of[RIGHT_GROUP]) < 0 ||
+            fchmod(fd, (mode_t)rights->of[RIGHT_MODE]) < 0)
+                return -errno;
+        return 0;
+}
+
+/* `fd` is the entry in the volume. `found` has only what has happened to it. */
+static int merge_rights(Merge *merge, const char *key, int fd, const struct stat *source, RightsCase found) {
+        RightsRecord record = rights_record_read(json_object_get(merge->rights, key));
+        struct stat there;
+        Rights wanted;
+
+        if (fstat(fd, &there) < 0)
+                return -errno;
+        if ((there.st_mode ^ source->st_mode) & S_IFMT)
+                return 0;
+        found.checkout = checkout_of(merge->seed);
+        found.source = rights_of(source);
+        found.there = rights_of(&there);
+        found.is_file = S_ISREG(there.st_mode);
+        if (merge->seed->mirror)
+                return found.checkout && !have_same_rights(source, &there) ? set_rights(fd, &found.source) : 0;
+        if (!rights_merge(&found, &record, &wanted) &&
+            string_list_take(merge->conflicts, str_printf("%s (its owner or mode)", key)) < 0)
+                return -ENOMEM;
+        if (json_object_set_new(merge->rights, key, rights_record_write(&record)) < 0)
+                return -ENOMEM;
+        return memcmp(&wanted, &found.there, sizeof(wanted)) == 0 ? 0 : set_rights(fd, &wanted);
+}
+
+/* The service may have removed the file, or have put a device in its place, which must not be opened. */
+static int merge_file_rights(Merge *merge, const char *key, int to, const char *to_name, const struct stat *source,
+                             RightsCase found) {
+        _cleanup_close_ int fd = -1;
+        struct stat there;
+
+        if (fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(there.st_mode))
+                return 0;
+        fd = openat(to, to_name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+        return fd < 0 ? 0 : merge_rights(merge, key, fd, source, found);
+}
+
+/* ---- files ---- */
+
 /* Readers see the old file or the new one. An upload lies on the same disk, and is linked instead of copied. */
-static int replace(Merge *merge, int from, const char *name, const struct stat *status, int to, const char *to_name) {
+static int replace(Merge *merge, int from, const char *name, const struct stat *source, int to, const char *to_name) {
+        struct stat given = *source;
         char target[PATH_MAX] = "";
         int r = 0;
 
         (void)unlinkat(merge->root, TEMPORARY, 0);
-        if (S_ISLNK(status->st_mode))
+        inherit_rights(merge->seed, to, to_name, &given);
+        if (S_ISLNK(given.st_mode))
                 r = readlinkat(from, name, target, sizeof(target) - 1) < 0 ||
                                     symlinkat(target, merge->root, TEMPORARY) < 0
                             ? -errno
@@ -102,8 +183,8 @@ static int replace(Merge *merge, int from, const char *name, const struct stat *
                 r = copy_content(from, name, merge->root);
         if (r < 0)
                 return r;
-        if (fchownat(merge->root, TEMPORARY, status->st_uid, status->st_gid, AT_SYMLINK_NOFOLLOW) < 0 ||
-            (S_ISREG(status->st_mode) && fchmodat(merge->root, TEMPORARY, status->st_mode & 07777, 0) < 0) ||
+        if (fchownat(merge->root, TEMPORARY, given.st_uid, given.st_gid, AT_SYMLINK_NOFOLLOW) < 0 ||
+            (S_ISREG(given.st_mode) && fchmodat(merge->root, TEMPORARY, given.st_mode & 07777, 0) < 0) ||
             renameat(merge->root, TEMPORARY, to, to_name) < 0)
                 return -errno;
         return 0;
@@ -119,28 +200,56 @@ static char *key_of(const Merge *merge) {
         return buffer_steal_string(&key, NULL);
 }
 
-static int merge_file(Merge *merge, int from, const char *name, const struct stat *status, int to,
-                      const char *to_name) {
-        _cleanup_free_ char *key = key_of(merge);
-        const char *last = key ? json_text(merge->files, key) : "";
-        Print source, there;
-        int r = key ? take_print(from, name, &source) : -ENOMEM;
+/* A file that nobody writes to may be linked with an earlier upload, whose owner a rollback needs. So it is replaced. */
+static bool has_other_rights(const Merge *merge, const struct stat *source, int to, const char *to_name) {
+        struct stat there;
 
-        if (r < 0 || json_object_set_new(merge->seen, key, json_true()) < 0)
-                return r ?: -ENOMEM;
-        if (str_equals(source.text, last))
+        return merge->seed->mirror && checkout_of(merge->seed) &&
+               fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) == 0 && !have_same_rights(source, &there);
+}
+
+/* Notes in `found` what it has done. */
+static int merge_content(Merge *merge, const char *key, int from, const char *name, const struct stat *status, int to,
+                         const char *to_name, RightsCase *found) {
+        const char *last = json_text(merge->files, key);
+        Print source, there;
+        int r = take_print(from, name, &source);
+
+        if (r < 0)
+                return r;
+        if (str_equals(source.text, last) && !has_other_rights(merge, status, to, to_name))
                 return 0;
         r = take_print(to, to_name, &there);
-        if (r == 0 && merge->only_looks)
+        if (r < 0)
+                return r;
+        if (merge->only_looks)
                 return *there.text && !str_equals(there.text, source.text) ? -EEXIST : 0;
-        if (r == 0 && (str_equals(there.text, last) || merge->seed->mirror))
+        found->is_replaced = str_equals(there.text, last) || merge->seed->mirror;
+        found->is_new = found->is_replaced && !*there.text;
+        if (found->is_replaced)
                 r = replace(merge, from, name, status, to, to_name);
-        else if (r == 0 && !str_equals(there.text, source.text))
+        else if (!str_equals(there.text, source.text))
                 r = string_list_add(merge->conflicts, key);
         if (r < 0)
                 return r;
         return json_object_set_new(merge->files, key, json_string(source.text)) < 0 ? -ENOMEM : 0;
 }
+
+static int merge_file(Merge *merge, int from, const char *name, const struct stat *status, int to,
+                      const char *to_name) {
+        _cleanup_free_ char *key = key_of(merge);
+        RightsCase found = {0};
+        int r;
+
+        if (!key || json_object_set_new(merge->seen, key, json_true()) < 0)
+                return -ENOMEM;
+        r = merge_content(merge, key, from, name, status, to, to_name, &found);
+        if (r < 0 || merge->only_looks || merge->seed->mirror)
+                return r;
+        return merge_file_rights(merge, key, to, to_name, status, found);
+}
+
+/* ---- directories ---- */
 
 /* A new directory gets the owner and mode of `like`, which may be NULL. */
 static int open_directory(int parent, const char *name, const struct stat *like) {
@@ -151,6 +260,25 @@ static int open_directory(int parent, const char *name, const struct stat *like)
             (is_new && fchmod(fd, like ? like->st_mode & 07777 : 0755) < 0))
                 return -errno;
         return take_fd(fd);
+}
+
+/* Returns the directory in the volume, which it makes if it is missing. */
+static int merge_directory(Merge *merge, int to, const char *to_name, const struct stat *source) {
+        const bool is_new = faccessat(to, to_name, F_OK, AT_SYMLINK_NOFOLLOW) < 0;
+        _cleanup_free_ char *key = key_of(merge);
+        struct stat given = *source;
+        _cleanup_close_ int fd = -1;
+        int r;
+
+        if (!key)
+                return -ENOMEM;
+        inherit_rights(merge->seed, to, to_name, &given);
+        r = open_directory(to, to_name, &given);
+        if (r < 0 || merge->only_looks)
+                return r;
+        fd = r;
+        r = merge_rights(merge, key, fd, source, (RightsCase){.is_new = is_new});
+        return r < 0 ? r : take_fd(fd);
 }
 
 static void directory_closep(DIR **directory) {
@@ -172,7 +300,7 @@ static int merge_entry(Merge *merge, int from, const char *name, int to, const c
                 return merge_file(merge, from, name, &status, to, to_name);
         if (merge->only_looks && faccessat(to, to_name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
                 return 0;
-        there = depth < DEPTH_MAX ? open_directory(to, to_name, &status) : -ENAMETOOLONG;
+        there = depth < DEPTH_MAX ? merge_directory(merge, to, to_name, &status) : -ENAMETOOLONG;
         if (there == -ENOTDIR || there == -ELOOP)
                 return merge->only_looks ? -EEXIST : string_list_take(merge->conflicts, key_of(merge));
         if (there < 0)
@@ -237,6 +365,7 @@ static int remove_lost(Merge *merge) {
                         (void)unlinkat(parent, name, 0);
                 else if (*there.text && merge->seed->cleans && string_list_add(merge->conflicts, key) < 0)
                         return -ENOMEM;
+                (void)json_object_del(merge->rights, key);
                 (void)json_object_del(merge->files, key);
         }
         return 0;
@@ -314,7 +443,10 @@ int seed_merge(const Seed *seed, StringList *conflicts, Error *error) {
                 return *merged ? SEED_NOT_AT_HAND
                                : error_set(error, -ENOENT, "the files for %s are not on this machine; deploy again",
                                            seed->to);
+        if (!json_object_get(list, "rights") && json_object_set_new(list, "rights", json_object()) < 0)
+                return -ENOMEM;
         merge.files = json_object_get(list, "files");
+        merge.rights = json_object_get(list, "rights");
         r = merge_all(&merge, list, list_path, error);
         buffer_deinit(&merge.path);
         return r;

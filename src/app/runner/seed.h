@@ -2,6 +2,7 @@
 /*
  * Brings the files that lie beside a Compose file into a folder that containers write to. A list in the volume remembers
  * what was brought last time, so a file is replaced only if it has changed at the source and not in the volume.
+ * Its owner and mode follow by the rules of rights.h.
  */
 #include <jansson.h>
 
@@ -14,6 +15,7 @@ typedef struct Seed {
         const char *from;   /* a file or directory; NULL: these files are not at hand */
         const char *key;    /* the list remembers `version` under it, and that is not merged again */
         const char *version;
+        const char *owners; /* as in container.json: the checkout that they are from, APP_NO_OWNERS, or "" */
         bool is_upload; /* `from` lies on the volume's disk, so its files may be linked */
         bool mirror;    /* containers only read the files, so those that the source has lost are removed */
         bool cleans;    /* those are removed, too, unless a container has changed them */

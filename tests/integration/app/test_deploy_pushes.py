@@ -245,6 +245,15 @@ def test_a_large_folder_keeps_what_git_ignores(one):
         ci.push({**files, "www/vendor/second": "a"})
 
 
+def test_a_push_changes_no_owner(one):
+    with Application(one, "owned", {"web": service(volumes=["./files:/files"])}) as app:
+        app.write("files/old", "a")
+        one.sh("m1", f"chown -R 1000:33 {app.folder}/files; chmod 640 {app.folder}/files/old")
+        app.deploy()
+        Pusher(app).push({"files/old": "b", "files/new": "c"})
+        assert app.sh("web", "cat /files/old; stat -c ' %u:%g:%a' /files /files/old /files/new").split() == ["b", "1000:33:755", "1000:33:640", "1000:33:644"]
+
+
 def test_stored_variables_reach_the_provider_of_dns(one):
     dns = {"domain": "stored.test", "provider": "exec", "image": "bb", "env_file": ".env"}
     with Application(one, "dns", {"web": service()}, **{"x-faering": {"dns": dns}}) as app:
