@@ -31,6 +31,9 @@
 #define APPLICATION_TAG_PREFIX APPLICATION_REGISTRY "/app:"
 #define APPLICATION_BASE_TAG "base-"
 
+/* In the description of an image, this is true if a deploy has given it one of its names, by a pull or by a build. */
+#define APPLICATION_LENT_MEMBER "NamedByDeploy"
+
 /* Ends the refusal of an image for a deploy key. It takes the application and the repository. */
 #define APPLICATION_IMAGE_ADVICE                                                                                       \
         "A deploy key may use only images that their registry serves without a log-in, unless an administrator has "   \

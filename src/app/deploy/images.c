@@ -11,6 +11,7 @@
 
 #include "app/deploy/engine.h"
 #include "app/deploy/images-confined.h"
+#include "base/app-labels.h"
 #include "base/json.h"
 #include "client/fleet/names.h"
 #include "os/file.h"
@@ -183,8 +184,21 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
         return 0;
 }
 
+/* Which of the images that machines have under a name will do. */
+typedef enum Present {
+        PRESENT_ANY,
+        PRESENT_LOADED,    /* no registry has given it */
+        PRESENT_NOT_BUILT, /* no deploy has made it, perhaps from older sources or those of another application */
+} Present;
+
+static bool will_do(const json_t *found, const char *name, Present which) {
+        if (which == PRESENT_LOADED)
+                return !find_digest(found, name);
+        return which == PRESENT_ANY || find_digest(found, name) || !json_flag(found, APPLICATION_LENT_MEMBER);
+}
+
 /* *ret stays NULL if no machine has the image. An image that was loaded on a worker does not count, as no other can fetch it. */
-static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loaded, json_t **ret) {
+static int fix_present(Resolver *resolver, const json_t *wanted, Present which, json_t **ret) {
         const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
 
         for (size_t i = 0; i < resolver->servers.length; i++) {
@@ -199,10 +213,10 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
                         return UI_FAILED;
                 if (answer.status != 200 || (*platform && !strstr(platform, json_text(answer.json, "Architecture"))))
                         continue;
-                return only_loaded && find_digest(answer.json, name)
-                               ? 0
-                               : fix(resolver, engine, resolver->servers.items[i], wanted, answer.json,
-                                     find_digest(answer.json, name), ret);
+                if (!will_do(answer.json, name, which))
+                        return 0;
+                return fix(resolver, engine, resolver->servers.items[i], wanted, answer.json,
+                           find_digest(answer.json, name), ret);
         }
         return 0;
 }
@@ -255,28 +269,38 @@ static int fix_as_before(Resolver *resolver, const json_t *wanted, json_t **ret)
         return 0;
 }
 
+/* *ret stays NULL if the pull fails. */
+static int fix_pulled(Resolver *resolver, const json_t *wanted, json_t **ret) {
+        const char *name = json_text(wanted, "name");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
+        resolver->app->ui->flush();
+        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform")) != 0)
+                return 0;
+        if (inspect(resolver->engine, name, &answer) != 0)
+                return UI_FAILED;
+        return fix(resolver, resolver->engine, resolver->first, wanted, answer.json, find_digest(answer.json, name),
+                   ret);
+}
+
 static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
         const char *name = json_text(wanted, "name");
         const bool may_pull = !str_equals(json_text(wanted, "pull"), "never");
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = connect_first(resolver) ?: upgrades && may_pull ? 0 : fix_present(resolver, wanted, false, ret);
+        int code = connect_first(resolver)
+                           ?: upgrades && may_pull ? 0
+                                                   : fix_present(resolver, wanted, PRESENT_ANY, ret);
 
         if (code != 0 || *ret)
                 return code;
         if (!may_pull)
                 return ui_fail(resolver->app->ui, "no machine has the image %s, and its pull_policy is never", name);
-        ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
-        resolver->app->ui->flush();
-        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform")) == 0) {
-                code = inspect(resolver->engine, name, &answer);
-                if (code != 0)
-                        return code;
-                return fix(resolver, resolver->engine, resolver->first, wanted, answer.json,
-                           find_digest(answer.json, name), ret);
-        }
+        code = fix_pulled(resolver, wanted, ret);
+        if (code != 0 || *ret)
+                return code;
         if (!upgrades && fix_as_before(resolver, wanted, ret) == 0 && *ret)
                 return 0;
-        code = upgrades ? fix_present(resolver, wanted, true, ret) : 0;
+        code = upgrades ? fix_present(resolver, wanted, PRESENT_LOADED, ret) : 0;
         if (code == 0 && *ret)
                 ui_complain(resolver->app->ui, "%s was loaded and not pulled, so the loaded image is used", name);
         else if (code == 0)
@@ -316,8 +340,8 @@ static int judge(Resolver *resolver, const char *name, ConfinedAccess *ret) {
         return confined_images_judge(&images, name, ret);
 }
 
-/* The image counts as a loaded one, so that no machine asks its registry with a log-in. */
-static int fix_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
+/* The image counts as a loaded one, so that no machine asks its registry with a log-in. *ret stays NULL if the pull fails. */
+static int fix_pulled_in_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
         const ConfinedImages images = confine(resolver);
         const char *name = json_text(wanted, "name");
         _cleanup_free_ char *own = str_printf(APP_REPOSITORY ":%s.building", resolver->app->name);
@@ -325,17 +349,25 @@ static int fix_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
 
         if (!own)
                 return app_out_of_memory(resolver->app);
-        if (str_equals(json_text(wanted, "pull"), "never"))
-                return confined_images_refuse(&images, resolver->model,
-                                              "is not pulled, since its pull_policy is never");
         ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         resolver->app->ui->flush();
         if (confined_images_pull(&images, name, json_text(wanted, "platform"), own) != 0)
-                return confined_images_refuse(&images, resolver->model, "cannot be pulled");
+                return 0;
         if (inspect(resolver->engine, own, &found) != 0 ||
             fix(resolver, resolver->engine, resolver->first, wanted, found.json, NULL, ret) != 0)
                 return UI_FAILED;
         return docker_ask_about(resolver->engine, "DELETE", "images", own, "", NULL, &answer);
+}
+
+static int fix_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
+        const ConfinedImages images = confine(resolver);
+
+        if (str_equals(json_text(wanted, "pull"), "never"))
+                return confined_images_refuse(&images, resolver->model,
+                                              "is not pulled, since its pull_policy is never");
+        if (fix_pulled_in_public(resolver, wanted, ret) != 0)
+                return UI_FAILED;
+        return *ret ? 0 : confined_images_refuse(&images, resolver->model, "cannot be pulled");
 }
 
 static int fix_confined(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
@@ -533,7 +565,7 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
         if (!*ret && !is_built && judge(resolver, name, &access) != 0)
                 return UI_FAILED;
         if (!*ret && !is_built && access == CONFINED_USUAL &&
-            (connect_first(resolver) != 0 || fix_present(resolver, wanted, false, ret) != 0))
+            (connect_first(resolver) != 0 || fix_present(resolver, wanted, PRESENT_ANY, ret) != 0))
                 return UI_FAILED;
         if (*ret && (is_built || upgrades))
                 app_advise(resolver->app, "The image of %s would be %s. If it differs, the service is replaced.",
@@ -571,9 +603,18 @@ static json_t *assume(Resolver *resolver, const char *service, const json_t *wan
         return take_ptr(image);
 }
 
+/* For `known`. NULL without memory. */
+static char *key_of(const json_t *wanted) {
+        return str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
+}
+
+static bool is_left_out(const Resolver *resolver, const char *service) {
+        return resolver->wishes.only && !string_list_contains(resolver->wishes.only, service);
+}
+
 static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const json_t *wanted) {
         const bool upgrades = resolver->wishes.pull || str_equals(json_text(wanted, "pull"), "always");
-        _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
+        _cleanup_free_ char *key = key_of(wanted);
         const bool is_built = json_object_get(wanted, "arguments");
         json_auto_t *image = NULL;
         Error error = {.text = "out of memory"};
@@ -582,7 +623,7 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
         if (!key)
                 return app_out_of_memory(resolver->app);
         resolver->model = json_object_get(json_object_get(draft->work, service->name), "model");
-        if (resolver->wishes.only && !string_list_contains(resolver->wishes.only, service->name)) {
+        if (is_left_out(resolver, service->name)) {
                 image = assume(resolver, service->name, wanted, key);
                 if (!image)
                         return app_out_of_memory(resolver->app);
@@ -603,12 +644,86 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
         return ui_fail(resolver->app->ui, "%s", error.text);
 }
 
+/* ---- pull_policy beside build ---- */
+
+/* Looks for the named image in Compose's order, and gives up in silence: *ret then stays NULL. A dry run pulls nothing. */
+static int find_ready_made(Resolver *resolver, const char *service, const json_t *named, json_t **ret) {
+        const char *name = json_text(named, "name"), *policy = json_text(named, "pull");
+        const bool pulls = !str_equals(policy, "never") && !resolver->is_dry;
+        const bool upgrades = pulls && (resolver->wishes.pull || str_equals(policy, "always"));
+        int (*pull)(Resolver *, const json_t *, json_t **) = fix_pulled;
+        ConfinedAccess access;
+
+        if (connect_first(resolver) != 0 || judge(resolver, name, &access) != 0)
+                return UI_FAILED;
+        if (access == CONFINED_REFUSED || strchr(name, '@'))
+                return 0;
+        if (access == CONFINED_PUBLIC)
+                pull = fix_pulled_in_public;
+        if (upgrades && pull(resolver, named, ret) != 0)
+                return UI_FAILED;
+        if (!*ret)
+                *ret = find_fixed(resolver->app, service, named);
+        if (!*ret && access == CONFINED_USUAL && fix_present(resolver, named, PRESENT_NOT_BUILT, ret) != 0)
+                return UI_FAILED;
+        return !*ret && pulls && !upgrades ? pull(resolver, named, ret) : 0;
+}
+
+/*
+ * Takes the arguments of the build out of `wanted` if the named image can be had. A service that was built so far goes on being
+ * built, since an image of its earlier sources would hide each change. So an upgrade changes nothing for it, either.
+ */
+static int choose_source(Resolver *resolver, const Service *service, json_t *wanted) {
+        App *app = resolver->app;
+        const Service *old = version_service(app->state.current, service->name);
+        const char *name = json_text(wanted, "name"), *policy = json_text(wanted, "pull");
+        const bool may_pull = !str_equals(policy, "never");
+        _cleanup_free_ char *key = key_of(wanted);
+        json_auto_t *named = json_copy(wanted), *image = NULL;
+
+        if (!key || !named)
+                return app_out_of_memory(app);
+        (void)json_object_del(named, "arguments");
+        if (is_left_out(resolver, service->name))
+                return is_same_wish(old, named) ? json_object_del(wanted, "arguments") : 0;
+        if (resolver->wishes.no_cache)
+                return 0;
+        if (old && old->image.is_built && !(resolver->wishes.pull && may_pull)) {
+                if (str_equals(policy, "always"))
+                        ui_complain(app->ui,
+                                    "warning: %s has been built so far, and is built again. A deploy with --pull tries "
+                                    "%s first",
+                                    service->name, name);
+                return 0;
+        }
+        if (find_ready_made(resolver, service->name, named, &image) != 0)
+                return UI_FAILED;
+        if (!image) {
+                if (resolver->is_dry && may_pull)
+                        app_advise(app, "A deploy would first try to pull %s for %s.", name, service->name);
+                return 0;
+        }
+        ui_say(app->ui, "%s uses the image %s, as its pull_policy says. A deploy with --no-cache builds it\n",
+               service->name, name);
+        (void)json_object_del(wanted, "arguments");
+        return json_object_set(resolver->known, key, image) < 0 ? app_out_of_memory(app) : 0;
+}
+
+/* ---- the whole ---- */
+
 /* Builds come first, because a service may name the image that another one builds. */
 int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes) {
         _cleanup_(resolver_deinit)
                 Resolver resolver = {.app = app, .wishes = *wishes, .is_dry = !wishes->builder, .known = json_object()};
         const size_t count = draft->version->n_services;
 
+        version_foreach (draft->version, service) {
+                json_t *wanted = json_object_get(json_object_get(draft->work, service->name), "image");
+
+                if (json_flag(wanted, "buildsLast") && json_object_get(wanted, "arguments") &&
+                    choose_source(&resolver, service, wanted) != 0)
+                        return UI_FAILED;
+        }
         for (size_t i = 0; i < 2 * count; i++) {
                 Service *service = draft->version->services[i % count];
                 const json_t *wanted = json_object_get(json_object_get(draft->work, service->name), "image");

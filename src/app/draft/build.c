@@ -122,6 +122,41 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
         return add(arguments, json_string(context));
 }
 
+/* 1: the file that the build would begin with does not exist, and there is a warning. A context at a URL is not looked at. */
+static int warn_if_nothing_to_build(Drafting *service, const json_t *build) {
+        const char *context = json_text(build, "context"), *file = json_text(build, "dockerfile");
+        _cleanup_free_ char *path = NULL;
+        AppSource source = {0};
+
+        if (context[0] != '/')
+                return 0;
+        if (json_object_get(build, "dockerfile_inline"))
+                path = strdup(context);
+        else
+                path = file[0] == '/' ? strdup(file) : str_printf("%s/%s", context, *file ? file : "Dockerfile");
+        if (!path)
+                return -ENOMEM;
+        if (service->input->look(service->input->disk->userdata, path, &source, &(Error){0}) < 0 ||
+            source.kind != APP_SOURCE_MISSING)
+                return 0;
+        if (compose_warn(service->project, service->model, "build", "%s does not exist, so %s uses the image %s", path,
+                         service->name, json_text(service->model, "image")) < 0)
+                return -ENOMEM;
+        return 1;
+}
+
+/* Without a policy, a deploy builds as "docker compose up --build" does. */
+static int read_source(Drafting *service, json_t *build, const char *policy, json_t *image, Error *error) {
+        const bool may_skip = *json_text(image, "name") && !str_equals(policy, "build");
+        const int r = may_skip ? warn_if_nothing_to_build(service, build) : 0;
+
+        if (r != 0)
+                return min_of(r, 0);
+        if (may_skip && *policy && json_object_set_new(image, "buildsLast", json_true()) < 0)
+                return -ENOMEM;
+        return read_build(service, build, image, error);
+}
+
 int app_draft_image(Drafting *service, Error *error) {
         json_t *build = json_object_get(service->model, "build");
         const char *policy = json_text(service->model, "pull_policy");
@@ -136,5 +171,5 @@ int app_draft_image(Drafting *service, Error *error) {
         if (!is_known && compose_warn(service->project, service->model, "pull_policy",
                                       "the image is not pulled by its age; a deploy with --pull upgrades it") < 0)
                 return -ENOMEM;
-        return build ? read_build(service, build, image, error) : 0;
+        return build ? read_source(service, build, policy, image, error) : 0;
 }

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <jansson.h>
 
+#include "base/app-labels.h"
 #include "base/encode.h"
 #include "base/json-write.h"
 #include "base/json.h"
@@ -379,6 +380,8 @@ static void write_inspection(JsonWriter *writer, const Image *image, json_t *con
         write_names(writer, image, NULL);
         json_key(writer, "RepoDigests");
         write_digests(writer, image, NULL);
+        if (image->lent.length > 0)
+                json_field_bool(writer, APPLICATION_LENT_MEMBER, true);
         json_field_string(writer, "Parent", image->step.parent);
         json_field_string(writer, "Comment", json_text(last, "comment"));
         json_field_string(writer, "Created", json_text(config, "created"));
