@@ -1,4 +1,4 @@
-/* The input is read as the output of dehydrated, and as an object with a "state", "routes", a "patch" of the
+/* The input is read as the output of dehydrated, as HAProxy's answers, and as an object with a "state", "routes", a "patch" of the
  * settings, and HAProxy's "servers". */
 #include <assert.h>
 
@@ -70,6 +70,11 @@ static void check_backends(const char *text) {
                      {"  bind ", 3},
                      {"  tcp-request connection", 11},
                      {"  tcp-request session", 6},
+                     {"  tcp-request inspect-delay", 4},
+                     {"  tcp-request content set-var(txn.route)", 5},
+                     {"  tcp-request content lua.await", 15},
+                     {".if ", 1},
+                     {".endif", 0},
                      {"  log ring", 6},
                      {"  log unix", 8},
                      {"  log-format ", 12},

@@ -126,6 +126,8 @@ static int take_state(const Directory *directory, DirectoryUnit *unit, const cha
         instance->address = address_from_text(state->record.address);
         instance->index = state->index;
         instance->fitness = judge(&state->record);
+        instance->is_leaving = state->record.leaving;
+        instance->is_closed = state->record.closed_port > 0;
         instance->stateless = false;
         if (str_equals(instance->text.hash, hash))
                 return 0;
@@ -277,13 +279,45 @@ static void settle_unit(Directory *directory, DirectoryUnit *unit, Usec now) {
         }
 }
 
+/* An instance may lose its place a moment before its agent withdraws it. */
+static bool is_departing(const Directory *directory, const DirectoryUnit *unit, const DirectoryInstance *instance) {
+        if (instance->doubted)
+                return false;
+        return instance->is_leaving ||
+               (instance->fitness >= FITNESS_RUNNING && !directory_is_placed(directory, unit->name, instance->machine));
+}
+
+/* Only a stop by fleet begins the wait. Visitors of a unit that has crashed, or that somebody has stopped, get their error at once. */
+static void settle_return(Directory *directory, DirectoryUnit *unit, Usec now) {
+        const RegistryUnit *known = registry_unit(directory->registry, unit->name);
+        const bool is_wanted = known && known->desired == UNIT_LAUNCHED && unit->wanted.networking.n_published > 0;
+        bool departs = false, accepts = false;
+
+        for (size_t i = 0; is_wanted && i < unit->n_instances; i++) {
+                const DirectoryInstance *instance = &unit->instances[i];
+
+                departs |= is_departing(directory, unit, instance);
+                accepts |= !instance->is_closed && directory_fitness(directory, unit, instance) >= FITNESS_RUNNING;
+        }
+        if (!is_wanted || accepts || (!departs && now >= unit->awaited_until)) {
+                unit->awaited_until = 0;
+        } else if (departs) {
+                unit->awaited_until = USEC_INFINITY;
+        } else {
+                unit->awaited_until = min_of(unit->awaited_until, now + DIRECTORY_RETURN);
+                directory->next = min_of(directory->next ?: USEC_INFINITY, unit->awaited_until);
+        }
+}
+
 int directory_settle(Directory *directory, Usec now) {
         if (directory->stale && refresh_all(directory) < 0)
                 return -ENOMEM;
         directory->stale = false;
         directory->next = 0;
-        map_foreach (&directory->units, entry)
+        map_foreach (&directory->units, entry) {
                 settle_unit(directory, entry->value, now);
+                settle_return(directory, entry->value, now);
+        }
         return 0;
 }
 

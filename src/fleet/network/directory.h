@@ -5,6 +5,9 @@
  */
 #include "fleet/registry/network.h"
 
+/* For so long after a unit has been stopped for its next run, visitors wait for it instead of getting an error. */
+#define DIRECTORY_RETURN (60 * USEC_PER_SEC)
+
 /* New connections go to the fittest instances of a name. */
 typedef enum Fitness {
         FITNESS_NONE,     /* it may talk, but gets none */
@@ -35,6 +38,8 @@ typedef struct DirectoryInstance {
         uint32_t address;   /* as that machine says; 0: it has none */
         uint64_t index;     /* of its state */
         Fitness fitness;    /* by its state */
+        bool is_leaving;    /* as its state says */
+        bool is_closed;     /* a port that it publishes has accepted no connection yet */
         bool stateless;     /* its state went together with all others of its machine */
         Usec doubted;       /* since when it is stateless or its machine is away; 0: it is not */
 } DirectoryInstance;
@@ -44,6 +49,9 @@ typedef struct DirectoryUnit {
         DirectoryText wanted; /* zeroed if the unit is gone, or has none of the keys any more */
         DirectoryInstance *instances;
         size_t n_instances, capacity;
+        /* fleet is replacing, restarting or moving it, and its next run accepts no visitors yet. The time is USEC_INFINITY until
+         * the last run has ended. 0: it is not awaited. */
+        Usec awaited_until;
 } DirectoryUnit;
 
 /* Zero it, and set the first two. */
@@ -51,7 +59,7 @@ typedef struct Directory {
         const Registry *registry;
         Usec grace; /* for which an instance is doubtful, before it is taken for dead */
         Map units;  /* name → DirectoryUnit */
-        Usec next;  /* when a doubt ends; 0: there is none */
+        Usec next;  /* when a doubt or a wait for a unit ends; 0: there is none */
         bool stale; /* an event could not be taken over */
 } Directory;
 
@@ -60,7 +68,7 @@ void directory_deinit(Directory *directory);
 /* Takes an event of the registry over. Returns whether it may have changed a document or a route. */
 bool directory_update(Directory *directory, RegistryChange change, const char *subject);
 
-/* Call it before what follows. It begins and ends doubts. -ENOMEM. */
+/* Call it before what follows. It begins and ends doubts, and the waits for units. -ENOMEM. */
 int directory_settle(Directory *directory, Usec now);
 
 /* Whether the store wants the unit on that machine. */

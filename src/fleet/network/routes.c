@@ -66,6 +66,8 @@ static int add_backends(const Directory *directory, const Claim *claim, const Un
 
                 if (!own || own->redirect || !address || fitness < *best)
                         continue;
+                if (instance->is_closed && claim->unit->awaited_until > 0) /* its visitors go on waiting */
+                        continue;
                 if ((own->options ^ first->options) & PUBLISH_PASSTHROUGH)
                         continue;
                 if (fitness > *best)
@@ -83,15 +85,21 @@ static json_t *make_route(const Directory *directory, const Claim *claims, size_
         const UnitPublished *first = claims[0].published;
         json_auto_t *backends = json_array();
         Fitness best = FITNESS_DOUBTFUL;
+        bool is_awaited = false;
 
-        for (size_t i = 0; !first->redirect && i < count; i++)
-                if (str_equals(claims[i].unit->wanted.owner, owner) &&
-                    add_backends(directory, &claims[i], first, &best, backends) < 0)
+        for (size_t i = 0; !first->redirect && i < count; i++) {
+                if (!str_equals(claims[i].unit->wanted.owner, owner))
+                        continue;
+                if (add_backends(directory, &claims[i], first, &best, backends) < 0)
                         return NULL;
-        return json_pack("{s:s, s:s, s:o, s:O, s:o*, s:o*, s:s*, s:o*}", "host", first->host, "path", first->path,
+                is_awaited |= claims[i].unit->awaited_until > 0;
+        }
+        is_awaited &= json_array_size(backends) == 0;
+        return json_pack("{s:s, s:s, s:o, s:O, s:o*, s:o*, s:s*, s:o*, s:o*}", "host", first->host, "path", first->path,
                          "owner", json_string(owner) ?: json_string(""), "backends", backends, "stripPrefix",
                          true_if(first, PUBLISH_STRIP_PREFIX), "hsts", true_if(first, PUBLISH_HSTS), "redirect",
-                         first->redirect, "passthrough", true_if(first, PUBLISH_PASSTHROUGH));
+                         first->redirect, "passthrough", true_if(first, PUBLISH_PASSTHROUGH), "awaited",
+                         is_awaited ? json_true() : NULL);
 }
 
 json_t *routes_derive(const Directory *directory) {

@@ -136,6 +136,49 @@ static void test_the_fittest_instances_get_the_connections(void **state) {
         check(scene, "1.2 2.2", "1.2");
 }
 
+static void check_awaited(Scene *scene, bool is_awaited, const char *backends) {
+        json_auto_t *document = derive(scene), *routes = routes_derive(&scene->directory);
+
+        assert_non_null(document);
+        assert_int_equal(json_flag(json_array_get(routes, 0), "awaited"), is_awaited);
+        check_addresses(json_object_get(json_array_get(routes, 0), "backends"), backends);
+}
+
+static void test_visitors_wait_until_the_replaced_instance_accepts_them(void **state) {
+        Scene *scene = *state;
+
+        report(scene, "c", "web@2.service", (StateRecord){.address = "10.210.2.2", .leaving = true});
+        check_awaited(scene, false, "1.2");
+        assert_int_equal(registry_set_desired(scene->bench.registry, "web@2.service", UNIT_LOADED, NULL, NULL), 0);
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .leaving = true});
+        check_awaited(scene, true, "");
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .closed_port = 80});
+        check_awaited(scene, true, "");
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .health = "pending"});
+        check_awaited(scene, false, "1.2");
+
+        /* after a crash */
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .closed_port = 80});
+        check_awaited(scene, false, "1.2");
+}
+
+static void test_visitors_do_not_wait_for_ever_or_for_a_stopped_unit(void **state) {
+        Scene *scene = *state;
+
+        assert_int_equal(registry_set_desired(scene->bench.registry, "web@2.service", UNIT_INACTIVE, NULL, NULL), 0);
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .leaving = true});
+        check_awaited(scene, true, "");
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .closed_port = 80});
+        check_awaited(scene, true, "");
+        assert_int_equal(scene->directory.next, scene->now + DIRECTORY_RETURN);
+        scene->now += DIRECTORY_RETURN;
+        check_awaited(scene, false, "1.2");
+
+        assert_int_equal(registry_set_desired(scene->bench.registry, "web@1.service", UNIT_LOADED, NULL, NULL), 0);
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .leaving = true});
+        check_awaited(scene, false, "");
+}
+
 static void test_a_destroyed_unit_may_finish_its_work(void **state) {
         Scene *scene = *state;
 
@@ -333,6 +376,10 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_the_own_check_of_a_role_counts_more_than_the_state, set_up,
                                                 tear_down),
                 cmocka_unit_test_setup_teardown(test_a_role_needs_a_holder_in_each_network, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_visitors_wait_until_the_replaced_instance_accepts_them, set_up,
+                                                tear_down),
+                cmocka_unit_test_setup_teardown(test_visitors_do_not_wait_for_ever_or_for_a_stopped_unit, set_up,
+                                                tear_down),
                 cmocka_unit_test_setup_teardown(test_a_destroyed_unit_may_finish_its_work, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_machine_cannot_claim_what_is_not_its_own, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_bad_record_costs_only_its_machine_the_tunnel, set_up, tear_down),

@@ -177,5 +177,6 @@ int haproxy_write_port(Writer *writer, const json_t *route) {
         write_ranges(to, ranges, host, "src");
         if (ranges)
                 write_name(to, "  tcp-request session reject if !admitted-", host, "\n");
+        haproxy_write_awaiting_connection(host, to);
         return haproxy_write_servers(writer, route, to);
 }

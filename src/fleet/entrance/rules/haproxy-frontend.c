@@ -37,29 +37,31 @@ void haproxy_write_general(Writer *writer) {
                             "  tune.h2.initial-window-size 2097152\n"
                             "  ssl-load-extra-files none\n"
                             "  httpclient.ssl.verify none\n" /* unused; it would read the system's CAs at each reload */
-                            "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
-                            "\ndefaults\n"
-                            "  mode http\n" SHARED_DEFAULTS "  option idle-close-on-response\n"
-                            "  option abortonclose\n"  /* the service learns that a visitor has left */
-                            "  option http-no-delay\n" /* small events are not collected */
-                            "  timeout http-request 30s\n"
-                            "  timeout http-keep-alive 75s\n"
-                            "  timeout client 10m\n"
-                            "  timeout client-fin 30s\n"
-                            "  timeout server 10m\n"
-                            "  timeout tunnel 24h\n"
-                            "  http-error " PAGE_NO_INSTANCE "\n"
-                            "\nbackend successor\n"
-                            "  timeout server 11m\n" /* the second pass gives up first, and logs why */
-                            "  option http-server-close\n"
-                            "  server next unix@/successor.sock send-proxy-v2\n"
-                            "\nbackend successor-grpc\n"
-                            "  server next unix@/successor.sock send-proxy-v2 proto h2\n"
-                            "\nbackend guesses\n"
-                            "  stick-table type binary len 20 size 100k expire 2m store gpc0_rate(1m)\n"
-                            "\nbackend no-path\n"
-                            "  http-request return " PAGE_NO_PATH "\n",
+                            "  ssl-default-bind-options ssl-min-ver TLSv1.2\n",
                             site->mark, site->home, site->uid, site->gid, site->home);
+        haproxy_write_script_loading(writer);
+        (void)buffer_append_string(&writer->main,
+                                   "\ndefaults\n"
+                                   "  mode http\n" SHARED_DEFAULTS "  option idle-close-on-response\n"
+                                   "  option abortonclose\n"  /* the service learns that a visitor has left */
+                                   "  option http-no-delay\n" /* small events are not collected */
+                                   "  timeout http-request 30s\n"
+                                   "  timeout http-keep-alive 75s\n"
+                                   "  timeout client 10m\n"
+                                   "  timeout client-fin 30s\n"
+                                   "  timeout server 10m\n"
+                                   "  timeout tunnel 24h\n"
+                                   "  http-error " PAGE_NO_INSTANCE "\n"
+                                   "\nbackend successor\n"
+                                   "  timeout server 11m\n" /* the second pass gives up first, and logs why */
+                                   "  option http-server-close\n"
+                                   "  server next unix@/successor.sock send-proxy-v2\n"
+                                   "\nbackend successor-grpc\n"
+                                   "  server next unix@/successor.sock send-proxy-v2 proto h2\n"
+                                   "\nbackend guesses\n"
+                                   "  stick-table type binary len 20 size 100k expire 2m store gpc0_rate(1m)\n"
+                                   "\nbackend no-path\n"
+                                   "  http-request return " PAGE_NO_PATH "\n");
 }
 
 static void write_listeners(Writer *writer) {
@@ -239,6 +241,7 @@ void haproxy_write_frontend(Writer *writer, const char *thumbprint) {
                             unless_passed);
         if (buffer_length(&writer->path_map) > 0)
                 write_path_rules(writer);
+        haproxy_write_awaiting_request(writer);
         haproxy_write_probing(writer);
         if (has_proxies)
                 write_visitor(writer);

@@ -25,6 +25,7 @@ static int add_route(Writer *writer, const json_t *route) {
         (void)buffer_printf(&writer->backends, "\nbackend %s\n", http_name);
         (void)buffer_printf(&writer->ports, "\nbackend %s\n  tcp-request content set-var(txn.rate) be_sess_rate\n",
                             name);
+        haproxy_write_awaiting_connection(name, &writer->ports);
         (void)buffer_printf(haproxy_map_of(writer, json_text(route, "host")), "%s %s\n", json_text(route, "host"),
                             http_name);
         (void)buffer_printf(&writer->tls_map, "%s %s\n", json_text(route, "host"), name);

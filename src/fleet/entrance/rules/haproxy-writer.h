@@ -22,6 +22,8 @@
         "  timeout connect 1s\n"                                                                                       \
         "  timeout check 1s\n"
 
+#define HAPROXY_SCRIPT_FILE "await.lua"
+
 /* What a section takes: requests, the connections of a TCP port, or those that it sorts by their TLS names. */
 typedef enum Traffic { TRAFFIC_HTTP, TRAFFIC_PORT, TRAFFIC_TLS } Traffic;
 
@@ -32,7 +34,7 @@ typedef struct Writer {
         json_t *hosts;  /* those that are served → true if requests are routed by their paths */
         json_t *passed; /* the hosts with passthrough, which are not among those → their routes */
         json_t *chains; /* the text of a certificate → the number of its file */
-        Buffer main, backends, ports, host_map, wildcard_map, path_map, tls_map, certificates, proxies;
+        Buffer main, backends, ports, host_map, wildcard_map, path_map, tls_map, certificates, proxies, script;
 } Writer;
 
 static inline bool haproxy_passes_through(const Writer *writer) {
@@ -55,6 +57,13 @@ void haproxy_write_log(const Writer *writer, Traffic traffic, Buffer *to);
 
 /* Appends rules to `main`. They need the route, and the request's headers as they came. */
 void haproxy_write_probing(Writer *writer);
+
+/* For visitors who wait for an instance: the script, a line of the global section, rules of the usual frontend that need the
+ * route, and rules of a backend in TCP mode. */
+void haproxy_write_script(Buffer *to);
+void haproxy_write_script_loading(Writer *writer);
+void haproxy_write_awaiting_request(Writer *writer);
+void haproxy_write_awaiting_connection(const char *backend, Buffer *to);
 
 /* These append to `backends`. -ENOMEM. */
 void haproxy_write_users(Writer *writer);

@@ -28,6 +28,7 @@ static void writer_deinit(Writer *writer) {
         buffer_deinit(&writer->tls_map);
         buffer_deinit(&writer->certificates);
         buffer_deinit(&writer->proxies);
+        buffer_deinit(&writer->script);
 }
 
 static bool consists_of(const char *text, const char *characters) {
@@ -154,7 +155,8 @@ static int add_files(Writer *writer) {
                 Buffer *text;
         } files[] = {{HAPROXY_MAIN_FILE, &writer->main},       {"hosts.map", &writer->host_map},
                      {"wildcards.map", &writer->wildcard_map}, {"paths.map", &writer->path_map},
-                     {"proxies.list", &writer->proxies},       {"certificates.list", &writer->certificates}};
+                     {"proxies.list", &writer->proxies},       {"certificates.list", &writer->certificates},
+                     {HAPROXY_SCRIPT_FILE, &writer->script}};
 
         if (buffer_failed(&writer->backends) < 0 || buffer_failed(&writer->ports) < 0)
                 return -ENOMEM;
@@ -188,6 +190,7 @@ int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
                 return r;
         json_array_foreach (json_object_get(writer.settings, "proxies"), i, range)
                 (void)buffer_printf(&writer.proxies, "%s\n", json_string_value(range));
+        haproxy_write_script(&writer.script);
         haproxy_write_users(&writer);
         haproxy_write_general(&writer);
         haproxy_write_ring(&writer);

@@ -14,6 +14,9 @@
 #define HAPROXY_TLS_SUFFIX "-tls"
 #define HAPROXY_HTTP_SUFFIX "-plain"
 
+/* The server that marks a route whose visitors wait for its next instance. */
+#define HAPROXY_AWAITED_SERVER "awaited"
+
 /* All is borrowed. The paths and the mark are the caller's own, and are not checked. */
 typedef struct HaproxySite {
         const json_t *state, *routes; /* as plan.h has them */
@@ -43,7 +46,7 @@ char *haproxy_backend_name(const json_t *route);
 json_t *haproxy_http_route(const json_t *route);
 
 /* Adds each instance once, as the words that follow "server". The first is its name: ADDRESS:PORT, and perhaps more
- * after a "-". -ENOMEM. */
+ * after a "-". An awaited route gets HAPROXY_AWAITED_SERVER. -ENOMEM. */
 int haproxy_list_servers(const json_t *route, StringList *to);
 
 /* Adds the lines that make a running HAProxy use the instances of `routes`. `servers` is its answer to "show servers
@@ -52,6 +55,16 @@ int haproxy_steer(const json_t *routes, const char *servers, StringList *command
 
 /* Judges the answer to one of those lines. */
 bool haproxy_has_obeyed(const char *answer);
+
+/* A line of the answer to "show stat". The texts are borrowed from it. */
+typedef struct HaproxyServer {
+        Slice backend, name;
+        unsigned sessions; /* the requests and TCP connections that it serves now */
+        bool is_withdrawn;
+} HaproxyServer;
+
+/* Takes the next server off `lines`. False: there is none. */
+bool haproxy_next_server(Slice *lines, HaproxyServer *ret);
 
 /* Adds BACKEND/SERVER for each server that is no longer wanted and still has requests. `stats` is the answer to "show
  * stat". -ENOMEM. */

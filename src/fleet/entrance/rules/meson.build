@@ -5,6 +5,7 @@ entrance_sources = files(
   'address.c',
   'domain.c',
   'faults.c',
+  'haproxy-await.c',
   'haproxy-backend.c',
   'haproxy-frontend.c',
   'haproxy-log.c',

@@ -86,6 +86,8 @@ int haproxy_list_servers(const json_t *route, StringList *to) {
                 if (!line || (!string_list_contains(to, line) && string_list_add(to, line) < 0))
                         return -ENOMEM;
         }
+        if (json_flag(route, "awaited") && string_list_add(to, HAPROXY_AWAITED_SERVER " 127.0.0.1:1 weight 0") < 0)
+                return -ENOMEM;
         string_list_sort(to); /* their order differs between runs of fleet */
         return 0;
 }
@@ -187,17 +189,32 @@ bool haproxy_has_obeyed(const char *answer) {
                str_starts_with(answer, "No such backend");
 }
 
-int haproxy_list_lingering(const char *stats, StringList *to) {
-        Slice lines = slice_from(stats), line, fields[FIELDS];
+bool haproxy_next_server(Slice *lines, HaproxyServer *ret) {
+        Slice line, fields[FIELDS];
+        uint64_t sessions;
 
-        while (slice_split(&lines, '\n', &line)) {
+        while (slice_split(lines, '\n', &line)) {
                 if (split(line, ',', fields, FIELDS) < FIELDS ||
-                    !slice_equals(fields[FIELD_STATUS], slice_from("MAINT")) ||
-                    slice_equals(fields[FIELD_SESSIONS], slice_from("0")))
+                    str_parse_u64(fields[FIELD_SESSIONS], INT32_MAX, &sessions) < 0)
                         continue;
-                if (string_list_take(to, str_printf("%.*s/%.*s", (int)fields[FIELD_BACKEND].length,
-                                                    fields[FIELD_BACKEND].data, (int)fields[FIELD_SERVER].length,
-                                                    fields[FIELD_SERVER].data)) < 0)
+                *ret = (HaproxyServer){.backend = fields[FIELD_BACKEND],
+                                       .name = fields[FIELD_SERVER],
+                                       .sessions = (unsigned)sessions,
+                                       .is_withdrawn = slice_equals(fields[FIELD_STATUS], slice_from("MAINT"))};
+                return true;
+        }
+        return false;
+}
+
+int haproxy_list_lingering(const char *stats, StringList *to) {
+        Slice lines = slice_from(stats);
+        HaproxyServer server;
+
+        while (haproxy_next_server(&lines, &server)) {
+                if (!server.is_withdrawn || server.sessions == 0)
+                        continue;
+                if (string_list_take(to, str_printf("%.*s/%.*s", (int)server.backend.length, server.backend.data,
+                                                    (int)server.name.length, server.name.data)) < 0)
                         return -ENOMEM;
         }
         return 0;

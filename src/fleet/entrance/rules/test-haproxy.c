@@ -118,6 +118,12 @@ static void test_wildcards_and_ports_have_places_of_their_own(void **state) {
                             "  log unix@/late.sock len 3072 format raw local0\n"
                             "  log-format '%[stopping]e %[date(0,us)] %ts %b %s %Tt %B %ci - %[be_sess_rate]'\n"
                             "  option dontlog-normal\n"
+                            ".if feature(LUA)\n"
+                            "  tcp-request inspect-delay 120s\n"
+                            "  tcp-request content set-var(txn.route) str(:2222)\n"
+                            "  tcp-request content lua.await if { var(txn.route),nbsrv eq 0 } "
+                            "{ var(txn.route),concat(/awaited),srv_queue -m found }\n"
+                            ".endif\n"
                             "  server 10.0.0.2:80 10.0.0.2:80\n");
 }
 
