@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "fleet/entrance/rules/acme-failure.h"
 #include "fleet/entrance/rules/haproxy.h"
+#include "fleet/entrance/rules/open-requests.h"
 #include "fleet/entrance/rules/plan.h"
 #include "fleet/entrance/rules/settings.h"
 
@@ -21,6 +22,21 @@ static void check_failure(const char *output) {
         acme_explain_failure(output, &addresses, &text);
         for (const char *at = text_of(&text); *at; at++)
                 assert(*at >= ' ' && *at <= '~');
+}
+
+static void check_uses(const char *answer) {
+        _cleanup_string_list_ StringList workers = {0};
+        _cleanup_free_ char *stats = str_printf("# pxname,\n%s", answer);
+        json_auto_t *uses = json_object();
+        const char *endpoint;
+        const json_t *count;
+
+        (void)haproxy_list_old_workers(answer, &workers);
+        assert(haproxy_count_uses(stats, true, uses) == 0);
+        haproxy_discount_tunnels(answer, uses);
+        json_object_foreach (uses, endpoint, count)
+                assert(json_integer_value(count) >= 0);
+        (void)haproxy_is_in_use(uses, answer);
 }
 
 /* A rule for a name below a wildcard has a condition of six words, and the wildcard's own one of one word. */
@@ -111,6 +127,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_string_list_ StringList commands = {0};
 
         check_failure(text);
+        check_uses(text);
         (void)haproxy_steer(routes, json_text(input, "servers"), &commands, NULL);
         (void)haproxy_list_lingering(text, &commands);
         (void)entrance_settings_patch(json_object_get(state, "settings"), json_object_get(input, "patch"), NULL);

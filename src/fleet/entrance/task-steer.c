@@ -1,4 +1,4 @@
-/* Talks to the running HAProxy: changes its instances, and ends the requests that wait for a dead machine. */
+/* Talks to the running HAProxy: changes its instances, counts their requests, and ends the requests that wait for a dead machine. */
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "fleet/entrance/rules/haproxy.h"
+#include "fleet/entrance/rules/open-requests.h"
 #include "fleet/entrance/task.h"
 
 enum {
@@ -33,15 +34,85 @@ int entrance_task_command(const char *path, const char *line, Buffer *answer) {
         return 0;
 }
 
+/* ---- open requests ---- */
+
+/* An old worker can be reached only through the master. `pid` NULL: the current worker. */
+static int ask_worker(const char *pid, const char *command, Buffer *answer) {
+        _cleanup_free_ char *line = pid ? str_printf("@!%s %s\n", pid, command) : str_printf("%s\n", command);
+
+        buffer_clear(answer);
+        return line ? entrance_task_command(pid ? ENTRANCE_MASTER_SOCKET : ENTRANCE_STATS_SOCKET, line, answer)
+                    : -ENOMEM;
+}
+
+static bool has_any_use(const json_t *uses, const json_t *questions) {
+        for (size_t i = 0; i < json_array_size(questions); i++)
+                if (haproxy_is_in_use(uses, json_item(questions, i)))
+                        return true;
+        return false;
+}
+
+/* Removes the questions whose instances that worker still uses. Its sessions are listed only if there are any. */
+static int drop_busy(const char *pid, json_t *questions) {
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        json_auto_t *uses = json_object();
+        int r = ask_worker(pid, "show stat -1 4 -1", &answer);
+
+        if (r < 0)
+                return r;
+        r = haproxy_count_uses(text_of(&answer), !pid, uses);
+        if (r < 0 || !has_any_use(uses, questions))
+                return r;
+        r = ask_worker(pid, "show sess", &answer);
+        if (r < 0)
+                return r;
+        haproxy_discount_tunnels(text_of(&answer), uses);
+        for (size_t i = json_array_size(questions); i-- > 0;)
+                if (haproxy_is_in_use(uses, json_item(questions, i)))
+                        (void)json_array_remove(questions, i);
+        return 0;
+}
+
+/* The current worker is asked first. If a reload replaces it meanwhile, the master then lists it among the old ones. */
+static int keep_finished(json_t *questions) {
+        _cleanup_string_list_ StringList workers = {0};
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        int r = drop_busy(NULL, questions);
+
+        if (r < 0 || json_array_size(questions) == 0)
+                return r;
+        r = entrance_task_command(ENTRANCE_MASTER_SOCKET, "show proc\n", &answer);
+        if (r < 0)
+                return r;
+        r = haproxy_list_old_workers(text_of(&answer), &workers);
+        for (size_t i = 0; i < workers.length && r == 0; i++)
+                r = drop_busy(workers.items[i], questions);
+        return r;
+}
+
+/* A worker may end, or the master reload, at any moment. Nothing counts as finished then, and the daemon asks again. */
+static int answer_questions(const json_t *questions, json_t *result) {
+        json_auto_t *finished = json_deep_copy(questions);
+
+        if (json_array_size(finished) == 0 || keep_finished(finished) < 0)
+                return 0;
+        return json_object_set(result, "finished", finished) < 0 ? -ENOMEM : 0;
+}
+
+/* ---- steering ---- */
+
 int entrance_task_steer(const json_t *input, json_t *result, Error *error) {
         _cleanup_string_list_ StringList lines = {0};
         _cleanup_buffer_ Buffer answer = BUFFER_INIT;
         int r;
 
-        (void)result;
-        /* A HAProxy that starts later is followed by a load, and each load by this task. */
-        if (entrance_task_command(ENTRANCE_STATS_SOCKET, "show servers state\n", &answer) < 0)
+        /* A HAProxy that starts later is followed by a load, and each load by this task. One that is between two workers
+         * may have requests, but one that has not been able to start has no master either. */
+        if (entrance_task_command(ENTRANCE_STATS_SOCKET, "show servers state\n", &answer) < 0) {
+                if (entrance_task_command(ENTRANCE_MASTER_SOCKET, "show proc\n", &answer) < 0)
+                        (void)json_object_set(result, "finished", json_object_get(input, "questions"));
                 return 0;
+        }
         if (buffer_length(&answer) == 0)
                 return error_set(error, -ETIMEDOUT, "HAProxy does not say which instances it uses");
         r = haproxy_steer(json_object_get(input, "routes"), text_of(&answer), &lines, error);
@@ -58,7 +129,7 @@ int entrance_task_steer(const json_t *input, json_t *result, Error *error) {
                         return error_set(error, -EIO, "HAProxy refuses \"%.*s\": %.*s", (int)strcspn(line, "\n"), line,
                                          (int)strcspn(text_of(&answer), "\n"), text_of(&answer));
         }
-        return 0;
+        return answer_questions(json_object_get(input, "questions"), result);
 }
 
 /* ---- dead machines ---- */

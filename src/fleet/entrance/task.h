@@ -43,7 +43,8 @@ int entrance_task_sshd(const json_t *input, json_t *result);
 void entrance_task_revive_sshd(const char *unit);
 
 /* "steer" gets "routes", and changes the instances of the running HAProxy. It never waits for a load, which takes
- * milliseconds for each certificate and would come too late for an instance that is about to stop. */
+ * milliseconds for each certificate and would come too late for an instance that is about to stop.
+ * It may also get "questions" about withdrawn instances. It then gives those whose instances have no requests as "finished". */
 int entrance_task_steer(const json_t *input, json_t *result, Error *error);
 
 /* For a task: sends a line to one of HAProxy's sockets, and appends the answer. It fails if HAProxy does not run. */

@@ -14,6 +14,7 @@ entrance_sources = files(
   'host.c',
   'keepalived.c',
   'log.c',
+  'open-requests.c',
   'plan.c',
   'route.c',
   'settings.c',
@@ -25,7 +26,7 @@ libentrance = static_library('entrance', entrance_sources, include_directories: 
                              dependencies: entrance_dependencies)
 entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
 
-unit_tests += [{'folder': 'fleet/entrance/rules', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'address', 'faults', 'haproxy', 'log', 'orders', 'plan', 'settings', 'sshd']}]
+unit_tests += [{'folder': 'fleet/entrance/rules', 'dependencies': [entrance_dep], 'names': ['acme-failure', 'address', 'faults', 'haproxy', 'log', 'open-requests', 'orders', 'plan', 'settings', 'sshd']}]
 fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}, {'name': 'entrance-orders', 'dependencies': [entrance_dep]},
             {'name': 'entrance-address', 'dependencies': [entrance_dep]}, {'name': 'entrance-record', 'dependencies': [entrance_dep]},
             {'name': 'entrance-sshd', 'dependencies': [entrance_dep]}]
