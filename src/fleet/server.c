@@ -175,6 +175,10 @@ static bool rests(void *userdata, const RegistryUnit *unit) {
         return known && known->requirements->stop_on_partition;
 }
 
+static bool is_cut_off(void *userdata) {
+        return ((FleetServer *)userdata)->partitioned;
+}
+
 static const char *lingers(void *userdata, const char *unit) {
         FleetServer *server = userdata;
 
@@ -201,7 +205,8 @@ static void on_ports_changed(void *userdata) {
 }
 
 static const AgentEvents agent_events = {
-        .note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced, .find_entrance_port = find_entrance_port};
+        .note = on_note, .wake = on_wake, .rests = rests, .is_cut_off = is_cut_off, .lingers = lingers, .is_misplaced = is_misplaced,
+        .find_entrance_port = find_entrance_port};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 static void on_routes_changed(void *userdata) {
@@ -238,6 +243,14 @@ static bool runs_global(void *userdata, const char *unit, bool is_here) {
 
 static const json_t *current_routes(void *userdata) {
         return networking_routes(((FleetServer *)userdata)->networking);
+}
+
+static json_t *list_questions(void *userdata) {
+        return networking_list_questions(((FleetServer *)userdata)->networking);
+}
+
+static void on_finished(void *userdata, const char *question) {
+        networking_note_finished(((FleetServer *)userdata)->networking, question);
 }
 
 static bool runs_entrance(void *userdata, bool is_here) {
@@ -571,7 +584,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         server->voters = (Voters){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
                                                           supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
-                                                          on_ports_changed, has_majority, server});
+                                                          on_ports_changed, has_majority, list_questions, on_finished, server});
         if (!server->entrance)
                 return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){

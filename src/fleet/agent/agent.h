@@ -27,6 +27,9 @@ typedef struct AgentEvents {
         /* May be NULL. Whether a unit that is to run here must rest now, as this machine has lost the store and the
          * unit does not want to run on two machines (OnPartition=stop). */
         bool (*rests)(void *userdata, const RegistryUnit *unit);
+        /* May be NULL. Whether this machine has lost the store for so long that others may take it for dead. Touch all units
+         * when that changes. */
+        bool (*is_cut_off)(void *userdata);
         /* May be NULL. A member of the unit's group that still runs on a machine which it has left, or NULL. Borrowed. */
         const char *(*lingers)(void *userdata, const char *unit);
         /* May be NULL. Whether the unit's present text forbids this machine, so that the engine will take it away. */

@@ -15,8 +15,10 @@ enum {
         PATIENT_FAILURES = 3,      /* before one is logged */
         READ_USEC_PER_NAME = 2000, /* between readings, so that many orders do not keep all machines reloading */
         REBIND_SECONDS = 2,        /* HAProxy makes its sockets again at each reload */
-        SSHD_SECONDS = 15,         /* between looks at sshd's settings */
-        WALL_SECONDS_MAX = 60,     /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
+        COUNT_MSEC_STEP = 50,      /* by which the pause between two counts of open requests grows */
+        COUNT_MSEC_MAX = 500,
+        SSHD_SECONDS = 15,     /* between looks at sshd's settings */
+        WALL_SECONDS_MAX = 60, /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
 };
 
 bool entrance_may(Entrance *entrance, const Attempt *attempt) {
@@ -304,7 +306,7 @@ static void load(Entrance *entrance) {
         input = json_pack("{sO,so,so,sO*,si}", "state", entrance->state, "routes",
                           entrance_add_redirects(entrance_routes(entrance), entrance->state), "reservedPorts",
                           find_reserved_ports(entrance), "sshdPorts", entrance->sshd_ports, "pid", entrance->pid);
-        entrance->needs_load = entrance->load_has_waited = false;
+        entrance->needs_load = entrance->load_has_waited = entrance->is_load_outdated = false;
         entrance->ask_sshd.not_before = entrance->now + SSHD_SECONDS * USEC_PER_SEC;
         entrance->has_files = true;
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
@@ -348,19 +350,28 @@ static void note_steering(Entrance *entrance, const char *problem) {
 
 static void on_steered(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
+        const json_t *finished = json_object_get(result, "finished");
+        const unsigned pause = min_of(++entrance->counts * COUNT_MSEC_STEP, (unsigned)COUNT_MSEC_MAX);
 
+        for (size_t i = 0; i < json_array_size(finished); i++)
+                entrance->config.finished(entrance->config.userdata, json_item(finished, i));
+        entrance->count.not_before = clock_monotonic() + pause * USEC_PER_MSEC;
         entrance->steering = NULL;
         entrance->load_has_waited = entrance->needs_load;
         note_steering(entrance, json_string_value(json_object_get(result, "problem")));
 }
 
+/* HAProxy announces the end of no request, so the task is repeated for as long as a question is open. */
 static void steer(Entrance *entrance) {
+        const bool can_count = !entrance->steering && !(entrance->loading && entrance->is_load_outdated);
+        json_auto_t *questions = can_count ? entrance->config.questions(entrance->config.userdata) : NULL;
         json_auto_t *input = NULL;
         Error error = ERROR_NONE;
 
+        entrance->needs_steering |= questions && entrance_may(entrance, &entrance->count);
         if (!entrance->needs_steering || entrance->steering || !entrance_may(entrance, &entrance->steer))
                 return;
-        input = json_pack("{sO}", "routes", entrance_routes(entrance));
+        input = json_pack("{sO,sO*}", "routes", entrance_routes(entrance), "questions", questions);
         entrance->needs_steering = false;
         if (entrance_task_start(entrance->config.loop, "steer", input, on_steered, entrance, &entrance->steering,
                                 &error) < 0)
@@ -486,7 +497,8 @@ const json_t *entrance_state(const Entrance *entrance) {
 
 void entrance_routes_changed(Entrance *entrance) {
         request_log_routes_changed(entrance->request_log);
-        entrance->needs_plan = entrance->needs_steering = true;
+        entrance->needs_plan = entrance->needs_steering = entrance->is_load_outdated = true;
+        entrance->counts = 0;
         entrance->load.not_before = entrance->steer.not_before = 0;
         entrance->config.wake(entrance->config.userdata);
 }

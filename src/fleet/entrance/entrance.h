@@ -17,12 +17,14 @@ typedef struct EntranceConfig {
         Registry *registry;
         SecretService *sealing;
         Supervisor *supervisor;
-        const json_t *(*routes)(void *userdata);            /* NULL: they are not known yet */
-        bool (*is_placed)(void *userdata, bool is_here);    /* as cluster_runs_global(), of the entrance's unit */
-        bool (*is_reserved)(void *userdata, uint16_t port); /* as cluster_reserves_port() */
-        void (*wake)(void *userdata);                       /* call entrance_run() soon */
-        void (*ports_changed)(void *userdata);              /* entrance_find_port() may give another answer */
-        bool (*has_majority)(void *userdata);               /* the store takes this machine's renewals */
+        const json_t *(*routes)(void *userdata);                /* NULL: they are not known yet */
+        bool (*is_placed)(void *userdata, bool is_here);        /* as cluster_runs_global(), of the entrance's unit */
+        bool (*is_reserved)(void *userdata, uint16_t port);     /* as cluster_reserves_port() */
+        void (*wake)(void *userdata);                           /* call entrance_run() soon */
+        void (*ports_changed)(void *userdata);                  /* entrance_find_port() may give another answer */
+        bool (*has_majority)(void *userdata);                   /* the store takes this machine's renewals */
+        json_t *(*questions)(void *userdata);                   /* as networking_list_questions() */
+        void (*finished)(void *userdata, const char *question); /* its instance has no requests here */
         void *userdata;
 } EntranceConfig;
 

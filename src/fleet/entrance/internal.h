@@ -32,6 +32,9 @@ struct Entrance {
 
         /* this machine's HAProxy */
         bool needs_load, load_has_waited, needs_steering, has_files;
+        bool is_load_outdated; /* the one under way may give a new worker an instance that has been withdrawn since */
+        Attempt count;         /* its pause lies between two counts of the requests of withdrawn instances */
+        unsigned counts;       /* since the routes last changed */
         pid_t pid, listening_pid; /* of its master; of the last one whose socket was seen */
         json_t *ports;            /* the published TCP ports that it has; may be NULL */
         json_t *sshd_ports;       /* as the last task has found them; may be NULL */

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "fleet/network/document.h"
 #include "fleet/network/ipam.h"
+#include "fleet/network/questions.h"
 #include "fleet/network/role-report.h"
 #include "fleet/network/routes.h"
 #include "fleet/network/tunnel-mtu.h"
@@ -14,6 +15,12 @@
 #define GATHER (50 * USEC_PER_MSEC) /* a burst of events makes one document in this time */
 #define RETRY (2 * USEC_PER_SEC)
 #define MEASURE (5 * USEC_PER_SEC) /* no event says that the kernel has learnt of a narrow path */
+
+typedef enum AnswerWrite {
+        ANSWER_AT_REST,
+        ANSWER_UNDER_WAY,
+        ANSWER_FAILED, /* it is written again at the next retry */
+} AnswerWrite;
 
 struct Networking {
         const MachineRecord *self;
@@ -27,6 +34,9 @@ struct Networking {
         bool changed; /* routes and document are to be derived again */
         Usec not_before;
         json_t *routes;
+        Questions questions;
+        AnswerWrite answering;
+        uint64_t answered; /* the index of the last write of machines/ID/finished */
 
         Ipam ipam;
         bool ipam_read;
@@ -81,6 +91,7 @@ Networking *networking_free(Networking *networking) {
         directory_deinit(&networking->directory);
         ipam_deinit(&networking->ipam);
         json_decref(networking->routes);
+        questions_deinit(&networking->questions);
         buffer_deinit(&networking->sent);
         free(networking->ipam_problem);
         free(networking->key);
@@ -267,6 +278,43 @@ static void tell_key(Networking *networking) {
         networking->failed |= !networking->telling;
 }
 
+/* ---- the entrance's answers ---- */
+
+json_t *networking_list_questions(const Networking *networking) {
+        return questions_list(&networking->questions, false);
+}
+
+void networking_note_finished(Networking *networking, const char *question) {
+        questions_note_finished(&networking->questions, question);
+        networking->events->wake(networking->userdata);
+}
+
+static void on_answered(void *userdata, const StoreReply *reply) {
+        Networking *networking = userdata;
+
+        networking->answering = reply->r < 0 ? ANSWER_FAILED : ANSWER_AT_REST;
+        networking->failed |= reply->r < 0;
+        if (reply->r >= 0 && reply->node)
+                networking->answered = reply->node->modified;
+        networking->events->wake(networking->userdata);
+}
+
+static void tell_answers(Networking *networking) {
+        const RegistryMachine *self = registry_machine(networking->registry, networking->self->id);
+        json_auto_t *finished = NULL;
+
+        if (networking->answering != ANSWER_AT_REST || !self || !self->present ||
+            !registry_has_reached(networking->registry, networking->answered) ||
+            !questions_have_untold_answer(&networking->questions, networking->registry, self->id))
+                return;
+        finished = questions_list(&networking->questions, true);
+        networking->answering = ANSWER_UNDER_WAY;
+        if (registry_put_finished(networking->registry, self->id, finished, on_answered, networking) < 0) {
+                networking->answering = ANSWER_FAILED;
+                networking->failed = true;
+        }
+}
+
 /* ---- the document ---- */
 
 static void on_applied(void *userdata, const char *key, const char *problem) {
@@ -339,10 +387,11 @@ static int send_document(Networking *networking) {
 
 static int follow_routes(Networking *networking) {
         json_auto_t *routes = routes_derive(&networking->directory);
+        const int has_new_question = routes ? questions_follow(&networking->questions, networking->registry) : -ENOMEM;
 
-        if (!routes)
-                return -ENOMEM;
-        if (json_equal(routes, networking->routes))
+        if (has_new_question < 0)
+                return has_new_question;
+        if (!has_new_question && json_equal(routes, networking->routes))
                 return 0;
         json_decref(networking->routes);
         networking->routes = take_ptr(routes);
@@ -357,11 +406,14 @@ void networking_registry_changed(Networking *networking, RegistryChange change, 
         const bool is_in_use_before = networking->directory.units.length > 0;
 
         if (change == REGISTRY_LOADED) /* a rewound store counts from an earlier index */
-                networking->told = 0;
+                networking->told = networking->answered = 0;
         if (change == REGISTRY_LOADED || change == REGISTRY_NETWORK) /* a machine may have come */
                 networking->measure = 0;
         /* These two decide which addresses are outdated. */
         networking->changed |= is_in_use_before && (change == REGISTRY_VOLUME || change == REGISTRY_REPORT);
+        /* The directory lacks a destroyed unit that has no address of its own. */
+        networking->changed |=
+                change == REGISTRY_STATE && questions_may_change(&networking->questions, networking->registry, subject);
         if (!directory_update(&networking->directory, change, subject))
                 return;
         networking->changed |= change != REGISTRY_MACHINE || is_in_use_before;
@@ -387,6 +439,8 @@ void networking_run(Networking *networking, Usec now) {
         if (networking->retry && now >= networking->retry) {
                 networking->retry = 0;
                 networking->changed = networking->advanced = true;
+                if (networking->answering == ANSWER_FAILED)
+                        networking->answering = ANSWER_AT_REST;
         }
         if (networking->directory.next && now >= networking->directory.next) {
                 networking->directory.next = 0;
@@ -404,6 +458,7 @@ void networking_run(Networking *networking, Usec now) {
         }
         measure_mtu(networking);
         tell_key(networking);
+        tell_answers(networking);
         if (networking->failed && !networking->retry)
                 networking->retry = now + RETRY;
         if (networking->advanced)

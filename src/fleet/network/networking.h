@@ -36,6 +36,15 @@ json_t *networking_report_roles(const Networking *networking);
 /* How many other machines the container engine's tunnel has been given. It is 0 while a document is on its way. */
 size_t networking_count_peers(const Networking *networking);
 
+/* ---- for the entrance ---- */
+
+/* An array of the questions (see questions.h) that this machine has yet to answer, or NULL. The routes lack their instances.
+ * A new one counts as a change of the routes. */
+json_t *networking_list_questions(const Networking *networking);
+
+/* The entrance here sends that instance no new requests, and has no open ones. */
+void networking_note_finished(Networking *networking, const char *question);
+
 /* ---- for the agent ---- */
 
 /* The agent sets their checker and notes their results. It calls networking_touch() after a new result. */

@@ -36,6 +36,12 @@ static void clear_grants(Map *grants) {
         map_deinit(grants);
 }
 
+static void clear_tunnels(Map *tunnels) {
+        map_foreach (tunnels, entry)
+                tunnel_free(entry->value);
+        map_deinit(tunnels);
+}
+
 /* NULL unless it is of our format. In all that follows, `value` NULL means that the key is gone. */
 static json_t *load(const char *value) {
         json_auto_t *json = value ? json_loads(value, 0, NULL) : NULL;
@@ -62,9 +68,8 @@ void mirror_clear_network(Registry *registry) {
         (void)take_settings(network, NULL, 0);
         for (GrantKind kind = 0; kind < GRANT_KINDS; kind++)
                 clear_grants(&network->grants[kind]);
-        map_foreach (&network->tunnels, entry)
-                tunnel_free(entry->value);
-        map_deinit(&network->tunnels);
+        clear_tunnels(&network->tunnels);
+        clear_tunnels(&network->answers);
 }
 
 static int read_holder(GrantKind kind, const char *value, char **ret) {
@@ -136,13 +141,18 @@ static int take_own_key(RegistryNetwork *network, char *const *parts, size_t len
 int mirror_network_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index,
                        bool quiet) {
         RegistryNetwork *network = &registry->network;
+        const bool is_of_machine = length >= 2 && str_equals(parts[0], "machines");
         int r;
 
         if (length > 0 && str_equals(parts[0], "network"))
                 r = take_own_key(network, parts + 1, length - 1, value, index);
-        else if (length >= 2 && str_equals(parts[0], "machines") &&
-                 (length == 2 ? !value : length == 3 && str_equals(parts[2], "tunnel")))
+        else if (is_of_machine && length == 2 && !value)
+                r = take_tunnel(&network->tunnels, parts[1], NULL, 0)
+                            ?: take_tunnel(&network->answers, parts[1], NULL, 0);
+        else if (is_of_machine && length == 3 && str_equals(parts[2], "tunnel"))
                 r = take_tunnel(&network->tunnels, parts[1], value, index);
+        else if (is_of_machine && length == 3 && str_equals(parts[2], "finished"))
+                r = take_tunnel(&network->answers, parts[1], value, index);
         else
                 return 0;
         if (r == 0)
@@ -178,6 +188,12 @@ bool registry_machine_owns(const Registry *registry, const char *machine, uint32
                 return false;
         grant = registry_grant(registry, GRANT_BLOCK, number);
         return grant && grant->holder && str_equals(grant->holder, machine);
+}
+
+bool registry_has_finished(const Registry *registry, const char *machine, const char *question) {
+        const RegistryTunnel *answers = map_get(&registry->network.answers, slice_from(machine));
+
+        return answers && json_has_text(json_object_get(answers->json, "questions"), question);
 }
 
 int registry_index_services(const Registry *registry, Map *ret) {
@@ -248,5 +264,13 @@ int registry_put_address_plan(Registry *registry, const AddressPlan *plan, Regis
 int registry_put_tunnel(Registry *registry, const char *machine, const json_t *json, RegistryDone done,
                         void *userdata) {
         return put_json(registry, str_printf("%smachines/%s/tunnel", registry->prefix, machine), json,
+                        (StoreRequest){0}, done, userdata);
+}
+
+int registry_put_finished(Registry *registry, const char *machine, const json_t *questions, RegistryDone done,
+                          void *userdata) {
+        json_auto_t *json = json_pack("{s:i, s:O}", "format", NETWORK_FORMAT, "questions", questions);
+
+        return put_json(registry, str_printf("%smachines/%s/finished", registry->prefix, machine), json,
                         (StoreRequest){0}, done, userdata);
 }

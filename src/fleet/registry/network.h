@@ -6,6 +6,7 @@
  *     network/blocks/N             which machine has that block         by the engine
  *     network/services/N           which name has that address          by the engine
  *     machines/ID/tunnel           its public key, and its problem      by that machine, also a worker
+ *     machines/ID/finished         its entrance's answers               likewise; see fleet/network/questions.h
  */
 #include "fleet/registry/address-plan.h"
 #include "fleet/registry/registry.h"
@@ -23,6 +24,7 @@ typedef struct RegistryGrant {
         uint64_t index;
 } RegistryGrant;
 
+/* A key of one machine: its tunnel, or its answers. */
 typedef struct RegistryTunnel {
         char *machine;
         json_t *json; /* NULL: it is not of our format */
@@ -35,6 +37,7 @@ typedef struct RegistryNetwork {
         char *unreadable;        /* why the settings cannot be used; NULL: they can */
         Map grants[GRANT_KINDS]; /* the bytes of its number → RegistryGrant */
         Map tunnels;             /* machine's ID → RegistryTunnel */
+        Map answers;             /* likewise */
 } RegistryNetwork;
 
 /* ---- the mirror, borrowed until the next event ---- */
@@ -47,6 +50,9 @@ bool registry_grant_is_valid(const Registry *registry, GrantKind kind, const Reg
 
 /* Whether a unit of that machine can have the address. */
 bool registry_machine_owns(const Registry *registry, const char *machine, uint32_t address);
+
+/* Whether that machine's entrance has answered the question. */
+bool registry_has_finished(const Registry *registry, const char *machine, const char *question);
 
 /* Fills `ret` with "NETWORK NAME" → RegistryGrant: of the valid ones of each service the oldest. -ENOMEM. */
 int registry_index_services(const Registry *registry, Map *ret);
@@ -67,3 +73,7 @@ int registry_remove_grant(Registry *registry, GrantKind kind, const RegistryGran
 int registry_put_address_plan(Registry *registry, const AddressPlan *plan, RegistryDone done, void *userdata);
 
 int registry_put_tunnel(Registry *registry, const char *machine, const json_t *json, RegistryDone done, void *userdata);
+
+/* `questions` is an array of all that the machine has answered, and that are still asked. */
+int registry_put_finished(Registry *registry, const char *machine, const json_t *questions, RegistryDone done,
+                          void *userdata);

@@ -138,6 +138,8 @@ int state_record_write(const StateRecord *record, Buffer *to) {
         }
         if (record->leaving)
                 json_field_bool(&json, "leaving", true);
+        if (record->question && *record->question)
+                json_field_string(&json, "question", record->question);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -296,7 +298,7 @@ static const struct {
         {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
         {"ended", offsetof(StateRecord, ended)}, {"awaits", offsetof(StateRecord, awaits)},
         {"address", offsetof(StateRecord, address)}, {"hostName", offsetof(StateRecord, host_name)},
-        {"roles", offsetof(StateRecord, roles)},
+        {"roles", offsetof(StateRecord, roles)}, {"question", offsetof(StateRecord, question)},
 };
 
 static Slice state_string(json_t *object, size_t i) {

@@ -51,6 +51,10 @@ bool registry_has_reached(const Registry *registry, uint64_t index) {
         return registry->loaded && index < registry->next_index;
 }
 
+uint64_t registry_next_index(const Registry *registry) {
+        return registry->next_index;
+}
+
 int registry_reach(Registry *registry, uint64_t index, RegistryReached reached, void *userdata) {
         RegistryReach *reach;
 

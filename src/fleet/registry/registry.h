@@ -189,6 +189,9 @@ int registry_reach(Registry *registry, uint64_t index, RegistryReached reached, 
 /* Whether the mirror has the write of that index. */
 bool registry_has_reached(const Registry *registry, uint64_t index);
 
+/* The index of the next event that the mirror expects. It only grows, unless the store is rewound. */
+uint64_t registry_next_index(const Registry *registry);
+
 /* A unit that can be worked with: its text is known. */
 static inline bool registry_unit_is_complete(const RegistryUnit *unit) {
         return unit->hash && unit->text;

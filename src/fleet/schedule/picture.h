@@ -31,6 +31,7 @@ enum {
         APPLICATIONS_RECOVER = 6, /* RecoverAfter=, drills, and addresses of the entrance */
         APPLICATIONS_ROLES = 7,   /* Role=, and an application's keys in the store */
         APPLICATIONS_PASSTHROUGH = 8, /* that word in Publish= */
+        APPLICATIONS_QUESTIONS = 8,   /* its entrance says when a withdrawn instance has no requests */
         APPLICATIONS_NEWEST = APPLICATIONS_PASSTHROUGH,
 };
 

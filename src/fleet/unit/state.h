@@ -72,6 +72,7 @@ typedef struct StateRecord {
         bool spares_runs;     /* its agent lets a run that a timer has started finish before it loads a new text */
         const char *address;  /* of its container in the cluster network; may be "" or NULL */
         bool leaving;         /* it is about to be stopped, and takes no new connections */
+        const char *question; /* to the entrances, whether it still has requests; may be "" or NULL */
         const char *roles; /* those of its Role= whose checks it passes, with blanks between them; may be "" or NULL */
         unsigned role_weight; /* the earlier the first of these stands in its file, the higher; 0: it holds none */
         /* That of its container, if the cluster has another on record; may be "" or NULL. */
