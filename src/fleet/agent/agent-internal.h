@@ -30,11 +30,20 @@ typedef struct AgentNetwork {
         uint32_t address;    /* 0: it has none */
         AddressText address_text;
         uint64_t ticket;      /* that its start waits for; 0: none */
-        Usec withdrawn_until; /* it is stopped then; 0: it is not withdrawn */
+        Usec request_wait;    /* as unit_request_wait() */
         size_t open_ports;    /* so many of its published ports have accepted a connection in this run */
         bool asks_port;       /* the next one is being asked */
         Usec leased;          /* Registration.sent of its last lease; 0: this daemon has given it none, or has revoked it */
 } AgentNetwork;
+
+/* See agent-withdrawal.c. */
+typedef struct Withdrawal {
+        Usec begun;          /* when the agent first had to stop the unit; 0: it has not */
+        bool has_substitute; /* another instance took the connections of one of its names then */
+        bool is_announced;   /* its state says that it is leaving */
+        bool awaits_answers;
+        char *question; /* to the entrances; NULL: they are not asked */
+} Withdrawal;
 
 /* Those of one run; see agent-memory.c. */
 typedef struct MemoryKills {
@@ -97,6 +106,7 @@ typedef struct AgentUnit {
         Usec pending_since;   /* since when its state has had a progress; 0: it has none */
         AgentHold hold;
         AgentNetwork network;
+        Withdrawal withdrawal;
 } AgentUnit;
 
 static inline bool agent_unit_is_at_rest(const AgentUnit *unit) {
@@ -250,6 +260,9 @@ void agent_correct_states(Agent *agent, const Touched *touched);
 /* agent-volumes.c: whether all volumes of the unit are settled here, and on the disks now. */
 bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
 
+/* The same for one volume. `started`: a unit runs on it already. */
+bool agent_may_use_volume(Agent *agent, const char *name, bool started);
+
 /* Marks and reports, if anything has changed or a round is due. */
 void agent_tend_volumes(Agent *agent);
 
@@ -297,11 +310,16 @@ void agent_network_forget(AgentUnit *unit);
 void agent_network_follow(AgentUnit *unit);
 /* Whether its start must wait. The reason is then the caller's, or NULL without memory. */
 bool agent_network_holds(AgentUnit *unit, char **ret_progress);
-/* Whether it must run on for a moment, whatever is desired. Both may be NULL. */
-bool agent_network_delays_stop(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired);
 void agent_network_describe(const AgentUnit *unit, StateRecord *record);
 /* Touches the units whose wait may be over. */
 void agent_tend_network(Agent *agent);
+
+/* agent-withdrawal.c: whether the unit must run on for now, whatever is desired. Both may be NULL. */
+bool agent_withdrawal_delays_stop(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired);
+void agent_withdrawal_describe(const AgentUnit *unit, StateRecord *record);
+void agent_withdrawal_forget(AgentUnit *unit);
+/* Touches the units that wait. */
+void agent_tend_withdrawals(Agent *agent);
 
 /* agent-fence.c: renews and revokes leases, if anything has changed. */
 void agent_tend_fence(Agent *agent);
@@ -331,6 +349,8 @@ void agent_roles_describe(const AgentUnit *unit, Buffer *room, StateRecord *reco
 /* agent-ports.c */
 void agent_follow_ports(AgentUnit *unit);
 void agent_ports_changed(void *userdata, const char *name, HealthState state, const char *why);
+/* The address at which the entrance reaches the unit. Borrowed. */
+const char *agent_published_address(const AgentUnit *unit);
 void agent_ports_adopt(AgentUnit *unit);
 void agent_ports_describe(const AgentUnit *unit, StateRecord *record);
 

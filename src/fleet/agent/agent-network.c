@@ -1,12 +1,11 @@
 /*
  * The agent's units in the cluster network. A unit has its address for as long as it is loaded, since a timer may start
- * it. The agent starts it only when the network is ready for it, and withdraws it a moment before it stops it.
+ * it. The agent starts it only when the network is ready for it.
  */
 #include <errno.h>
 
 #include "fleet/agent/agent-internal.h"
-
-#define WITHDRAWAL (2 * USEC_PER_SEC)
+#include "fleet/unit/request-wait.h"
 
 void agent_enable_network(Agent *agent, Networking *networking) {
         agent->networking = networking;
@@ -31,6 +30,7 @@ static void set_address(AgentUnit *unit, uint32_t address) {
 }
 
 void agent_network_forget(AgentUnit *unit) {
+        agent_withdrawal_forget(unit);
         agent_fence_revoke(unit);
         if (unit->agent->networking && unit->network.keys.n_networks > 0)
                 networking_part(unit->agent->networking, unit->name);
@@ -58,6 +58,7 @@ int agent_network_read(AgentUnit *unit, Slice text) {
         requirements.networking = (UnitNetworking){0};
         unit_networking_drop_redirects(&unit->network.keys);
         unit->network.is_exclusive = requirements.no_overlap || requirements.stop_on_partition;
+        unit->network.request_wait = unit_request_wait(&file);
         return 0;
 }
 
@@ -114,70 +115,21 @@ bool agent_network_holds(AgentUnit *unit, char **ret_progress) {
         return true;
 }
 
-/* ---- stopping ---- */
-
-/* Whether something else waits for the unit to stop, or may already run in its place. */
-static bool must_stop_at_once(const AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired) {
-        if (!wanted || wanted->desired != UNIT_LAUNCHED)
-                return false;
-        if (desired) /* it rests, or waits for its next attempt */
-                return desired->state != UNIT_LAUNCHED && !unit->hold.restarts;
-        return unit->network.is_exclusive || unit->volumes.length > 0;
-}
-
-static void set_withdrawal(AgentUnit *unit, Usec until) {
-        if (!unit->network.withdrawn_until != !until)
-                unit->state_dirty = true;
-        unit->network.withdrawn_until = until;
-}
-
-bool agent_network_delays_stop(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired) {
-        const UnitNetworking *keys = &unit->network.keys;
-        Agent *agent = unit->agent;
-
-        if (keys->n_networks + keys->n_published == 0 || unit->in_flight == TASK_STOP || unit->in_flight == TASK_UNLOAD)
-                return false;
-        if (!unit->start_asked || !str_equals(unit->state.active, "active") ||
-            (desired && desired->state == UNIT_LAUNCHED && unit_hash_equals(&desired->hash, &unit->hash))) {
-                set_withdrawal(unit, 0);
-                return false;
-        }
-        if (must_stop_at_once(unit, wanted, desired))
-                return false;
-        if (!unit->network.withdrawn_until) {
-                if (!directory_has_substitute(networking_directory(agent->networking), unit->name, agent->machine,
-                                              keys))
-                        return false;
-                set_withdrawal(unit, agent->now + WITHDRAWAL);
-        }
-        if (agent->now >= unit->network.withdrawn_until)
-                return false;
-        agent->withdrawals_next = min_of(agent->withdrawals_next ?: USEC_INFINITY, unit->network.withdrawn_until);
-        return true;
-}
-
 void agent_network_describe(const AgentUnit *unit, StateRecord *record) {
         record->address = unit->network.address_text.text;
-        record->leaving = unit->network.withdrawn_until != 0;
 }
 
 /* ---- turns ---- */
 
 void agent_tend_network(Agent *agent) {
-        const bool is_due = agent->withdrawals_next && agent->now >= agent->withdrawals_next;
-        const bool has_advanced = agent->networking && networking_has_advanced(agent->networking);
-
-        if (!is_due && !has_advanced)
+        if (!agent->networking || !networking_has_advanced(agent->networking))
                 return;
-        if (is_due)
-                agent->withdrawals_next = 0;
         map_foreach (&agent->units, entry) {
                 const AgentUnit *unit = entry->value;
                 const AgentNetwork *network = &unit->network;
 
-                if ((is_due && network->withdrawn_until) ||
-                    (network->keys.n_networks > 0 &&
-                     (unit->hold.awaits || !registry_machine_owns(agent->registry, agent->machine, network->address))))
+                if (network->keys.n_networks > 0 &&
+                    (unit->hold.awaits || !registry_machine_owns(agent->registry, agent->machine, network->address)))
                         touched_add(&agent->touched, unit->name);
         }
 }

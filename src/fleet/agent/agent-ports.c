@@ -11,8 +11,7 @@ static bool has_closed_port(const AgentUnit *unit) {
                unit->hand_stop == HAND_STOP_NONE && unit->network.open_ports < unit->network.keys.n_published;
 }
 
-/* The same address as the entrance uses. */
-static const char *address_of(const AgentUnit *unit) {
+const char *agent_published_address(const AgentUnit *unit) {
         const RegistryMachine *self = registry_machine(unit->agent->registry, unit->agent->machine);
 
         if (unit->network.keys.n_networks > 0)
@@ -24,7 +23,7 @@ static const char *address_of(const AgentUnit *unit) {
 static void ask_port(AgentUnit *unit) {
         _cleanup_health_check_ HealthCheck check = {
                 .kind = HEALTH_TCP,
-                .host = strdup(address_of(unit)),
+                .host = strdup(agent_published_address(unit)),
                 .port = unit->network.keys.published[unit->network.open_ports].port};
         Agent *agent = unit->agent;
 

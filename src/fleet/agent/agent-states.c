@@ -63,6 +63,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         agent_files_describe(unit, &record);
         agent_container_describe(unit, &record);
         agent_network_describe(unit, &record);
+        agent_withdrawal_describe(unit, &record);
         agent_ports_describe(unit, &record);
         record.is_slow = record.progress && *record.progress && agent_run_is_slow(unit);
         return record;
@@ -138,7 +139,8 @@ static bool state_is_told(const AgentUnit *unit, const RegistryState *told) {
 
         return told && str_equals(told->record.active, record.active) && str_equals(told->record.sub, record.sub) &&
                str_equals(told->record.hash, hash) && told->record.launched == record.launched &&
-               str_equals(told->record.address, record.address) && told->record.leaving == record.leaving;
+               str_equals(told->record.address, record.address) && told->record.leaving == record.leaving &&
+               str_equals(told->record.question, record.question ?: "");
 }
 
 /* What the store has, word for word, is what would be told. */

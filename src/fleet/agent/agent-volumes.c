@@ -28,7 +28,7 @@ static const RegistryMachine *own_machine(const Agent *agent) {
 
 /* ---- may a unit be here? ---- */
 
-static bool may_use(Agent *agent, const char *name, bool started) {
+bool agent_may_use_volume(Agent *agent, const char *name, bool started) {
         const RegistryVolume *volume = registry_volume(agent->registry, name);
         VolumeDisk *disk = agent->volumes.disk;
         VolumeFinding found;
@@ -52,8 +52,8 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit) {
                 return here && here->loaded;
         }
         for (size_t i = 0; i < volumes.length; i++)
-                if (!may_use(agent, volumes.items[i],
-                             started && string_list_contains(&here->volumes, volumes.items[i])))
+                if (!agent_may_use_volume(agent, volumes.items[i],
+                                          started && string_list_contains(&here->volumes, volumes.items[i])))
                         return false;
         return true;
 }

@@ -47,6 +47,7 @@ static void agent_unit_free(AgentUnit *unit) {
         agent_drop_attempt(unit);
         agent_release_hold(unit);
         agent_forget_files(unit);
+        agent_withdrawal_forget(unit);
         unit_networking_deinit(&unit->network.keys);
         free(unit->ended);
         free(unit->name);
@@ -210,7 +211,7 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         delays_unload = agent_container_delays_unload(here, wanted, desired);
         agent_attempt_steer(here, desired); /* first, or it would take a hold for a wish to stop the unit */
         agent_hold_steer(here, wanted, desired);
-        delays_stop = agent_network_delays_stop(here, wanted, desired);
+        delays_stop = agent_withdrawal_delays_stop(here, wanted, desired);
         if (!delays_stop && !delays_unload)
                 return;
         comparison->desired[at] = (ReconcileDesired){here->name, here->hash, delays_stop ? UNIT_LAUNCHED : UNIT_LOADED};
@@ -349,6 +350,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_runs(agent);
         agent_tend_memory(agent);
         agent_tend_network(agent);
+        agent_tend_withdrawals(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
         agent_tend_fence(agent); /* for units that have just got their addresses */

@@ -20,6 +20,7 @@ fleet_agent_sources = files(
   'agent-stops.c',
   'agent-tasks.c',
   'agent-volumes.c',
+  'agent-withdrawal.c',
   'agent.c',
   'attempt-retry.c',
   'attempt-watch.c',

@@ -1,0 +1,164 @@
+"""A server without a handler for SIGTERM loses no request when fleet stops it. The visitors come through the entrances of all hosts."""
+import contextlib
+import subprocess
+import sysconfig
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import slow_site
+from applications import Application, prepare
+from fleets import wait_for
+from host_machines import HostMachines, host_machines
+from hosts import needs_hosts
+from probes import PYTHON, pack
+
+pytestmark = needs_hosts
+
+SCRIPT = Path(slow_site.__file__)
+LONG = 4  # seconds of a request. It outlasts the two seconds that any withdrawn instance gets
+BOUND_NOTE = "has not reported the end of its requests"
+SOCKET = ["-H", "Connection: upgrade", "-H", "Upgrade: websocket", "-H", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
+
+
+@pytest.fixture(scope="module", name="machines")
+def machines_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
+    folder = tmp_path_factory.mktemp("requests")
+    library = Path(sysconfig.get_path("stdlib"))
+    needed = [*library.glob("*.py"), library / "collections", library / "encodings"]
+    image = pack(folder / "image.tar", PYTHON, more={"/site.py": SCRIPT, **{str(path): path for path in needed}})
+    with host_machines(folder, 2) as machines:
+        prepare(machines)
+        with image.open("rb") as archive:
+            subprocess.run(machines.command("exec", "m1", "--", "docker", "import", "-", "site"), stdin=archive, check=True, capture_output=True)
+        machines.write("m1", "/root/visitors.py", SCRIPT.read_text())
+        yield machines
+
+
+def web(**keys: object) -> dict:
+    """Under an init process, SIGTERM ends the server at once."""
+    return {"image": "site", "command": [str(PYTHON), "-S", "/site.py", "serve"], "init": True, "environment": {"RELEASE": "1"}, **keys}
+
+
+def curl(app: Application, at: str, url: str, *options: str) -> list[str]:
+    return app.machines.command("exec", "m1", "--", "curl", "-sk", "-m", "100", "--connect-to", f"::{app.machines.address(at)}:", *options, url)
+
+
+def fetch(app: Application, at: str, url: str) -> str:
+    return subprocess.run(curl(app, at, url), capture_output=True, text=True, check=False).stdout
+
+
+def publish(app: Application, *options: str) -> None:
+    app.deploy("--publish", f"web:80={app.name}.test", *options)
+    for name in app.machines.names:
+        wait_for(f"{name} serves", lambda: fetch(app, name, f"https://{app.name}.test/0") == "1")
+
+
+def release(app: Application, number: int, *options: str) -> None:
+    app.services["web"]["environment"]["RELEASE"] = str(number)
+    app.deploy(*options)
+
+
+def count_begun(app: Application, path: str) -> int:
+    return app.machines.sh(app.places()[0], f"docker logs {app.name}.web.1").count(f"begun {path}\n")
+
+
+def fleet_log(app: Application) -> str:
+    lines = "".join(app.machines.sh(name, "journalctl -u faering-fleet -o cat") for name in app.machines.names).splitlines()
+    return "\n".join(line for line in lines if f"{app.name}-web@" in line)
+
+
+@contextlib.contextmanager
+def visitors(app: Application, *forms: str) -> Iterator[set[str]]:
+    """Each form is a URL with {} for the machine. Afterwards, the set has the releases that have answered, and all that was lost."""
+    urls = [form.format(app.machines.address(name)) for form in forms or [f"https://{app.name}.test@{{}}/{LONG}"] for name in app.machines.names]
+    outcomes: set[str] = set()
+    before = count_begun(app, f"/{LONG}")
+    with subprocess.Popen(app.machines.command("exec", "m1", "--", str(PYTHON), "/root/visitors.py", "visit", *urls),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            wait_for("the visitors have come", lambda: count_begun(app, f"/{LONG}") > before)
+            yield outcomes
+        finally:
+            outcomes.update(process.communicate()[0].splitlines())
+
+
+@contextlib.contextmanager
+def request(app: Application, at: str, path: str, *options: str) -> Iterator[subprocess.Popen]:
+    with subprocess.Popen(curl(app, at, f"https://{app.name}.test{path}", *options), stdout=subprocess.PIPE, text=True) as process:
+        try:
+            wait_for("the request has begun", lambda: count_begun(app, path))
+            yield process
+        finally:
+            process.kill()
+
+
+def drain(app: Application, machine: str) -> None:
+    try:
+        app.machines.sh("m1", f"faering machine drain {machine}")
+    finally:
+        app.machines.sh("m1", f"faering machine uncordon {machine}")
+
+
+def test_one_instance_that_stops_first_loses_no_request(machines: HostMachines) -> None:
+    """The server begins to listen only after HAProxy would have given up. The second deploy also reloads HAProxy."""
+    with Application(machines, "single", {"web": web()}) as app:
+        app.services["web"]["environment"]["STARTUP"] = "4"
+        publish(app, "--publish", "web:80=:2222")
+        with visitors(app, f"https://single.test@{{}}/{LONG}", f"http://single.test@{{}}:2222/{LONG}") as outcomes:
+            release(app, 2)
+        assert outcomes == {"1", "2"}
+        with visitors(app) as outcomes:
+            release(app, 3, "--publish", "web:80=other.test")
+            drain(app, app.home())
+        assert outcomes == {"2", "3"}
+        assert BOUND_NOTE not in fleet_log(app)
+
+
+@pytest.mark.variant
+def test_no_request_is_lost_by_starting_first_a_rollback_a_restart_or_scaling(machines: HostMachines) -> None:
+    with Application(machines, "first", {"web": web(deploy={"update_config": {"order": "start-first"}})}) as app:
+        publish(app)
+        with visitors(app) as outcomes:
+            release(app, 2)
+            app.app("rollback", "--yes")
+            app.app("restart")
+            app.app("scale", "web=2")
+            drain(app, app.places()[0])
+            app.app("scale", "web=1")
+        assert outcomes == {"1", "2"}
+        assert BOUND_NOTE not in fleet_log(app)
+
+
+@pytest.mark.variant
+def test_a_service_with_data_loses_no_request_when_that_moves(machines: HostMachines) -> None:
+    with Application(machines, "data", {"web": web(volumes=["files:/files"])}, volumes={"files": {}}) as app:
+        publish(app)
+        (other,) = set(machines.names) - {app.home()}
+        with visitors(app) as outcomes:
+            machines.sh("m1", f"faering volume move data_files {other} --yes")
+        assert (outcomes, app.home()) == ({"1"}, other)
+
+
+@pytest.mark.variant
+def test_a_stop_waits_for_a_request_in_an_old_worker_but_not_for_a_websocket(machines: HostMachines) -> None:
+    with Application(machines, "old", {"web": web(stop_grace_period="1m")}) as app:
+        publish(app)
+        (other,) = set(machines.names) - {app.home()}
+        with request(app, other, "/socket", "--http1.1", *SOCKET), request(app, other, "/12") as slow:
+            machines.sh("m1", "faering entrance redirect www.old.test old.test")
+            wait_for("HAProxy has reloaded", lambda: machines.sh(other, "pgrep -c haproxy") == "3\n")
+            assert slow.poll() is None
+            app.app("stop")
+            assert slow.communicate()[0] == "1"
+        assert BOUND_NOTE not in fleet_log(app)
+        assert "no instance of its service answers" in fetch(app, other, "https://old.test/0")
+
+
+@pytest.mark.variant
+def test_an_endless_request_is_cut_at_the_bound(machines: HostMachines) -> None:
+    with Application(machines, "endless", {"web": web(stop_grace_period="1s")}) as app:
+        publish(app)
+        with request(app, "m2", "/1000"):
+            release(app, 2)
+        assert "is stopped after 11 s, although the entrance on machine m2" in fleet_log(app)
