@@ -9,6 +9,7 @@
 #include "fleet/registry/runs.h"
 #include "network.h"
 #include "transfers.h"
+#include "visitors.h"
 
 enum { ROUNDS = 10, LEFTOVER_SEC = 120 };
 
@@ -327,7 +328,7 @@ static void check_is_whole(World *world, const Application *app) {
                 const Service *service =
                         version_service(app->current, instance_service_of("shop", unit->name, &number).text);
 
-                if (!unit->hash || str_ends_with(unit->name, ".timer"))
+                if (!unit->hash || str_ends_with(unit->name, ".timer") || !str_starts_with(unit->name, "shop-"))
                         continue;
                 if (roll && !roll->record.done && registry_roll_holds(roll, unit))
                         world_violate(world, "%s is half replaced, and the head has nothing unfinished", unit->name);
@@ -530,6 +531,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
         world_init(world, seed, verbose, &plan);
         network_make_sites(world);
         programs_begin(world);
+        visitors_begin(world, story.has_slow_stops || seed % 5 == 2);
         faults_init(world);
         world_cancel(world, &world->fault);
         for (size_t i = 0; i < plan.machines; i++) {
@@ -542,6 +544,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
                 run_round(&story);
         end_calm(&story);
         world_deinit(world);
+        visitors_end(world);
         programs_end(world);
         network_end(world);
         json_decref(story.shop.head);

@@ -10,6 +10,7 @@
 #include "programs.h"
 #include "recovery.h"
 #include "transfers.h"
+#include "visitors.h"
 #include "volumes.h"
 
 enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60 };
@@ -126,11 +127,19 @@ static bool is_in_use(void *userdata, const char *volume) {
         return agent_uses_volume(((Machine *)userdata)->agent, volume);
 }
 
+static bool is_cut_off(void *userdata) {
+        return ((Machine *)userdata)->partitioned;
+}
+
+static void on_routes_changed(void *userdata) {
+        visitors_routes_changed(userdata);
+}
+
 static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers, .is_misplaced = is_misplaced};
-static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake};
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .is_cut_off = is_cut_off, .lingers = lingers, .is_misplaced = is_misplaced};
+static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake, .routes_changed = on_routes_changed};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 /* ---- turns ---- */
@@ -294,6 +303,7 @@ static void draw_stop(Machine *machine, const char *name, const char *verb, Fake
         world_tell(world, machine, "%s %s", verb, name);
         if (unit != NOBODY && machine->running[unit])
                 watch_stop(machine, (size_t)unit);
+        visitors_watch_stop(machine, name);
         fake_supervisor_set_delay(machine->fake, operation, programs_stop_time(machine, name) + world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
 }
 
@@ -318,6 +328,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         transfers_watch_unit(machine, name, state);
         guards_watch_unit(machine, name, state);
         programs_watch_unit(machine, name, state);
+        visitors_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
 }
@@ -436,6 +447,7 @@ void machine_power_off(Machine *machine) {
         network_watch_power_off(machine);
         guards_watch_power_off(machine);
         programs_watch_power_off(machine);
+        visitors_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");
         world_cancel(machine->world, &machine->run);
         world_cancel(machine->world, &machine->units);

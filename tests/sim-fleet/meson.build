@@ -22,6 +22,7 @@ sim_fleet_sources = files(
   'transfers-watch.c',
   'transfers.c',
   'units.c',
+  'visitors.c',
   'volumes-faults.c',
   'volumes-watch.c',
   'watch.c',

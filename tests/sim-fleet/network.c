@@ -49,6 +49,10 @@ static Site *site_of(const Machine *machine) {
         return machine->world->tenants ? &machine->world->tenants->sites[machine->index] : NULL;
 }
 
+Networking *network_of(const Machine *machine) {
+        return site_of(machine)->networking;
+}
+
 /* ---- what must hold ---- */
 
 /* The entry of one of the document's lists that has this value; NULL: none. */

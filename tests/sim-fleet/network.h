@@ -10,6 +10,9 @@ void network_end(World *world);
 /* network_begin() without the tenants' units. */
 void network_make_sites(World *world);
 
+/* That of the machine's daemon; NULL while it has none. */
+Networking *network_of(const Machine *machine);
+
 /* The unit that has the address in the machine's document, or "". */
 const char *network_unit_at(const Machine *machine, const char *address);
 

@@ -113,6 +113,10 @@ Usec programs_last_worked(const World *world, const char *name, const char *hash
         return json_amount(world->programs->worked, key);
 }
 
+bool programs_accept(const Machine *machine, const char *unit) {
+        return *unit && accepts(find_program(host_of(machine), unit));
+}
+
 bool programs_serve(const World *world) {
         for (size_t i = 0; i < world->plan.machines * PROGRAMS_MAX; i++) {
                 const Program *program = &world->programs->hosts[i / PROGRAMS_MAX].programs[i % PROGRAMS_MAX];
@@ -271,7 +275,7 @@ void programs_watch_load(Machine *machine, const char *name, Slice text, const c
         Host *host = host_of(machine);
         Program *program = find_program(host, name);
 
-        if (!host || str_ends_with(name, ".timer"))
+        if (!host || str_ends_with(name, ".timer") || !str_starts_with(name, "shop-"))
                 return;
         program = program ? program : find_program(host, "");
         if (!program || !copy)
@@ -300,13 +304,12 @@ void programs_watch_unit(Machine *machine, const char *name, const SupervisorSta
                 begin_program(program, state->main_pid);
 }
 
-/* That of web includes the wait for its requests. */
 Usec programs_stop_time(Machine *machine, const char *name) {
         const Program *program = find_program(host_of(machine), name);
 
         if (!program || program->pid == 0 || !program->stops_slowly || !programs_schedule(machine->world)->is_guarded)
                 return 0;
-        return is_of(program, "web") ? 2 * SLOW_STOP : SLOW_STOP;
+        return SLOW_STOP;
 }
 
 void programs_watch_power_off(Machine *machine) {
@@ -370,6 +373,7 @@ static void ignore(void *userdata, int r, const Error *error) {
 void programs_shut_down(Machine *machine) {
         const Host *host = host_of(machine);
 
+        machine->troubled = machine->world->now; /* fleet has no part in these stops */
         for (size_t i = 0; i < PROGRAMS_MAX; i++)
                 if (host->programs[i].pid > 0)
                         supervisor_stop(fake_supervisor_base(machine->fake), host->programs[i].unit, ignore, NULL);

@@ -50,6 +50,9 @@ void programs_shut_down(Machine *machine);
 /* When the unit last worked with that text, or finished as a job. 0: never. */
 Usec programs_last_worked(const World *world, const char *name, const char *hash);
 
+/* Whether the program of that unit accepts connections there. */
+bool programs_accept(const Machine *machine, const char *unit);
+
 /* Whether an instance of the web service accepts connections. */
 bool programs_serve(const World *world);
 

@@ -46,6 +46,7 @@ typedef struct Shelf Shelf;
 typedef struct Truth Truth;
 typedef struct Tenants Tenants;
 typedef struct Programs Programs;
+typedef struct Visitors Visitors;
 typedef struct Guards Guards;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
@@ -92,6 +93,7 @@ typedef enum Count {
         COUNT_ENGINES_AWAY,
         COUNT_CONTAINERS_OUTLASTING,
         COUNT_SCHEDULED_RUNS,
+        COUNT_VISITS,
         COUNT_RECOVERIES,
         COUNT_KINDS,
 } Count;
@@ -315,6 +317,7 @@ struct World {
         Tenants *tenants; /* NULL unless the seed is for network.c */
         Truth *truth; /* NULL unless the seed is for transfers.c */
         Programs *programs; /* NULL unless the seed is for deploys.c */
+        Visitors *visitors; /* likewise */
         Guards *guards; /* NULL unless the seed is for recovery.c */
         bool copies_fail;
         Timer fault, look;
