@@ -23,6 +23,10 @@
 #define UNIT_CLIENT_NAME_LABEL "faering.name"
 #define UNIT_CLIENT_NAME_VARIABLE "FAERING_CONTAINER_NAME"
 
+/* With this label, listings show that name before the container's own. The unit asks for it by this variable. */
+#define UNIT_CLIENT_NAME_FIRST_LABEL "faering.name-first"
+#define UNIT_CLIENT_NAME_FIRST_VARIABLE "FAERING_CONTAINER_NAME_FIRST"
+
 /* With this in its query, a stop is the unit's own. dockerd ignores it. */
 #define UNIT_CLIENT_OWN_STOP "unit"
 

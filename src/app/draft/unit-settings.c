@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "app/draft/engine-socket.h"
 #include "app/draft/internal.h"
 #include "base/json.h"
 #include "base/suggest.h"
+#include "base/unit-clients.h"
 #include "fleet/unit/port.h"
 #include "fleet/unit/run-mounts.h"
 
@@ -246,6 +248,23 @@ static int read_restart(Drafting *service, Error *error) {
 
 /* ---- container_name ---- */
 
+/*
+ * Programs that read docker.sock look for container_name at the top of a container's names. Scripts may rely on the names that an
+ * application's containers have been listed by so far, so the first version with a container_name decides.
+ */
+static bool lists_name_first(const Drafting *service) {
+        const json_t *model;
+        const char *name;
+
+        version_foreach (service->input->known.current, old)
+                if (old->has_old_unit || strstr(old->unit, "\nEnvironment=" UNIT_CLIENT_NAME_VARIABLE "="))
+                        return strstr(old->unit, "\nEnvironment=" UNIT_CLIENT_NAME_FIRST_VARIABLE "=");
+        json_object_foreach (json_object_get(service->project->model, "services"), name, model)
+                if (app_model_has_docker_socket(model))
+                        return true;
+        return false;
+}
+
 /* Docker's rule for names leaves nothing that a unit file would take for its own syntax. */
 static int read_container_name(Drafting *service) {
         const char *name = json_text(service->model, "container_name");
@@ -255,6 +274,8 @@ static int read_container_name(Drafting *service) {
         if (name[strspn(name, APP_PLAIN_CHARACTERS)] || strchr("_.-", name[0]))
                 return compose_warn(service->project, service->model, "container_name",
                                     "no container can have this name: use letters, digits and \"_.-\"");
+        if (lists_name_first(service) && json_object_set_new(service->unit, "listsNameFirst", json_true()) < 0)
+                return -ENOMEM;
         return json_object_set_new(service->unit, "containerName", json_string(name)) < 0 ? -ENOMEM : 0;
 }
 

@@ -202,6 +202,8 @@ static int write_service(Buffer *to, const Writing *writing) {
         if (!writing->is_old && *json_text(settings, "containerName"))
                 (void)buffer_printf(to, "Environment=" UNIT_CLIENT_NAME_VARIABLE "=%s\n",
                                     json_text(settings, "containerName"));
+        if (json_flag(settings, "listsNameFirst"))
+                (void)buffer_append_string(to, "Environment=" UNIT_CLIENT_NAME_FIRST_VARIABLE "=1\n");
         write_placement(to, writing);
         write_networks(to, service, json_object_get(settings, "roles"));
         (void)buffer_printf(to, "Files=%s\n", service->bundle);

@@ -336,13 +336,17 @@ static int give_host_name(Making *making) {
 
 /* The engine then finds the container by its service's container_name, too, unless another one has that as its own. */
 static int give_second_name(Making *making) {
+        json_t *labels = json_object_get(making->body, "Labels");
         const char *name = getenv(UNIT_CLIENT_NAME_VARIABLE);
         _cleanup_json_answer_ JsonAnswer found = {0};
         int code;
 
         if (!name)
                 return 0;
-        if (json_object_set_new(json_object_get(making->body, "Labels"), UNIT_CLIENT_NAME_LABEL, json_string(name)) < 0)
+        if (json_object_set_new(labels, UNIT_CLIENT_NAME_LABEL, json_string(name)) < 0)
+                return out_of_memory(making);
+        if (getenv(UNIT_CLIENT_NAME_FIRST_VARIABLE) &&
+            json_object_set_new(labels, UNIT_CLIENT_NAME_FIRST_LABEL, json_string("true")) < 0)
                 return out_of_memory(making);
         code = docker_ask_about(making->engine, "GET", "containers", name, "/json", NULL, &found);
         if (found.status == 200 && !str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))

@@ -1,7 +1,10 @@
 /* GET /containers/json and /containers/ID/json */
 #include <stdio.h>
 
+#include "base/app-labels.h"
+#include "base/unit-clients.h"
 #include "containers/api/container-filter.h"
+#include "containers/api/filters.h"
 #include "containers/api/sizes.h"
 #include "containers/engine/health.h"
 #include "containers/network/port-set.h"
@@ -121,18 +124,28 @@ static void write_ports(JsonWriter *json, const Container *container) {
         json_end_array(json);
 }
 
-void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes) {
-        _cleanup_free_ char *name = str_printf("/%s", container->name), *second = str_printf("/%s", container_second_name(container));
+static void write_names(JsonWriter *json, const Container *container, NameOrder order) {
+        const char *names[] = {container->name, container_second_name(container)};
+        const bool swaps = order == NAMES_AS_LABELLED &&
+                           json_object_get(json_object_get(container->config, "Labels"), UNIT_CLIENT_NAME_FIRST_LABEL);
+
+        json_field_array(json, "Names");
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+                _cleanup_free_ char *name = str_printf("/%s", names[swaps ? 1 - i : i]);
+
+                if (name && name[1])
+                        json_write_string(json, slice_from(name));
+        }
+        json_end_array(json);
+}
+
+void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes, NameOrder order) {
         char status[96];
 
         format_status(container, clock_wall(), status);
         json_begin_object(json);
         json_field_string(json, "Id", container->id);
-        json_field_array(json, "Names");
-        json_write_string(json, slice_from(name ?: ""));
-        if (second && second[1])
-                json_write_string(json, slice_from(second));
-        json_end_array(json);
+        write_names(json, container, order);
         json_field_string(json, "Image", image_label(container));
         json_field_string(json, "ImageID", container->image_id);
         write_command(json, container);
@@ -162,12 +175,25 @@ static int compare_created(const void *a, const void *b) {
         return one->created < two->created ? 1 : one->created > two->created ? -1 : strcmp(one->id, two->id);
 }
 
+static bool is_application_label(void *userdata, const char *value) {
+        (void)userdata;
+        return str_equals(value, APPLICATION_LABEL) || str_starts_with(value, APPLICATION_LABEL "=");
+}
+
+/* Faering's commands, also those of earlier releases, ask for that label. They read the instance's number from the first name. */
+static NameOrder order_for(const ContainerFilter *filter) {
+        const bool is_ours = filters_first(filter->filters, "label") && filters_any(filter->filters, "label", is_application_label, NULL);
+
+        return is_ours ? NAMES_OWN_FIRST : NAMES_AS_LABELLED;
+}
+
 /* A list that waits for the sizes of its containers. */
 typedef struct SizedList {
         Engine *engine;
         HttpRequest *request; /* NULL: nobody waits any more */
         StringList ids;
         bool inspects;
+        NameOrder order;
 } SizedList;
 
 static void on_gone(HttpRequest *request) {
@@ -195,7 +221,7 @@ static void on_measured(void *userdata, Sizes *sizes) {
                         const Container *container = map_get(&list->engine->by_id, slice_from(list->ids.items[i]));
 
                         if (container)
-                                api_write_container_row(&json, container, sizes);
+                                api_write_container_row(&json, container, sizes, list->order);
                 }
                 json_end_array(&json);
                 http_request_set_gone(list->request, NULL, false);
@@ -206,7 +232,8 @@ static void on_measured(void *userdata, Sizes *sizes) {
 }
 
 /* Measures the containers, and answers with their list, or with `inspects` with the details of the one. */
-static void api_answer_with_sizes(Engine *engine, HttpRequest *request, Container *const *found, size_t count, bool inspects) {
+static void api_answer_with_sizes(Engine *engine, HttpRequest *request, Container *const *found, size_t count, bool inspects,
+                                  NameOrder order) {
         SizedList *list = calloc(1, sizeof(*list));
         _cleanup_string_list_ StringList paths = {0};
         int r = list ? 0 : -ENOMEM;
@@ -219,6 +246,7 @@ static void api_answer_with_sizes(Engine *engine, HttpRequest *request, Containe
         if (r >= 0) {
                 list->engine = engine;
                 list->inspects = inspects;
+                list->order = order;
                 list->request = request;
                 http_request_set_data(request, list);
                 http_request_set_gone(request, on_gone, false);
@@ -261,12 +289,12 @@ void api_containers_list(ContainersApi *api, HttpRequest *request, const char *a
         if (limit > 0)
                 count = min_of(count, (size_t)limit);
         if (api_query_bool(request, "size", false)) {
-                api_answer_with_sizes(api->engine, request, list, count, false);
+                api_answer_with_sizes(api->engine, request, list, count, false, order_for(&filter));
                 return;
         }
         json_begin_array(&json);
         for (size_t i = 0; i < count; i++)
-                api_write_container_row(&json, list[i], NULL);
+                api_write_container_row(&json, list[i], NULL, order_for(&filter));
         json_end_array(&json);
         api_respond_json(request, 200, &text);
 }
@@ -279,7 +307,7 @@ void api_container_inspect(ContainersApi *api, HttpRequest *request, const char 
         if (!container)
                 return;
         if (api_query_bool(request, "size", false)) {
-                api_answer_with_sizes(api->engine, request, &container, 1, true);
+                api_answer_with_sizes(api->engine, request, &container, 1, true, NAMES_OWN_FIRST);
                 return;
         }
         api_write_container(&json, container, NULL);

@@ -20,7 +20,7 @@ static void on_gone(HttpRequest *request) {
 static void write_containers(JsonWriter *json, const Engine *engine, const Sizes *sizes) {
         json_field_array(json, "Containers");
         map_foreach (&engine->by_id, entry)
-                api_write_container_row(json, entry->value, sizes);
+                api_write_container_row(json, entry->value, sizes, NAMES_AS_LABELLED);
         json_end_array(json);
 }
 

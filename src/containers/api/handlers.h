@@ -124,7 +124,11 @@ API_HANDLER(api_exec_inspect);
 
 /* A row of `docker ps`; with `sizes` (NULL: none) those of its folder "upper" are in it. */
 typedef struct Sizes Sizes;
-void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes);
+typedef enum NameOrder {
+        NAMES_AS_LABELLED, /* a container_name comes first if the container has a label that asks for it */
+        NAMES_OWN_FIRST,
+} NameOrder;
+void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes, NameOrder order);
 
 /* The answer of inspect; `sizes` likewise. */
 void api_write_container(JsonWriter *json, const Container *container, const Sizes *sizes);

@@ -11,12 +11,23 @@
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "base/path.h"
+#include "base/unit-clients.h"
 #include "base/volume-files.h"
 #include "data/copier/pause-internal.h"
 #include "fleet/agent/local/local-containers.h"
 #include "os/unix-socket.h"
 
 enum { LIST_SEC = 30, QUICK_LIST_SEC = 1 }; /* the second is for a person who waits for the status */
+
+/* A listed container's own name, with its slash. A container_name may stand before it. */
+static const char *name_of(const json_t *container) {
+        const json_t *names = json_object_get(container, "Names"), *labels = json_object_get(container, "Labels");
+        const char *first = json_item(names, 0);
+        const bool is_second = *first && json_array_size(names) > 1 &&
+                               str_equals(first + 1, json_text(labels, UNIT_CLIENT_NAME_LABEL));
+
+        return is_second ? json_item(names, 1) : first;
+}
 
 typedef struct MachineEngine {
         const char *socket, *unit;
@@ -99,7 +110,7 @@ static int check_engine(const MachineEngine *engine, const char *volume, const c
         if (r < 0)
                 return r;
         json_array_foreach (answer.body, i, container) {
-                const char *name = json_item(json_object_get(container, "Names"), 0);
+                const char *name = name_of(container);
 
                 if (find_reach(container, volume, real) == REACH_WITHIN)
                         return error_set(
@@ -129,14 +140,14 @@ int writers_check_none(const char *volume, const char *path, Error *error) {
 
 /* Whether "faering app run" has a database's server in it, and the service's first instance runs, too. */
 static bool is_second_server(const json_t *all, const json_t *container) {
-        const char *name = json_item(json_object_get(container, "Names"), 0), *dot = strrchr(name, '.');
+        const char *name = name_of(container), *dot = strrchr(name, '.');
         const json_t *other;
         size_t i;
 
         if (!dot || !*json_text(json_object_get(container, "Labels"), APPLICATION_SERVER_LABEL))
                 return false;
         json_array_foreach (all, i, other) {
-                const char *its = json_item(json_object_get(other, "Names"), 0);
+                const char *its = name_of(other);
 
                 if (strncmp(its, name, (size_t)(dot - name)) == 0 && str_equals(its + (dot - name), ".1"))
                         return true;
@@ -146,7 +157,7 @@ static bool is_second_server(const json_t *all, const json_t *container) {
 
 /* A container that has a directory above the volumes is listed once. */
 static int list_for_container(Job *job, const json_t *all, const json_t *container, bool is_dockers, json_t *writers) {
-        const char *name = json_item(json_object_get(container, "Names"), 0), *volume;
+        const char *name = name_of(container), *volume;
         bool is_above = false;
         AppName unit;
         json_t *value;

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
-from applications import CHECK, Application, prepare, service
+from applications import CHECK, QUICK_CHECK, Application, prepare, service
 from fleets import wait_for
 from machines import Machines, restart_fleet
 from statuses import await_green, await_problem, follow_advice, problems
@@ -224,3 +224,22 @@ def test_container_name_finds_the_container(one: Machines) -> None:
         with Application(one, "twin", {"db": service(container_name="crate")}) as twin:
             twin.deploy()
             assert "have the container_name crate" in one.run("m1", "docker", "stop", "crate").stderr
+
+
+def test_listings_show_container_name_in_a_new_application_with_the_socket(one: Machines) -> None:
+    def listed(options: str = "") -> list[str]:
+        return sorted(one.sh("m1", f"docker ps {options} --format '{{{{.Names}}}}'").split())
+
+    proxy = service(volumes=["/var/run/docker.sock:/var/run/docker.sock:ro"], healthcheck=QUICK_CHECK)
+    db = service(container_name="front-desk", volumes=["rows:/rows"], healthcheck=QUICK_CHECK)
+    with Application(one, "desk", {"proxy": proxy, "db": db}, volumes={"rows": {}}) as app:
+        app.deploy()
+        assert listed() == ["desk.proxy.1", "front-desk"] and listed("--filter name=desk.db.1") == ["front-desk"]
+        assert listed("--filter label=faering.application=desk") == ["desk.db.1", "desk.proxy.1"]
+        assert one.sh("m1", "docker exec desk.db.1 echo own; docker exec front-desk echo given") == "own\ngiven\n"
+        assert "unchanged" in app.deploy() and "front-desk" not in one.sh("m1", "faering status")
+    with Application(one, "older", {"db": service(container_name="front-desk", healthcheck=QUICK_CHECK)}) as app:
+        app.deploy()
+        app.services["proxy"] = proxy
+        app.deploy()
+        assert listed() == ["older.db.1", "older.proxy.1"]
