@@ -32,6 +32,7 @@ nav:
       - Applications:
           - applications.md
           - push.md
+          - previews.md
           - entrance.md
           - secrets.md
           - coming-from.md

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from deploy_keys import install_sshd, needs_sshd
-from forges import FORGE, make_forge, run_workflow
+from forges import FORGE, make_forge, run_pull_request, run_workflow
 from hosts import Hosts
 from pages import Command, blocks
 from reboots import ReaderWithImages
@@ -54,7 +54,7 @@ class ReaderWithForge(ReaderWithImages):
         for name, host in (("shop-staging", "staging.shop.test"), ("shop", "shop.test")):
             self.terminal.ok(f"openssl rand -hex 16 | ssh root@m1 faering app env set {name} API_TOKEN")
             self.terminal.ok(f"ssh root@m1 faering deploy shop/compose.yaml --yes --name {name} --publish web:80={host}")
-        for block in blocks("own-application", "Deploy on each push"):
+        for block in (*blocks("own-application", "Deploy on each push"), *blocks("previews", "One for each pull request")):
             if name := block.file_name():
                 self.terminal.write(name, "\n".join(block.lines).replace("in m1;", "in m1 m2 m3;") + "\n")
         self.terminal.ok("for machine in m1 m2 m3; do ssh-keygen -F $machine; done >known_hosts")
@@ -89,6 +89,13 @@ def test_push_and_mac(reader: ReaderWithForge) -> None:
     tokens = {reader.hosts[0].ok("faering", "app", "exec", name, "web", "--", "sh", "-c", "echo $API_TOKEN").strip() for name in ("shop", "shop-staging")}
     assert [len(token) for token in tokens] == [32, 32]
     assert "opens only the application shop-staging" in reader.terminal.ends_with(1, 'DEPLOY_KEY="$(cat ~/staging-key)" sh deploy.sh shop')
+
+    reader.follow("previews", "Allow previews")
+    reader.hosts[0].ok("faering", "app", "allow", "shop-pr-*", "ci", "--image", "busybox")  # here it was loaded, and is not public
+    reader.follow("previews", "Push and remove a preview")
+    assert run_pull_request(reader.terminal, "main", 2, "opened", source="stranger/shop") is None
+    assert "is running" in run_pull_request(reader.terminal, "main", 2, "opened") and reader.page("shop-pr-2") == "Welcome back"
+    assert "is removed" in run_pull_request(reader.terminal, "main", 2, "closed")
 
     reader.follow("laptop", "From a Mac or Windows")
     assert reader.page("shop-staging") == "Welcome back"
