@@ -318,8 +318,22 @@ static void check_instances(const KeyCheck *check) {
         }
 }
 
+/* It switches the check for second writers off. */
+static void check_writers(const KeyCheck *check) {
+        version_foreach (check->wanted.version, service) {
+                const Service *running = application_service(check->app, service->name);
+                const Service *granted = version_service(check->granted.version, service->name);
+
+                if (service->has_several_writers && !(running && running->has_several_writers) &&
+                    !(granted && granted->has_several_writers))
+                        key_refuse(check, (Refusal){GRAVITY_DATA, service->name, "x-faering", .entry = "several_writers"},
+                                   "give %s \"several_writers\"", service->name);
+        }
+}
+
 void key_check_version(const KeyCheck *check) {
         check_instances(check);
+        check_writers(check);
         version_foreach (check->wanted.version, service)
                 /* Otherwise it runs in just this form. A draft's first look cannot tell that. */
                 if (!check->shared || !service_equals(service, version_service(check->app->current, service->name)))

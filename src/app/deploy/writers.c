@@ -325,19 +325,6 @@ static void warn_of_first_harm(const App *app, const Sharings *sharings) {
         }
 }
 
-static int check_key(const App *app, const Version *version) {
-        version_foreach (app->key ? version : NULL, service) {
-                const Service *old = application_service(&app->state, service->name);
-
-                if (service->has_several_writers && !(old && old->has_several_writers))
-                        return ui_fail(app->ui,
-                                       "a deploy key cannot give %s \"several_writers\". Nothing was changed: let an "
-                                       "administrator deploy that",
-                                       service->name);
-        }
-        return 0;
-}
-
 static bool writes_anything(const Version *version) {
         version_foreach (version, service)
                 if (service->n_writes > 0)
@@ -352,8 +339,6 @@ int app_check_writers(App *app, const Version *version, WriterRemarks *remarks) 
         _cleanup_sharings_ Sharings before = {0}, after = {0};
         Error error = {"out of memory"};
 
-        if (check_key(app, version) != 0)
-                return UI_FAILED;
         if (open_bundles(app->fleet, version, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if (!writes_anything(version))

@@ -215,7 +215,7 @@ def test_a_push_adds_no_server_and_cannot_say_that_it_means_to(tmp_path: Path) -
         app.deploy()
         key = Key(machines, "ci")
         key.allow("shop", "--max-instances", "2")
-        for change, wanted in (({"scale": 2}, "would write to volume shop_data"), ({"x-faering": {"several_writers": True}}, "a deploy key cannot give db")):
+        for change, wanted in (({"scale": 2}, "would write to volume shop_data"), ({"x-faering": {"several_writers": True}}, "the key ci cannot give db")):
             db.update(change)
             done = key.run("deploy shop", archive({"compose.yaml": json.dumps(app.file)}))
             assert done.returncode == 1 and wanted in done.stderr, done
