@@ -326,7 +326,8 @@ static void check_writers(const KeyCheck *check) {
 
                 if (service->has_several_writers && !(running && running->has_several_writers) &&
                     !(granted && granted->has_several_writers))
-                        key_refuse(check, (Refusal){GRAVITY_DATA, service->name, "x-faering", .entry = "several_writers"},
+                        key_refuse(check,
+                                   (Refusal){GRAVITY_DATA, service->name, "x-faering", .entry = "several_writers"},
                                    "give %s \"several_writers\"", service->name);
         }
 }

@@ -427,7 +427,8 @@ static void test_data_and_copies_stay(void **state) {
                 {DB "    x-faering: {before_copy: dump}\n", DB, .refusal = "dropping before_copy"},
                 {DB OTHER, DB, .refusal = NULL},
                 {DB, DB "    x-faering: {several_writers: true}\n", .refusal = "give db \"several_writers\""},
-                {DB "    x-faering: {several_writers: true}\n", DB "    x-faering: {several_writers: true}\n    command: new\n", .refusal = NULL},
+                {DB "    x-faering: {several_writers: true}\n",
+                 DB "    x-faering: {several_writers: true}\n    command: new\n", .refusal = NULL},
         };
 
         (void)state;
