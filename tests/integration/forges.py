@@ -41,7 +41,8 @@ def holds(condition: str, context: dict[str, str]) -> bool:
 
 def run_pull_request(terminal: Terminal, branch: str, number: int, action: str, source: str = "team/shop") -> str | None:
     """What the workflow for previews prints; it must succeed. None: it skips the pull request, which is from the repository `source`."""
-    context = {"github.repository": "team/shop", "github.event.pull_request.head.repo.full_name": source, "github.actor": "reader", "github.event.action": action}
+    context = {"github.repository": "team/shop", "github.event.pull_request.head.repo.full_name": source,
+               "github.actor": "reader", "github.event.action": action}
     clone = terminal.ok("mktemp -d").strip()
     terminal.ok(f"git clone -q --depth 1 -b {branch} file://{FORGE} {clone}")
     workflow = yaml.safe_load(terminal.ok(f"cat {clone}/.github/workflows/preview.yaml").replace("${{ github.event.number }}", str(number)))

@@ -8,6 +8,7 @@
 #include "app/deploy/previews.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text.h"
 
 enum { UPLOADED_MAX = 200 }; /* of one folder */
@@ -127,6 +128,26 @@ int push_check_version(Push push, const json_t *bundles) {
         return code;
 }
 
+/* The draft would notice it only after the preview has taken one of the key's places. */
+static int check_published(Push push) {
+        const DeployKey *key = push.app->key;
+        const StringList *targets = &key->previews.publish.values;
+        const json_t *services = json_object_get(push.project->compose.model, "services");
+
+        for (size_t i = 0; i < targets->length; i++) {
+                const Slice service = {targets->items[i], strcspn(targets->items[i], ":")};
+
+                if (!json_object_getn(services, service.data, service.length))
+                        return ui_fail(push.app->ui,
+                                       "the previews of the key %s publish the service %.*s, which this push does not "
+                                       "have. Nothing was changed. An administrator names another with \"faering app "
+                                       "allow %s %s --publish\"",
+                                       key->name, (int)service.length, service.data, shell_word(key->application).text,
+                                       key->name);
+        }
+        return 0;
+}
+
 /* The key's present names take the place of those that earlier pushes have left in the head. */
 int push_open_preview(Push push, const AppVariables *variables) {
         AppOptions *options = &push.app->state.head.options;
@@ -136,7 +157,7 @@ int push_open_preview(Push push, const AppVariables *variables) {
         options->publish = (Pairs){0};
         code = confinement_check_project(push.app, push.confinement, push.project);
         options->publish = earlier;
-        if (code != 0 || preview_claim(push.app, variables) != 0)
+        if (code != 0 || check_published(push) != 0 || preview_claim(push.app, variables) != 0)
                 return UI_FAILED;
         pairs_deinit(&options->publish);
         pairs_deinit(&options->publish_instead);

@@ -88,7 +88,8 @@ def test_the_file_of_production_makes_a_preview_that_has_nothing_of_it(one):
         assert inside("db", "ls /rows; touch /rows/own; wget -qO- web") == "branch"
         assert one.sh("m1", "docker inspect -f '{{.HostConfig.Memory}}' shop-pr-1.db.1") == f"{64 << 20}\n"
         for host, page in (("shop-pr-1.preview.test", "branch\n"), ("shop.test", "production\n")):
-            wait_until(f"{host} answers", lambda host=host, page=page: one.run("m1", "curl", "-sk", "--resolve", f"{host}:443:127.0.0.1", f"https://{host}").stdout == page)
+            visit = ("curl", "-sk", "--resolve", f"{host}:443:127.0.0.1", f"https://{host}")
+            wait_until(f"{host} answers", lambda visit=visit, page=page: one.run("m1", *visit).stdout == page)
         assert "expires in" in listed(one, "shop-pr")["shop-pr-1"]["why"] and "previews=10,expire=7d" in one.sh("m1", "faering app keys")
 
         one.sh("m1", "faering app env set 'shop-pr-*' SECRET=changed; faering store set /_faering/application-keys/shop-pr-1/a b")
@@ -120,6 +121,7 @@ def test_a_key_opens_only_its_own_previews(one):
     for name in ("shop", "own-", "own-a_b"):
         assert "opens only previews named own-*" in refusal(key, f"deploy {name}", data)
     assert "which a preview cannot have" in refusal(key, "deploy own-1", project({"services": {"web": {**WEB, "privileged": True}}}))
+    assert "publish the service web" in refusal(key, "deploy own-1", project({"services": {"api": WEB}}))
     assert list(listed(one, "own-")) == ["own-other"]
     assert "is a preview" in Key(one, "third").try_allow("own-other").stderr
 
