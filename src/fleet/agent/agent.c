@@ -433,7 +433,6 @@ static void agent_recall_start(AgentUnit *unit) {
         unit->start_known = true;
         if (state)
                 unit->start_asked = state->record.launched && !str_equals(state->record.sub, SUB_CONTAINER) &&
-                                    (!str_equals(state->record.sub, SUB_PAUSED) || active != ACTIVE_INACTIVE) &&
                                     (!*state->record.awaits || active != ACTIVE_INACTIVE);
         else
                 unit->start_asked = wanted && wanted->desired == UNIT_LAUNCHED && active != ACTIVE_INACTIVE &&
