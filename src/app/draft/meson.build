@@ -22,6 +22,7 @@ app_sources = files(
   'revise.c',
   'roles.c',
   'schedule.c',
+  'several-writers.c',
   'store.c',
   'traefik.c',
   'unit-settings.c',

@@ -94,6 +94,7 @@ static void test_git_tells_projects_apart_and_otherwise_the_folder_does(void **s
 
 #define CHECKED "healthcheck: {test: x}, x-faering: {publish: 80=a.test}"
 #define FIRST "deploy: {update_config: {order: start-first}}"
+#define ONLY_A ", x-faering: {several_writers: [/a]}"
 
 static void test_only_a_service_that_may_run_twice_starts_first(void **state) {
         static const struct {
@@ -113,6 +114,16 @@ static void test_only_a_service_that_may_run_twice_starts_first(void **state) {
                 {FIRST ", volumes: [/a]", false, ORDER_WRITES_DATA},
                 {FIRST ", volumes: [./pages:/p]", false, ORDER_WRITES_DATA},
                 {FIRST ", volumes: [/srv/a:/a], x-faering: {shared: /srv/a}", false, ORDER_WRITES_DATA},
+                {FIRST ", volumes: [/srv/a:/a], x-faering: {several_writers: true}", false, ORDER_STARTS_FIRST},
+                {FIRST ", volumes: [/srv/a:/a], x-faering: {several_writers: /srv/a}", false, ORDER_STARTS_FIRST},
+                {FIRST ", volumes: [./pages:/p/], x-faering: {several_writers: [/p]}", false, ORDER_STARTS_FIRST},
+                {FIRST ", volumes: [/srv/a:/a, '/srv/b:/b:ro']" ONLY_A, false, ORDER_STARTS_FIRST},
+                {FIRST ", volumes: [/srv/a:/a, /srv/b:/b]" ONLY_A, false, ORDER_WRITES_DATA},
+                {FIRST ", volumes: [/srv/a:/a, /dev/bus:/dev/bus]" ONLY_A, false, ORDER_WRITES_DATA},
+                {FIRST ", volumes: [/srv/a:/a], devices: [/dev/fuse]" ONLY_A, false, ORDER_WRITES_DATA},
+                {FIRST ", volumes: [/srv/a:/a], ports: ['81:81']" ONLY_A, false, ORDER_FIXED_PORT},
+                {FIRST ", volumes: [/srv/a:/a], command: postgres -D /a" ONLY_A, false, ORDER_WRITES_DATA},
+                {FIRST ", volumes: [/srv/a:/a, /b], x-faering: {several_writers: true}", false, ORDER_WRITES_DATA},
                 {FIRST ", network_mode: host", false, ORDER_SHARES_NAMESPACE},
                 {FIRST ", ports: ['81:81'], volumes: ['/srv/a:/a:ro'], x-faering: {data: /srv/a}", false,
                  ORDER_FIXED_PORT},

@@ -270,6 +270,35 @@ static void test_a_server_stops_before_another_starts_on_its_files(void **state)
         assert_int_equal(application_order(&app, old, version_service(old, "db")), ORDER_WRITES_DATA);
 }
 
+#define SITE(mounts, keys) "web: {image: x, tmpfs: /image, volumes: [" mounts "]" keys "}"
+
+/* The versions are numbered by their places in the call. */
+static Order order_of(Version *current, Version *pending, Version *wanted) {
+        Application app = {.name = "shop", .current = current, .pending = pending};
+        Order order;
+
+        wanted->number = 3;
+        current->number = 1;
+        assert_int_equal(pairs_set(&app.head.options.orders, "web", "start-first"), 0);
+        order = application_order(&app, wanted, version_service(wanted, "web"));
+        head_deinit(&app.head);
+        return order;
+}
+
+static void test_the_file_that_is_deployed_says_whether_data_may_have_two_writers(void **state) {
+        _cleanup_version_ Version *plain = make("shop", SITE("'own:/a'", ""), false);
+        _cleanup_version_ Version *more = make("shop", SITE("'own:/a', 'named:/b'", ""), false);
+        _cleanup_version_ Version *open = make("shop", SITE("'own:/a'", ", x-faering: {several_writers: own}"), false);
+
+        (void)state;
+        assert_int_equal(order_of(plain, NULL, open), ORDER_STARTS_FIRST);
+        assert_int_equal(order_of(more, NULL, open), ORDER_WRITES_DATA);
+        assert_int_equal(order_of(open, NULL, plain), ORDER_WRITES_DATA);
+        assert_int_equal(order_of(plain, open, plain), ORDER_STARTS_FIRST); /* the way back from a failure */
+        assert_int_equal(order_of(plain, open, more), ORDER_WRITES_DATA);
+        assert_false(version_has_same_services(plain, open));
+}
+
 static void test_a_command_starts_a_server_or_only_names_one(void **state) {
         static const struct {
                 bool starts;
@@ -311,6 +340,7 @@ int main(void) {
                 cmocka_unit_test(test_one_commit_is_one_project),
                 cmocka_unit_test(test_built_images_are_compared_by_their_digests),
                 cmocka_unit_test(test_files_show_a_database),
+                cmocka_unit_test(test_the_file_that_is_deployed_says_whether_data_may_have_two_writers),
                 cmocka_unit_test(test_a_command_starts_a_server_or_only_names_one),
                 cmocka_unit_test(test_a_change_is_refused_exactly_if_it_adds_a_second_server),
                 cmocka_unit_test(test_a_server_stops_before_another_starts_on_its_files),

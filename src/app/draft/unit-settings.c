@@ -7,6 +7,7 @@
 
 #include "app/draft/engine-socket.h"
 #include "app/draft/internal.h"
+#include "app/draft/several-writers.h"
 #include "base/json.h"
 #include "base/suggest.h"
 #include "base/unit-clients.h"
@@ -166,16 +167,6 @@ static int read_data(Drafting *service, const json_t *own, Error *error) {
         return 0;
 }
 
-static int read_several_writers(Drafting *service, const json_t *own, Error *error) {
-        const json_t *value = json_object_get(own, "several_writers");
-
-        if (value && !json_is_boolean(value))
-                return compose_refuse(service->project, own, "several_writers", error,
-                                      "several_writers must be true or false");
-        service->record->has_several_writers = json_is_true(value);
-        return 0;
-}
-
 int app_draft_own_keys(Drafting *service, Error *error) {
         const json_t *own = json_object_get(service->model, "x-faering");
         const json_t *with_machines =
@@ -188,7 +179,7 @@ int app_draft_own_keys(Drafting *service, Error *error) {
         r = read_list(service, with_machines, "machines", error) ?: read_list(service, own, "shared", error);
         if (r < 0)
                 return r;
-        r = read_several_writers(service, own, error);
+        r = app_read_several_writers(service, own, error);
         if (r < 0)
                 return r;
         r = read_data(service, own, error);

@@ -175,10 +175,26 @@ static bool shares_namespace(const Service *service) {
         return service->n_cluster == 0; /* then it has the host's network, or none */
 }
 
-static bool writes_data(const Version *version, const char *name) {
-        const Service *service = version_service(version, name);
+/* `allowing` is the service in the file that says which data may have several writers. That also holds for other versions. */
+static bool writes_alone(const Version *version, const Service *allowing) {
+        const Service *service = version_service(version, allowing->name);
 
-        return service && service->writes_data;
+        if (!service || !service_writes_alone(service))
+                return false;
+        return !allowing->may_overlap || !service_writes_within(service, allowing);
+}
+
+/* On the way back from a failed change, the file of that change still counts, since its additional instance serves. */
+static bool has_single_writer(const Application *app, const Version *version, const Service *service) {
+        const Service *failed = version_service(app->pending, service->name);
+        const bool goes_back = version->number == version_number(app->current);
+        const Service *allowing = goes_back && failed && failed->may_overlap ? failed : service;
+
+        for (size_t i = 0; i < app->n_superseded; i++)
+                if (writes_alone(app->superseded[i], allowing))
+                        return true;
+        return writes_alone(version, allowing) || writes_alone(app->current, allowing) ||
+               writes_alone(app->pending, allowing);
 }
 
 Order application_order(const Application *app, const Version *version, const Service *service) {
@@ -187,11 +203,7 @@ Order application_order(const Application *app, const Version *version, const Se
 
         if (service->is_global)
                 return application_is_in_the_way(app, version, service->name) ? ORDER_IN_THE_WAY : ORDER_GLOBAL;
-        for (size_t i = 0; i < app->n_superseded; i++)
-                if (writes_data(app->superseded[i], service->name))
-                        return ORDER_WRITES_DATA;
-        if (service->writes_data || writes_data(app->current, service->name) ||
-            writes_data(app->pending, service->name))
+        if (has_single_writer(app, version, service))
                 return ORDER_WRITES_DATA;
         if (application_is_in_the_way(app, version, service->name))
                 return ORDER_IN_THE_WAY;

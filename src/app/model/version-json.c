@@ -172,6 +172,9 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->recreated = json_count(notes, "recreated");
         service->has_old_unit = !notes || json_flag(notes, "oldUnit");
         service->has_several_writers = json_flag(notes, "severalWriters");
+        service->may_overlap = json_flag(notes, "overlaps");
+        if (list_read(json_object_get(notes, "severalWritersAt"), &service->several_writers_at) < 0)
+                return -ENOMEM;
         if (service_read_image(service, json_object_get(record, "image")) < 0)
                 return -ENOMEM;
         if (list_read(json_object_get(notes, "madePaths"), &service->made_paths) < 0)
@@ -304,6 +307,10 @@ static json_t *write_notes(const Service *service) {
 
         if (service->has_several_writers && json_object_set(notes, "severalWriters", json_true()) < 0)
                 return NULL;
+        if (service->may_overlap && json_object_set(notes, "overlaps", json_true()) < 0)
+                return NULL;
+        if (set_unless_empty(notes, "severalWritersAt", json_from_list(&service->several_writers_at)) < 0)
+                return NULL;
         if (set_unless_empty(notes, "madePaths", json_from_list(&service->made_paths)) < 0)
                 return NULL;
         if (!service->has_guessed_writes && json_object_set_new(notes, "writable", write_writes(service)) < 0)
@@ -352,7 +359,8 @@ bool version_has_same_services(const Version *a, const Version *b) {
                 return false;
         version_foreach (a, service)
                 if (!service_equals(service, version_service(b, service->name)) ||
-                    service->has_several_writers != version_service(b, service->name)->has_several_writers)
+                    service->has_several_writers != version_service(b, service->name)->has_several_writers ||
+                    service->may_overlap != version_service(b, service->name)->may_overlap)
                         return false;
         return true;
 }

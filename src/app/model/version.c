@@ -26,9 +26,10 @@ Version *version_ref(Version *version) {
 }
 
 static void service_free(Service *service) {
-        StringList *lists[] = {&service->image.volumes, &service->ports,   &service->bridges,     &service->replaced,
-                               &service->together,      &service->volumes, &service->own_volumes, &service->apart,
-                               &service->made_paths,    &service->room};
+        StringList *lists[] = {&service->image.volumes,      &service->ports,    &service->bridges,
+                               &service->replaced,           &service->together, &service->volumes,
+                               &service->own_volumes,        &service->apart,    &service->made_paths,
+                               &service->several_writers_at, &service->room};
 
         for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
                 string_list_deinit(lists[i]);

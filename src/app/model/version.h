@@ -126,8 +126,10 @@ typedef struct Service {
         StringList made_paths; /* absolute paths that it only reads, and that the engine makes if they are missing */
         ServiceWrite *writes;
         size_t n_writes, writes_capacity;
-        bool has_guessed_writes;  /* its version is from before 0.5.0, and does not list them */
-        bool has_several_writers; /* the file says that others may write to its data, too */
+        bool has_guessed_writes;       /* its version is from before 0.5.0, and does not list them */
+        bool has_several_writers;      /* the file says that others may write to its data, too */
+        StringList several_writers_at; /* the container's paths of the mounts for which alone it says so */
+        bool may_overlap;              /* so two of its containers may run at once, although it has `writes_data` */
         uint64_t command; /* a digest, which is not stored because a command may have a password; 0: not known */
 
         StringList room; /* owns the texts */
@@ -202,6 +204,11 @@ const ServiceNetwork *service_membership(const Service *service, const char *net
 /* Whether all its instances run on one machine. */
 static inline bool service_shares_machine(const Service *service) {
         return !service->is_spread || service->together.length > 0;
+}
+
+/* Whether it has data that only one of its containers may write to at a time. */
+static inline bool service_writes_alone(const Service *service) {
+        return service->writes_data && !service->may_overlap;
 }
 
 /* Whether its unit has "KEY=VALUE" as a line, or as the first word of one. */

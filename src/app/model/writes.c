@@ -272,7 +272,46 @@ void service_note_command(Service *service, const json_t *container) {
         service->command = digest;
 }
 
-int service_find_writes(const Version *version, Service *service, const json_t *container) {
+static bool writes_to_device(const json_t *mount) {
+        return !json_flag(mount, "ReadOnly") && volume_contains("/dev", json_text(mount, "Source"));
+}
+
+/* A second container would get an empty unnamed volume, and what it writes there would be lost. */
+static bool takes_several_writers(const Service *service, const ServiceWrite *write) {
+        if (write->scope == WRITE_INSTANCE || *write->database)
+                return false;
+        for (size_t i = 0; i < service->several_writers_at.length; i++) {
+                _cleanup_free_ char *target = join_cleanly(service->several_writers_at.items[i], "");
+
+                if (target && str_equals(target, write->target))
+                        return true;
+        }
+        return service->has_several_writers;
+}
+
+/* `host` is the container's HostConfig. */
+static bool can_overlap(const Service *service, const json_t *host) {
+        const json_t *item;
+        size_t i;
+
+        if (service->n_writes == 0 || json_array_size(json_object_get(host, "Devices")) > 0)
+                return false;
+        json_array_foreach (json_object_get(host, "Binds"), i, item) {
+                json_auto_t *mount = mount_of_bind(json_as_text(item));
+
+                if (!mount || writes_to_device(mount))
+                        return false;
+        }
+        json_array_foreach (json_object_get(host, "Mounts"), i, item)
+                if (writes_to_device(item))
+                        return false;
+        for (i = 0; i < service->n_writes; i++)
+                if (!takes_several_writers(service, &service->writes[i]))
+                        return false;
+        return true;
+}
+
+static int list_writes(const Version *version, Service *service, const json_t *container) {
         const json_t *body = json_object_get(container, "create"), *host = json_object_get(body, "HostConfig"), *item;
         size_t i;
 
@@ -297,6 +336,28 @@ int service_find_writes(const Version *version, Service *service, const json_t *
         if (i > 0 && (database_find(service->image.name) || *database_read_command(body).database))
                 return mark_databases(service, body);
         return 0;
+}
+
+int service_find_writes(const Version *version, Service *service, const json_t *container) {
+        const int r = list_writes(version, service, container);
+
+        if (r < 0)
+                return r;
+        service->may_overlap =
+                can_overlap(service, json_object_get(json_object_get(container, "create"), "HostConfig"));
+        return 0;
+}
+
+bool service_writes_within(const Service *service, const Service *other) {
+        for (size_t i = 0; i < service->n_writes; i++) {
+                bool is_within = false;
+
+                for (size_t k = 0; k < other->n_writes; k++)
+                        is_within |= volume_contains(other->writes[k].source, service->writes[i].source);
+                if (!is_within)
+                        return false;
+        }
+        return service->n_writes > 0;
 }
 
 int service_guess_writes(Service *service) {

@@ -5,7 +5,7 @@
 /* Appends a copy of `write`. */
 int service_add_write(Service *service, const ServiceWrite *write);
 
-/* Sets the writes by the service's container.json. The services that it has under volumes_from must have theirs. */
+/* Sets the writes and `may_overlap` by the service's container.json. The services that it has under volumes_from must have theirs. */
 int service_find_writes(const Version *version, Service *service, const json_t *container);
 
 /* Sets only the digest of its command. */
@@ -19,6 +19,9 @@ int service_guess_writes(Service *service);
 
 /* Whether these are the same files, or the one contains the other. */
 bool writes_overlap(const char *a, const char *b);
+
+/* Whether the service writes to files, and only to such that the other one writes to. */
+bool service_writes_within(const Service *service, const Service *other);
 
 /* Whether both services keep a database in the same files. */
 bool services_share_database(const Service *a, const Service *b);

@@ -49,6 +49,7 @@ typedef enum RolloutActionKind {
         ROLLOUT_SAY,
         ROLLOUT_COMPLAIN, /* with a `machine`, the unit's last lines from there follow */
         ROLLOUT_RECORD_FAILURE,
+        ROLLOUT_NAME_CONFLICTS, /* of the files that the additional instance `unit` of `service` has merged */
 } RolloutActionKind;
 
 /* It lasts until the next step. `machine` is borrowed from the look. */

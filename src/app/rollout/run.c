@@ -94,6 +94,7 @@ static void dismiss_stand_in(Rollout *run, Part *part) {
             ((part->is_good && is_part_settled(run, part)) || part->extra.phase == PHASE_BAD)) {
                 part->stand_in = STAND_IN_LEAVES;
                 run->touched++;
+                rollout_act(run, ROLLOUT_NAME_CONFLICTS, part->extra.name.text, NULL)->service = part->service;
                 if (part->is_good)
                         unit_say(run, &part->extra, "removing the additional instance", "");
         }
@@ -134,7 +135,7 @@ static bool begin_undisturbed(Rollout *run, Part *part, bool is_ready) {
         const bool is_served = has_untouched_server(run, part);
         bool is_busy = false;
 
-        if (part->service->publish.keys.length == 0 || part->service->writes_data)
+        if (part->service->publish.keys.length == 0 || service_writes_alone(part->service))
                 return false;
         for (Unit *unit = part->units; unit < part->units + part->n_units && !run->has_failed; unit++) {
                 if (unit->phase == PHASE_PENDING && is_disturbed(run, unit) && !(is_served && is_broken(run, unit)))

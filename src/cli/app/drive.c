@@ -16,6 +16,7 @@
 #include "base/service-names.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/conflicts.h"
 #include "cli/confirm.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/volumes.h"
@@ -193,6 +194,9 @@ static int carry_out(Driver *driver, const RolloutAction *action) {
                 rollout_answer(driver->rollout, cli_ask(action->text, false, NULL) == 0);
                 return 0;
         case ROLLOUT_CHECK_LOCK:
+                return 0;
+        case ROLLOUT_NAME_CONFLICTS:
+                app_name_conflicts(app, app->state.current, action->service, app_unit(app, unit));
                 return 0;
         case ROLLOUT_RECORD_FAILURE:
                 TEXT_COPY(driver->change->failure.text, action->text);

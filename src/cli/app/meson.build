@@ -1,4 +1,5 @@
 cli_sources += files(
+  'conflicts.c',
   'control.c',
   'copies.c',
   'cp.c',

@@ -25,8 +25,8 @@ static const char *const gap_reasons[] = {
         [ORDER_STARTS_FIRST] = "no machine has room for an additional instance. " TO_AVOID
                                "free some memory, or add a machine where its ports are free",
         [ORDER_WRITES_DATA] =
-                "two containers must not write to the same data. Only a service without writable data can "
-                "start first",
+                "two containers must not write to the same data. If they may, as with uploads, the service "
+                "can start first with \"x-faering: {several_writers: [VOLUME]}\"",
         [ORDER_GLOBAL] = "each machine has one instance, and is without it for a moment. The machines take turns",
         [ORDER_APART] = "an additional instance would have to be both apart and on the machine of its group",
         [ORDER_IN_THE_WAY] = "a network, a port or the machine changes. That happens only this once",
@@ -61,7 +61,7 @@ static bool has_gap(const App *app, const Version *version, const Service *servi
         if (application_is_in_the_way(&app->state, version, service->name))
                 return true;
         if (running > 1 ||
-            (app_replicas(app, service) > 1 && service->publish.keys.length > 0 && !service->writes_data))
+            (app_replicas(app, service) > 1 && service->publish.keys.length > 0 && !service_writes_alone(service)))
                 return false;
         return order != ORDER_STARTS_FIRST || string_list_contains(&app->crowded, service->name) ||
                service->ports.length > 0;

@@ -1,6 +1,5 @@
 /* Moves an application from its current version to another, and says how that has ended. */
 #include "app/deploy/confine.h"
-#include "app/deploy/engine.h"
 #include "app/deploy/event.h"
 #include "app/deploy/supply.h"
 #include "app/deploy/writers.h"
@@ -8,6 +7,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/conflicts.h"
 #include "cli/app/tcp-ports.h"
 #include "client/fleet/names.h"
 
@@ -25,40 +25,6 @@ typedef struct Before {
 static void before_deinit(Before *before) {
         (void)version_unref(before->version);
         app_options_deinit(&before->options);
-}
-
-/* The container of a service that has merged files says which of them had changed on both sides. */
-static void name_conflicts(App *app, const Version *before) {
-        _cleanup_docker_ DockerClient *engine = NULL; /* all users of that volume are on one machine */
-
-        version_foreach (app->state.current, service) {
-                const Service *old = version_service(before, service->name);
-                const char *machine = app_machine_of(app, service->name, 1);
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                Slice rest, path;
-
-                if (!application_instance(&app->state, service->name, 1)->is_present ||
-                    !string_list_contains(&service->volumes, app_folder_volume(app->name).text) ||
-                    (old && str_equals(service->bundle, old->bundle)))
-                        continue;
-                engine = engine ?: app_engine_try(app, machine);
-                if (!engine ||
-                    docker_ask_about(engine, "GET", "containers", app_container_name(app->name, service->name, 1).text,
-                                     "/json", NULL, &answer) != 0) {
-                        ui_complain(app->ui,
-                                    "warning: the container engine of %s cannot be asked whether files of %s have "
-                                    "changed on both sides",
-                                    machine, service->name);
-                        return;
-                }
-                rest = slice_from(docker_label(answer.json, APP_CONFLICTS_LABEL));
-                while (slice_split(&rest, '\n', &path) && path.length > 0) {
-                        const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
-
-                        ui_complain(app->ui, "warning: %.*s has changed both here and on %s, where it stays as it is",
-                                    (int)(path.length - skip), path.data + skip, machine);
-                }
-        }
 }
 
 static void print_running(const App *app, const StringList *unserved) {
@@ -176,7 +142,8 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
         int code;
 
         record_success(app, before, result->touched);
-        name_conflicts(app, before->version);
+        version_foreach (app->state.current, service)
+                app_name_conflicts(app, before->version, service, application_instance(&app->state, service->name, 1));
         if ((before->version ? result->touched > 0 || before->is_undo : app->state.head.current > 1) &&
             app_prune(app) != 0)
                 return CLI_FAILED;
