@@ -306,6 +306,8 @@ void api_container_inspect(ContainersApi *api, HttpRequest *request, const char 
 
         if (!container)
                 return;
+        if (api_query_bool(request, "faering-check", false))
+                health_check_early(container);
         if (api_query_bool(request, "size", false)) {
                 api_answer_with_sizes(api->engine, request, &container, 1, true, NAMES_OWN_FIRST);
                 return;

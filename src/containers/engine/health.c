@@ -10,6 +10,8 @@
 #define TIMEOUT (30 * USEC_PER_SEC)
 #define START_INTERVAL (5 * USEC_PER_SEC)
 
+#define EARLY_PAUSE_MIN (100 * USEC_PER_MSEC)
+
 enum { RETRIES = 3 };
 
 typedef struct HealthMonitor {
@@ -23,6 +25,9 @@ typedef struct HealthMonitor {
         WallUsec begin;
         uint64_t pauses; /* the container's, when it began */
         bool timed_out;
+        Usec started, due;   /* of the container's run, and of its next regular check. Both are monotonic */
+        Usec early_begin;    /* of the check under way, if that is ahead of its time; otherwise 0 */
+        Usec earliest;       /* for the next such check; USEC_INFINITY: there are none */
         EngineCall call;
         uv_timer_t timer; /* until the next check, or until this one has taken too long */
 } HealthMonitor;
@@ -102,10 +107,28 @@ static void add_result(HealthMonitor *monitor, int exit_code, char *output) {
 static void on_timer(uv_timer_t *timer);
 
 static void schedule(HealthMonitor *monitor) {
-        bool starts = monitor->health.status == HEALTH_STARTING && clock_wall() < monitor->lenient_until;
+        const bool starts = monitor->health.status == HEALTH_STARTING && clock_wall() < monitor->lenient_until;
+        const Usec pause = starts ? monitor->start_interval : monitor->interval;
 
-        (void)uv_timer_start(&monitor->timer, on_timer,
-                             (starts ? monitor->start_interval : monitor->interval) / USEC_PER_MSEC, 0);
+        monitor->due = clock_monotonic() + pause;
+        (void)uv_timer_start(&monitor->timer, on_timer, pause / USEC_PER_MSEC, 0);
+}
+
+/*
+ * An early check that has failed leaves no trace, and the regular one comes at its time. Returns whether it was such a
+ * one. The pauses grow with the container's age and the check's length, so the checks do not slow its start down.
+ */
+static bool forget_early_failure(HealthMonitor *monitor, bool has_passed) {
+        const Usec now = clock_monotonic(), begin = monitor->early_begin;
+        Usec pause;
+
+        monitor->early_begin = 0;
+        if (begin == 0 || has_passed || now >= monitor->due)
+                return false;
+        pause = max_of((now - monitor->started) / 4, 2 * (now - begin));
+        monitor->earliest = now + max_of(pause, EARLY_PAUSE_MIN);
+        (void)uv_timer_start(&monitor->timer, on_timer, (monitor->due - now) / USEC_PER_MSEC, 0);
+        return true;
 }
 
 static char *describe_timeout(Usec timeout, const char *output) {
@@ -123,6 +146,11 @@ static void on_ended(Exec *exec, char *output) {
         if (text != output)
                 free(output);
         monitor->exec = NULL;
+        if (forget_early_failure(monitor, !monitor->timed_out && !exec->lacked_means && exec->exit_code == 0)) {
+                free(text);
+                exec_remove(exec);
+                return;
+        }
         if (monitor->pauses == monitor->container->pauses && !exec->lacked_means)
                 add_result(monitor, monitor->timed_out ? -1 : exec->exit_code, text);
         else
@@ -149,7 +177,8 @@ static void check(HealthMonitor *monitor) {
             exec_create(monitor->container, body, monitor->container->engine->checks_folder, &monitor->exec, &error) <
                     0) {
                 monitor->exec = NULL;
-                schedule(monitor); /* it is paused, or there is no memory: that says nothing of its health */
+                if (!forget_early_failure(monitor, false))
+                        schedule(monitor); /* it is paused, or there is no memory: that says nothing of its health */
                 return;
         }
         monitor->exec->ended = on_ended;
@@ -170,6 +199,17 @@ static void on_timer(uv_timer_t *timer) {
                 monitor->timed_out = true;
                 exec_kill(monitor->exec);
         }
+}
+
+void health_check_early(Container *container) {
+        HealthMonitor *monitor = container->monitor;
+        const Usec now = clock_monotonic();
+
+        if (!monitor || !monitor->container || monitor->exec || monitor->health.status != HEALTH_STARTING ||
+            now < monitor->earliest)
+                return;
+        monitor->early_begin = now;
+        check(monitor);
 }
 
 /* ---- beginning and end ---- */
@@ -194,6 +234,8 @@ void health_start(Container *container) {
                                    .timeout = duration_of(asked, "Timeout", TIMEOUT),
                                    .start_interval = duration_of(asked, "StartInterval", START_INTERVAL),
                                    .lenient_until = clock_wall() + (WallUsec)duration_of(asked, "StartPeriod", 0),
+                                   .started = clock_monotonic(),
+                                   .earliest = json_int(asked, "StartInterval") > 0 ? USEC_INFINITY : 0,
                                    .retries = RETRIES};
         if (json_int(asked, "Retries") > 0)
                 monitor->retries = (uint64_t)json_int(asked, "Retries");

@@ -33,6 +33,12 @@ const Health *container_health(const Container *container);
 /* A container has begun to run, or is found running. */
 void health_start(Container *container);
 
+/*
+ * Runs the check ahead of its time, while the container has no verdict yet. Only a pass counts. Calls that follow each other
+ * too closely do nothing, and so do all for a container with a StartInterval of its own.
+ */
+void health_check_early(Container *container);
+
 /* It runs no more. */
 void health_stop(Container *container);
 

@@ -38,12 +38,19 @@ static void agent_watch_health(AgentUnit *unit) {
                                                error.text[0] ? error.text : strerror(-r));
 }
 
+/* Only a published unit is checked early. A database may pass its check while it is still being set up. */
+static bool has_opened_ports(const AgentUnit *unit) {
+        return unit->network.keys.n_published > 0 && unit->network.open_ports == unit->network.keys.n_published;
+}
+
 /* As long as the unit is active; one that was started anew is asked anew. */
 void agent_follow_health(AgentUnit *unit) {
         Agent *agent = unit->agent;
         bool active = unit->loaded && str_equals(unit->state.active, "active") && unit->hand_stop == HAND_STOP_NONE;
 
         agent_follow_ports(unit);
+        if (agent->health && unit->health == HEALTH_PENDING && has_opened_ports(unit))
+                health_hurry(agent->health, unit->name, agent->now);
         if (!agent->health || active == unit->watched || !registry_is_loaded(agent->registry))
                 return;
         unit->watched = active;

@@ -121,6 +121,16 @@ void health_forget(Health *health, const char *name) {
                 unit_free(unit);
 }
 
+void health_hurry(Health *health, const char *name, Usec now) {
+        HealthUnit *unit = map_get(&health->units, slice_from(name));
+
+        if (!unit || unit->check.kind != HEALTH_CONTAINER || unit->check.is_urgent)
+                return;
+        unit->check.is_urgent = true;
+        if (!unit->probe && !unit->suspended)
+                (void)unit_put_off(unit, now);
+}
+
 void health_suspend(Health *health, const char *name, bool suspended, Usec now) {
         HealthUnit *unit = map_get(&health->units, slice_from(name));
 

@@ -64,6 +64,9 @@ Health *health_free(Health *health);
  * over `check`. The unit is pending from now on, without a call. -ENOMEM, -ENOSPC. */
 int health_watch(Health *health, const char *unit, HealthCheck *check, Usec interval, Usec timeout, Usec now);
 
+/* The unit is ready for visitors but for its first verdict: makes its check urgent, and due. One that is not watched is ignored. */
+void health_hurry(Health *health, const char *unit, Usec now);
+
 /* It is not watched any more; no call follows. */
 void health_forget(Health *health, const char *unit);
 

@@ -104,6 +104,26 @@ static void test_checks_are_repeated_and_only_news_is_told(void **state) {
         health_free(health);
 }
 
+static void test_a_hurried_container_is_asked_at_once_but_not_in_a_pause(void **state) {
+        Health *health = begin(NULL);
+        HealthCheck check = {0};
+
+        (void)state;
+        assert_int_equal(health_check_parse("container:a", &check, NULL), 0);
+        assert_int_equal(health_watch(health, "a.service", &check, USEC_PER_SEC, 5, 100), 0);
+        health_run(health, 100);
+        probes[0].done(probes[0].userdata, HEALTH_FOUND_STARTING, "");
+        health_hurry(health, "a.service", 110);
+        assert_int_equal(health_next(health), 110);
+
+        assert_int_equal(health_check_parse("container:a", &check, NULL), 0);
+        assert_int_equal(health_watch(health, "a.service", &check, USEC_PER_SEC, 5, 120), 0);
+        health_suspend(health, "a.service", true, 120);
+        health_hurry(health, "a.service", 130);
+        assert_int_equal(health_next(health), USEC_INFINITY);
+        health_free(health);
+}
+
 static void test_each_failure_counts_but_for_a_slow_start(void **state) {
         Health *health = begin(NULL);
         Usec grace = HEALTH_GRACE_SEC * USEC_PER_SEC;
@@ -209,6 +229,7 @@ static void test_a_container_may_be_absent_only_at_first(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_checks_are_repeated_and_only_news_is_told),
+                cmocka_unit_test(test_a_hurried_container_is_asked_at_once_but_not_in_a_pause),
                 cmocka_unit_test(test_each_failure_counts_but_for_a_slow_start),
                 cmocka_unit_test(test_forgotten_units_are_heard_of_no_more),
                 cmocka_unit_test(test_check_that_cannot_begin_is_a_failure),

@@ -16,6 +16,7 @@ typedef struct HealthCheck {
         uint16_t port;
         char *what; /* HTTP: the target; EXEC: a line for /bin/sh; CONTAINER: its name; TCP: "" */
         bool is_strict; /* HTTP: the whole answer must come, with a status below 300 */
+        bool is_urgent; /* CONTAINER: the engine is asked to run the container's first check ahead of its time */
 } HealthCheck;
 
 void health_check_deinit(HealthCheck *check);

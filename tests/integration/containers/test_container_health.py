@@ -94,3 +94,23 @@ def test_an_image_brings_its_check_and_a_container_can_do_without(engine: Engine
     assert "Health" not in engine.inspect(without)["State"]
     for one in (base, id, without):
         engine.request("DELETE", f"/containers/{one}?force=1")
+
+
+def test_an_early_check_counts_only_if_it_passes(engine: Engine):
+    def hurried(id: str) -> dict:
+        return engine.json("GET", f"/containers/{id}/json?faering-check=1")["State"]["Health"]
+
+    def checks(id: str) -> int:
+        hurried(id)
+        return engine.request("GET", f"/containers/{id}/archive?path=/checks")[1].count(b"checked\n")
+
+    script = "echo checked >>/checks; test -e /ready"
+    id = start(engine, "CMD-SHELL", script, Interval=3600 * SECOND, Retries=1)
+    steered = start(engine, "CMD-SHELL", "true", Interval=3600 * SECOND, StartInterval=3600 * SECOND)
+    wait_until("three early checks have failed", lambda: hurried(steered) and checks(id) >= 3)
+    assert health(engine, id) == health(engine, steered) == {"Status": "starting", "FailingStreak": 0, "Log": []}
+    touch(engine, id, "/ready")
+    wait_until("it is healthy", lambda: hurried(id)["Status"] == "healthy")
+
+    id = start(engine, "CMD-SHELL", script, Interval=SECOND, Retries=1)
+    wait_until("the regular check has come at its time", lambda: hurried(id)["Status"] == "unhealthy")

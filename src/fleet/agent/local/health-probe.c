@@ -172,7 +172,7 @@ static int start_container(HealthProbe *probe, const char *socket) {
         (void)snprintf(url.host, sizeof(url.host), "%s", socket);
         (void)buffer_append_string(&target, "/containers/");
         (void)url_encode(&target, URL_SEGMENT, slice_from(probe->check->what));
-        (void)buffer_append_string(&target, "/json");
+        (void)buffer_append_string(&target, probe->check->is_urgent ? "/json?faering-check=1" : "/json");
         spec.target = buffer_string(&target);
         return spec.target ? http_client_call(probe->prober->http, &spec, &ops, probe, &probe->call) : -ENOMEM;
 }
