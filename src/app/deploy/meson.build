@@ -20,6 +20,7 @@ app_deploy_sources = files(
   'prune.c',
   'records.c',
   'running.c',
+  'sealed.c',
   'supply.c',
   'takeover-files.c',
   'takeover-hosts.c',

@@ -6,21 +6,12 @@
 
 #include <errno.h>
 
-#include "base/encode.h"
+#include "app/deploy/sealed.h"
 #include "base/json.h"
-#include "client/fleet/secrets.h"
 
-/* No application's name begins with an underscore, so this is not the bundle of a service. */
-#define BUNDLE "_variables."
+enum { READS_MAX = 5 };
 
-enum { VARIABLES_FORMAT = 1, READS_MAX = 5 };
-
-/* No application's name has a dot either, so that of a pattern is nobody else's. */
-static char *name_bundle(const char *application) {
-        const size_t length = strcspn(application, "*");
-
-        return str_printf(BUNDLE "%.*s%s", (int)length, application, application[length] ? ".previews" : "");
-}
+static const SealedKind kind = {"variables", 1};
 
 void app_variables_deinit(AppVariables *variables) {
         json_decref(variables->values);
@@ -28,26 +19,16 @@ void app_variables_deinit(AppVariables *variables) {
 }
 
 /* -ESTALE: a change has removed that version meanwhile. */
-static int read_version(FleetClient *fleet, const char *name, const char *version, AppVariables *newest, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static int read_version(FleetClient *fleet, const char *bundle, AppVariables *newest, Error *error) {
         json_auto_t *record = NULL;
-        const int r = fleet_client_call(fleet, "GET", NULL, &answer, error, "/faering/v1/files/%s@%s", name, version);
+        const int r = sealed_read(fleet, kind, bundle, &record, error);
 
+        if (r == -ESTALE)
+                return error_set(error, r, "the application's variables are being changed; try again");
         if (r < 0)
                 return r;
-        if (answer.status == 404)
-                return error_set(error, -ESTALE, "the application's variables are being changed; try again");
-        if (decode_base64(&text, BASE64_STANDARD,
-                          slice_from(json_text(json_array_get(json_object_get(answer.json, "files"), 0), "data"))) == 0)
-                record = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
-        if (json_int(record, "format") > VARIABLES_FORMAT)
-                return error_set(error, -ENOTSUP,
-                                 "the variables in %s have format %lld, and this release knows only format %d. Use the "
-                                 "release that wrote them, or a later one",
-                                 name, (long long)json_int(record, "format"), VARIABLES_FORMAT);
         if (!json_is_object(json_object_get(record, "variables")))
-                return error_set(error, -EBADMSG, "the bundle %s@%s has no variables that can be read", name, version);
+                return error_set(error, -EBADMSG, "the bundle %s has no variables that can be read", bundle);
         if (json_int(record, "serial") <= newest->serial)
                 return 0;
         app_variables_deinit(newest);
@@ -56,49 +37,31 @@ static int read_version(FleetClient *fleet, const char *name, const char *versio
         return 0;
 }
 
-static int read_newest(FleetClient *fleet, const char *name, AppVariables *newest, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        const json_t *entry;
-        size_t i;
-        int r = fleet_client_call(fleet, "GET", NULL, &answer, error, "/faering/v1/files");
+static int read_newest(FleetClient *fleet, const char *application, AppVariables *newest, Error *error) {
+        _cleanup_string_list_ StringList bundles = {0};
+        int r = sealed_list(fleet, kind, application, &bundles, error);
 
-        if (r < 0)
-                return r;
-        json_array_foreach (json_object_get(answer.json, "files"), i, entry) {
-                if (!str_equals(json_text(entry, "name"), name))
-                        continue;
-                r = read_version(fleet, name, json_text(entry, "version"), newest, error);
-                if (r < 0)
-                        return r;
-        }
-        return 0;
+        for (size_t i = 0; r >= 0 && i < bundles.length; i++)
+                r = read_version(fleet, bundles.items[i], newest, error);
+        return r;
 }
 
 int app_variables_load(FleetClient *fleet, const char *application, AppVariables *variables, Error *error) {
-        _cleanup_free_ char *name = name_bundle(application);
         int r = -ESTALE;
 
-        if (!name)
-                return error_set(error, -ENOMEM, "out of memory");
         for (unsigned reads = 0; r == -ESTALE && reads < READS_MAX; reads++)
-                r = read_newest(fleet, name, variables, error);
+                r = read_newest(fleet, application, variables, error);
         return r;
 }
 
 int app_variables_store(FleetClient *fleet, const char *application, const AppVariables *variables, Error *error) {
-        json_auto_t *record =
-                json_pack("{s:i, s:I, s:O, s:b}", "format", VARIABLES_FORMAT, "serial", variables->serial + 1,
-                          "variables", variables->values, "envFile", variables->reach_env_file);
-        _cleanup_free_ char *name = name_bundle(application), *text = json_dumps(record, JSON_COMPACT | JSON_SORT_KEYS);
+        json_auto_t *record = json_pack("{s:I, s:O, s:b}", "serial", variables->serial + 1, "variables",
+                                        variables->values, "envFile", variables->reach_env_file);
         _cleanup_free_ char *stored = NULL;
         int r;
 
-        if (!name)
-                return error_set(error, -ENOMEM, "out of memory");
         if (json_object_size(variables->values) == 0)
-                return fleet_client_remove_secrets(fleet, name, "", error);
-        if (!text)
-                return error_set(error, -ENOMEM, "out of memory");
-        r = fleet_client_put_secret(fleet, name, "variables.json", slice_from(text), &stored, error);
-        return r < 0 ? r : fleet_client_remove_secrets(fleet, name, stored, error);
+                return sealed_remove_all(fleet, kind, application, "", error);
+        r = sealed_write(fleet, kind, application, record, &stored, error);
+        return r < 0 ? r : sealed_remove_all(fleet, kind, application, stored, error);
 }
