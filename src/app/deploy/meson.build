@@ -3,6 +3,7 @@ app_deploy_sources = files(
   'claims.c',
   'confine.c',
   'engine.c',
+  'failures.c',
   'fitness.c',
   'forecast.c',
   'images-confined.c',

@@ -1,5 +1,6 @@
 /* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
 #include "app/deploy/engine.h"
+#include "app/deploy/failures.h"
 #include "app/deploy/images.h"
 #include "app/draft/diff.h"
 #include "base/json.h"
@@ -207,6 +208,8 @@ int app_prune(App *app) {
 
         if (app_sweep_one_offs(app) != 0 || collect_store(app, needed) != 0 || collect_stray_bundles(app, needed) != 0)
                 return UI_FAILED;
+        if (app->state.head.is_removed)
+                (void)failures_remove(app->fleet, app->name, &(Error){0}); /* as for the stray bundles */
         code = app_list_machines(app, &machines);
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
                 _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);

@@ -1,5 +1,6 @@
 cli_sources += files(
   'conflicts.c',
+  'attempt.c',
   'control.c',
   'copies.c',
   'cp.c',

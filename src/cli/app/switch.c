@@ -6,6 +6,7 @@
 #include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "cli/app/attempt.h"
 #include "cli/app/change.h"
 #include "cli/app/conflicts.h"
 #include "cli/app/tcp-ports.h"
@@ -180,10 +181,9 @@ Version *app_choose_version(App *app, Version *drafted, const char *folder, cons
         return drafted;
 }
 
-int app_switch(App *app, AppChange *change) {
+static int run_switch(App *app, AppChange *change) {
         const Head *head = &app->state.head;
         const Version *version = change->request.version;
-        _cleanup_version_ Version *wanted = version_ref(change->request.version); /* an undoing may release it */
         _cleanup_(before_deinit) Before before = {
                 .version = version_ref(app->state.current),
                 .has_options = !app_options_equal(&head->options, &head->before, true),
@@ -203,7 +203,7 @@ int app_switch(App *app, AppChange *change) {
         if (app_drive(app, change) != 0)
                 return CLI_FAILED;
         if (change->result.outcome != ROLLOUT_APPLIED || !change->result.is_well)
-                app_warn_of_tunnel(app, wanted);
+                app_warn_of_tunnel(app, version);
         if (change->result.outcome == ROLLOUT_FAILED)
                 return report_failure(app);
         if (change->result.outcome == ROLLOUT_UNDONE)
@@ -211,4 +211,18 @@ int app_switch(App *app, AppChange *change) {
         if (!app->key && change->request.verb != CHANGE_SCALE && app_grant_current(app, change->is_resumed) != 0)
                 return CLI_FAILED;
         return report_success(app, &before, &change->result);
+}
+
+/* "faering deploy" keeps its own record, which has more of its output. */
+int app_switch(App *app, AppChange *change) {
+        _cleanup_version_ Version *version = version_ref(change->request.version); /* an undoing may release it */
+        const ChangeVerb verb = change->request.verb;
+        const bool records = verb != CHANGE_SCALE && attempt_begin();
+        const int code = run_switch(app, change);
+
+        if (records && code != 0)
+                attempt_record(app, verb, version, &version->commit);
+        else if (records)
+                attempt_forget();
+        return code;
 }

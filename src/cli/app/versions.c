@@ -1,6 +1,7 @@
 /* "faering app versions", "diff" and "rollback". */
 #include "app/deploy/confine.h"
 #include "base/json.h"
+#include "cli/app/attempt.h"
 #include "cli/app/change.h"
 #include "cli/app/naming.h"
 #include "cli/app/verbs.h"
@@ -86,8 +87,13 @@ static int print_versions(const json_t *rows, bool as_json) {
 }
 
 int app_verb_versions(void *group, VerbCall *call) {
-        bool as_json = false;
-        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        bool as_json = false, lists_failed = false;
+        const Option options[] = {
+                {"failed", 0, OPTION_SWITCH, NULL, NULL, "list the last failed deploys, with the end of their output",
+                 &lists_failed, NULL},
+                VERB_FORM_OPTION(as_json),
+                {0},
+        };
         json_auto_t *rows = json_array();
         _cleanup_app_ App app = {0};
         int code;
@@ -96,6 +102,8 @@ int app_verb_versions(void *group, VerbCall *call) {
         if (!verb_read_options(call, options) || !app_complete_arguments(group, call, (AppUse){0}))
                 return call->exit_code;
         code = app_open_in(&app, group, call->arguments.items[0], false);
+        if (code == 0 && lists_failed)
+                return attempts_print(&app, as_json);
         for (size_t i = 0; code == 0 && i < head->versions.length; i++)
                 code = add_version(&app, head->versions.items[i], rows);
         if (code == 0 && head->pending > 0 && !is_kept(&app, head->pending))

@@ -17,6 +17,7 @@
 #include "app/draft/publish.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "cli/app/attempt.h"
 #include "cli/app/change.h"
 #include "cli/app/tcp-ports.h"
 #include "cli/confirm.h"
@@ -43,6 +44,7 @@ typedef struct Deploy {
         char *copy_options[COPY_KEYS];     /* as they were given, or NULL */
         CopySettings copies;               /* the same, checked */
         bool print, no_copy, dry, recreate;
+        bool is_declined; /* it has ended at a question */
         ImageWishes images;
         DeployOnly only;
         StringList concerned; /* with --only: its services, and those that they depend on */
@@ -56,12 +58,14 @@ typedef struct Deploy {
         Takeover takeover;
         AppPlan plan;
         AppChange change;
+        Version *tried;     /* NULL: it has not come so far */
         StringList lacking; /* the draft's volumes that the cluster does not have */
         StringList uploads; /* the services that have any */
         Pairs copied;       /* volume → the copy that was made before the change */
 } Deploy;
 
 static void deploy_deinit(Deploy *deploy) {
+        (void)version_unref(deploy->tried);
         takeover_deinit(&deploy->takeover);
         confinement_deinit(&deploy->confinement);
         app_deinit(&deploy->app);
@@ -422,12 +426,15 @@ static int take_turn(Deploy *deploy) {
         return deploy_only_check(&deploy->only, app->ui, &deploy->project, &deploy->scale);
 }
 
+static void take_subject(Deploy *deploy) {
+        if (deploy->subject)
+                commit_set_subject(&deploy->checkout.commit, slice_from(deploy->subject));
+}
+
 /* An archive comes from no folder, and leaves the application's origin as it is. */
 static int open_for_key(Deploy *deploy) {
         App *app = &deploy->app;
 
-        if (checkout_read_archive(app, &deploy->checkout) != 0)
-                return CLI_FAILED;
         if (app_read(app, false) != 0 || project_keep_placement(app->ui, &deploy->project, app->state.current) != 0 ||
             confinement_read(app, &deploy->confinement) != 0)
                 return CLI_FAILED;
@@ -442,8 +449,10 @@ static int open_for_key(Deploy *deploy) {
 static int open_for_person(Deploy *deploy) {
         App *app = &deploy->app;
 
-        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0 || app_read(app, false) != 0 ||
-            checkout_claim(app, &deploy->project, &deploy->checkout) != 0)
+        if (checkout_read(app, &deploy->project, &deploy->checkout) != 0)
+                return CLI_FAILED;
+        take_subject(deploy);
+        if (app_read(app, false) != 0 || checkout_claim(app, &deploy->project, &deploy->checkout) != 0)
                 return CLI_FAILED;
         deploy->plan.has_changes = deploy->ends_preview = preview_take_over(app);
         return project_keep_placement(app->ui, &deploy->project, app->state.current);
@@ -457,8 +466,6 @@ static int prepare(Deploy *deploy) {
                 return CLI_FAILED;
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
-        if (deploy->subject)
-                commit_set_subject(&deploy->checkout.commit, slice_from(deploy->subject));
         app_warn_of_missing_ipv4(app);
         code = draft_until_settled(deploy);
         if (code != 0)
@@ -483,12 +490,16 @@ static int carry_out(Deploy *deploy) {
 
         if (takeover_confirm(&deploy->takeover, deploy->plan.has_changes, deploy->change.yes) != 0 ||
             deploy_dns_apply(app_group(app), deploy->domains, deploy->change.yes) != 0 ||
-            (!deploy_key_is_for_previews(app->key) && app_ask_terms(app, drafted, deploy->change.yes) != 0) ||
-            (!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
+            (!deploy_key_is_for_previews(app->key) && app_ask_terms(app, drafted, deploy->change.yes) != 0)) {
+                deploy->is_declined = true;
+                return CLI_FAILED;
+        }
+        if ((!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
         request->version = app_choose_version(app, drafted, deploy->checkout.origin.folder, &deploy->checkout.commit);
+        deploy->tried = version_ref(request->version);
         request->unselected = &deploy->plan.left_out;
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
@@ -550,6 +561,42 @@ static int run(Deploy *deploy) {
         return deploy->dry ? end_dry_run(deploy) : carry_out(deploy);
 }
 
+static int read_and_run(FleetGroup *group, Deploy *deploy) {
+        const int code = read_project(group, deploy);
+
+        if (code != 0)
+                return code;
+        if (deploy->print)
+                return project_print(&group->ui, &deploy->project, &deploy->scale, &deploy->copies, deploy->names);
+        if (deploy_only_check(&deploy->only, &group->ui, &deploy->project, &deploy->scale) != 0)
+                return CLI_FAILED;
+        deploy->application = strdup(deploy->project.compose.name);
+        if (!deploy->application)
+                return fleet_fail(group, "out of memory");
+        deploy->app = app_of_group(group, deploy->application);
+        deploy->app.is_named = deploy->name;
+        deploy->takeover.app = &deploy->app;
+        deploy->takeover.project = &deploy->project;
+        app_begin_plan(&deploy->app);
+        return run(deploy);
+}
+
+/* A person has seen a mistake in the file at once, but few people read the output of a push. */
+static int run_and_record(FleetGroup *group, Deploy *deploy) {
+        int code;
+
+        (void)attempt_begin();
+        code = read_and_run(group, deploy);
+        if (code == 0 || deploy->is_declined || (!group->key && !deploy->app.lock.holder)) {
+                attempt_forget();
+                return code;
+        }
+        if (!deploy->app.name)
+                deploy->app = app_of_group(group, deploy->name);
+        attempt_record(&deploy->app, CHANGE_DEPLOY, deploy->tried, &deploy->checkout.commit);
+        return code;
+}
+
 static int read_copy_options(FleetGroup *group, Deploy *deploy) {
         for (CopyKey key = 0; key < COPY_KEYS; key++) {
                 Error error = {.text = "out of memory"};
@@ -595,6 +642,9 @@ static int take_key(FleetGroup *group, VerbCall *call, Deploy *deploy) {
                 return fleet_fail(group, "out of memory");
         string_list_deinit(&call->arguments);
         deploy->change.yes = true;
+        if (checkout_read_archive(&(App){.ui = &group->ui}, &deploy->checkout) != 0)
+                return CLI_FAILED;
+        take_subject(deploy);
         if (!deploy_key_is_for_previews(key))
                 return 0;
         deploy->request.adapt = adapt_to_preview;
@@ -718,22 +768,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
         code = read_copy_options(group, &deploy);
         if (code != 0)
                 return code;
-        code = read_project(group, &deploy);
-        if (code != 0)
-                return code;
-        if (deploy.print)
-                return project_print(&group->ui, &deploy.project, &deploy.scale, &deploy.copies, deploy.names);
-        if (deploy_only_check(&deploy.only, &group->ui, &deploy.project, &deploy.scale) != 0)
-                return CLI_FAILED;
-        deploy.application = strdup(deploy.project.compose.name);
-        if (!deploy.application)
-                return fleet_fail(group, "out of memory");
-        deploy.app = app_of_group(group, deploy.application);
-        deploy.app.is_named = deploy.name;
-        deploy.takeover.app = &deploy.app;
-        deploy.takeover.project = &deploy.project;
-        app_begin_plan(&deploy.app);
-        return run(&deploy);
+        if (deploy.print || deploy.dry)
+                return read_and_run(group, &deploy);
+        return run_and_record(group, &deploy);
 }
 
 const Verb deploy_verbs[] = {

@@ -59,6 +59,12 @@ static const GateOption of_rollback[] = {WAIT, NO_ROLLBACK, DRY_RUN, YES, {0}};
 static const GateOption of_restart[] = {DRY_RUN, {0}};
 static const GateOption of_remove[] = {YES, {0}};
 static const GateOption of_listing[] = {{"output", 'o', "FORM", "text or json"}, {"json", 0, NULL, NULL}, {0}};
+static const GateOption of_versions[] = {
+        {"failed", 0, NULL, "list the last failed deploys, with the end of their output"},
+        {"output", 'o', "FORM", "text or json"},
+        {"json", 0, NULL, NULL},
+        {0},
+};
 static const GateOption of_logs[] = {
         {"follow", 'f', NULL, "follow the logs until interrupted"},
         {"lines", 'n', "N", "show the last N lines of each instance"},
@@ -79,7 +85,7 @@ static const GateVerb verbs[] = {
         {"ps", "ps", "", 0, GATE_READS, "list the instances", of_listing},
         {"status", "ps", "", 0, GATE_READS, "list the instances, as ps does", of_listing},
         {"logs", "logs", " [SERVICE…]", NO_LIMIT, GATE_READS, "show what the services have written", of_logs},
-        {"versions", "versions", "", 0, GATE_READS, "list the versions that are kept", of_listing},
+        {"versions", "versions", "", 0, GATE_READS, "list the versions that are kept", of_versions},
         {"diff", "diff", " [FROM [TO]]", 2, GATE_READS_SETTINGS, "name what differs between two versions", of_listing},
 };
 

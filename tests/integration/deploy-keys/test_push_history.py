@@ -1,4 +1,4 @@
-"""One knows what runs: the commits of versions, the deploys that a plan undoes, and the order of pushes that wait."""
+"""One knows what runs: the commits of versions, the deploys that a plan undoes, failed deploys, and the order of pushes that wait."""
 import contextlib
 import json
 import shlex
@@ -86,6 +86,35 @@ def test_versions_name_their_commits_and_a_plan_each_one_that_it_undoes(pair):
         assert f"{third[:7]}-dirty" in app.app("versions")
         said = pair.sh("m1", f"cd {app.folder}; git checkout -qf {second}; faering deploy --dry-run 2>&1")
         assert said.count("undoes the newer version") == 2 and "version 2," not in said, said
+
+
+def test_failed_deploys_are_listed_with_the_end_of_their_output(pair):
+    def failures() -> list[dict]:
+        return json.loads(app.app("versions", "--failed", "--json", machine="m2"))
+
+    with built(pair, "flop") as app:
+        team = Team(app)
+        assert "flop has no failed deploys" in team.key.ok("versions flop --failed")
+        assert pair.run("m1", "env", "-C", app.folder, "faering", "deploy", "--recreate").returncode == 1  # nobody has agreed
+        pair.write("m1", f"{team.clone}/Dockerfile", "FROM bb\nRUN seq 500; printf '\\033[31mno compiler\\033[0m\\n'; false\n")
+        broken = team.commit("Break the build")
+        assert team.key.run("deploy flop --subject 'A try'", team.archive(broken)).returncode == 1
+        app.services["web"]["command"] = "sh -c 'echo out of cheese; exit 3'"
+        assert app.try_deploy().returncode == 1
+
+        push, own = failures()
+        assert (push["by"], push["commit"], push["subject"], push["version"]) == ("key:ci-flop", broken, "A try", 0)
+        assert "\nno compiler\n" in push["output"] and push["output"].count("\n") == 40, push
+        assert (own["by"], own["version"], own["dirty"]) == ("root@m1", 2, True) and "out of cheese" in own["output"], own
+        assert f'commit {broken[:7]} "A try"):\n    ' in team.key.ok("versions flop --failed")
+        assert "cheese" not in pair.sh("m1", "faering store ls --recursive /_faering/applications | xargs -n1 faering store get 2>&1 || true")
+
+        for number in range(9):
+            assert team.key.run(f"deploy flop --subject {number}", archive({"compose.yaml": "services: ["})).returncode == 1
+        assert [one["subject"] for one in failures()] == ["The first day", *map(str, range(9))] and "invalid YAML" in failures()[-1]["output"]
+        team.key.allow("flop", "--read-only")
+        assert "read-only" in team.key.run("versions flop --failed").stderr
+    assert "flop" not in pair.sh("m1", "faering files list")
 
 
 def test_deploys_that_wait_keep_their_order_through_different_voters(pair):
