@@ -3,10 +3,10 @@
 
 #include <errno.h>
 
-#include "app/draft/draft.h"
 #include "base/text.h"
 
 #define FOLLOWS "Follows="
+#define SINCE "Since="
 
 Version *app_revision_new(const Version *version) {
         _cleanup_version_ Version *copy = version_new(version->name);
@@ -46,8 +46,19 @@ static const Service *find_followed(const Version *revision, const Version *old,
         return other && !str_equals(other->unit, version_service(old, other->name)->unit) ? other : NULL;
 }
 
+/* Ends a job's text that has changed. */
+static void mark_job(const AppEarlier *running, const char *name, Buffer *text) {
+        const Service *job = version_service(running->version, name);
+
+        if (job && str_starts_with(job->unit, text_of(text)) && str_starts_with(job->unit + buffer_length(text), SINCE))
+                (void)buffer_append_string(text, job->unit + buffer_length(text));
+        else
+                (void)buffer_printf(text, SINCE "%u\n", running->number);
+}
+
 /* A job's mark is its last line, so by then it is known whether the job has changed. */
-static int rewrite(const Version *revision, const Version *old, Service *service, unsigned number, bool is_timer) {
+static int rewrite(const Version *revision, const Version *old, Service *service, const AppEarlier *running,
+                   bool is_timer) {
         const Service *was = version_service(old, service->name);
         Slice rest = slice_from(is_timer ? was->timer : was->unit), line;
         bool has_changed = !str_equals(was->bundle, service->bundle);
@@ -64,8 +75,8 @@ static int rewrite(const Version *revision, const Version *old, Service *service
                         (void)buffer_printf(&text, FOLLOWS "%s %.12s\n", followed->name, digest);
                 else if (str_starts_with(line.data, "Files="))
                         (void)buffer_printf(&text, "Files=%s\n", service->bundle);
-                else if (has_changed && str_starts_with(line.data, "Since="))
-                        (void)buffer_printf(&text, "Since=%u\n", number);
+                else if (has_changed && str_starts_with(line.data, SINCE))
+                        mark_job(running, service->name, &text);
                 else
                         (void)buffer_printf(&text, "%.*s\n", (int)line.length, line.data);
         }
@@ -74,10 +85,10 @@ static int rewrite(const Version *revision, const Version *old, Service *service
         return keep_text(&service->room, text_of(&text), is_timer ? &service->timer : &service->unit);
 }
 
-int app_revise_units(Version *revision, const Version *old, unsigned number) {
+int app_revise_units(Version *revision, const Version *old, const AppEarlier *running) {
         version_foreach (revision, service)
-                if (rewrite(revision, old, service, number, false) < 0 ||
-                    rewrite(revision, old, service, number, true) < 0)
+                if (rewrite(revision, old, service, running, false) < 0 ||
+                    rewrite(revision, old, service, running, true) < 0)
                         return -ENOMEM;
         return 0;
 }

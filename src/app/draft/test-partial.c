@@ -122,7 +122,9 @@ static void test_a_revision_has_the_units_of_a_deploy(void **state) {
                                  0);
         revision = app_revision_new(old.draft.version);
         version_service(revision, "db")->bundle = "b@new";
-        assert_int_equal(app_revise_units(revision, old.draft.version, 2), 0);
+        assert_int_equal(
+                app_revise_units(revision, old.draft.version, &(AppEarlier){.version = old.draft.version, .number = 2}),
+                0);
         assert_true(version_has_same_services(revision, new.draft.version));
         version_foreach (revision, service)
                 assert_int_equal(service_equals(service, version_service(old.draft.version, service->name)),

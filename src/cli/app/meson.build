@@ -24,6 +24,7 @@ cli_sources += files(
   'recovery.c',
   'remarks.c',
   'remove.c',
+  'revision.c',
   'run.c',
   'switch.c',
   'tcp-ports.c',

@@ -1,15 +1,12 @@
 /* "faering app update": pulls the tags of the current version again, and switches to a copy of it with the new images. */
-#include <errno.h>
-
 #include "app/deploy/images.h"
-#include "app/draft/diff.h"
 #include "app/draft/revise.h"
 #include "base/json.h"
 #include "cli/app/naming.h"
 #include "cli/app/outdated.h"
+#include "cli/app/revision.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
-#include "client/fleet/gather.h"
 
 typedef struct Update {
         App app;
@@ -17,9 +14,8 @@ typedef struct Update {
         bool no_copy;
         StringList newer; /* the services whose tag has moved */
         StringList taken; /* those of them that are updated */
-        Version *version;
-        json_t *images;  /* the "use" of an old image → the new one */
-        json_t *bundles; /* service → the entries of its new bundle */
+        Revision revision;
+        json_t *images; /* the "use" of an old image → the new one */
         StringList concerned;
         Pairs copies;
         AppPlan plan;
@@ -30,9 +26,8 @@ static void update_deinit(Update *update) {
         app_deinit(&update->app);
         string_list_deinit(&update->newer);
         string_list_deinit(&update->taken);
-        (void)version_unref(update->version);
+        revision_deinit(&update->revision);
         json_decref(update->images);
-        json_decref(update->bundles);
         string_list_deinit(&update->concerned);
         pairs_deinit(&update->copies);
         app_plan_deinit(&update->plan);
@@ -110,38 +105,14 @@ static int choose_services(Update *update) {
 
 /* ---- the version ---- */
 
-/* Takes the place of the entry container.json. */
-static int replace_container(json_t *files, const json_t *container, Error *error) {
-        _cleanup_free_ char *text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
-
-        for (size_t i = json_array_size(files); i-- > 0;)
-                if (str_equals(json_text(json_array_get(files, i), "path"), "container.json"))
-                        (void)json_array_remove(files, i);
-        if (!text)
-                return -ENOMEM;
-        return files_gather_text(&(FilesGathered){.files = files}, slice_from(text), "container.json", 0600, 0, 0,
-                                 error);
-}
-
-static int set_bundle(const App *app, Service *service, const char *version) {
-        _cleanup_free_ char *bundle =
-                str_printf("%s@%s", app_container_name(app->name, service->name, 0).text, version);
-
-        return bundle && keep_text(&service->room, bundle, &service->bundle) == 0 ? 0 : app_out_of_memory(app);
-}
-
-/* The bundle is not stored before the user has agreed, so its version is a placeholder. */
 static int revise_service(Update *update, Service *service) {
-        json_auto_t *files = NULL, *container = NULL, *image = NULL;
+        _cleanup_(open_bundle_deinit) OpenBundle bundle = {0};
+        json_auto_t *image = NULL;
         Error error = {.text = "out of memory"};
         App *app = &update->app;
 
-        if (app_read_bundle(app, service->bundle, &files) != 0)
+        if (revision_open_bundle(app, service, &bundle) != 0)
                 return CLI_FAILED;
-        container = app_container_of(files);
-        if (!container)
-                return ui_fail(app->ui, "the sealed files of %s cannot be read. That needs full access on a voter",
-                               service->name);
         image = json_incref(json_object_get(update->images, service->image.use));
         if (!str_equals(json_text(image, "name"), service->image.name) ||
             !str_equals(json_text(image, "platform"), service->image.platform)) {
@@ -154,63 +125,26 @@ static int revise_service(Update *update, Service *service) {
                                "the registry names a newer image for %s, but the pull has brought the old one. Nothing "
                                "was changed: try again later",
                                service->name);
-        if (json_object_set(update->images, service->image.use, image) < 0 ||
-            json_object_set(update->bundles, service->name, files) < 0)
+        if (json_object_set(update->images, service->image.use, image) < 0)
                 return app_out_of_memory(app);
-        if (app_revise_image(service, container, image, &error) < 0)
+        if (app_revise_image(service, bundle.container, image, &error) < 0)
                 return ui_fail(app->ui, "%s. Nothing was changed: deploy with --only %s --pull in the project's folder",
                                error.text, service->name);
-        if (replace_container(files, container, &error) < 0)
-                return ui_fail(app->ui, "%s", error.text);
-        return set_bundle(app, service, "new");
-}
-
-static int write_units(Update *update) {
-        const Application *state = &update->app.state;
-
-        return app_revise_units(update->version, state->current, state->head.last + 1) < 0
-                       ? app_out_of_memory(&update->app)
-                       : 0;
+        return revision_set_bundle(app, &update->revision, service, &bundle);
 }
 
 static int make_version(Update *update) {
+        Revision *revision = &update->revision;
         App *app = &update->app;
 
-        update->version = app_revision_new(app->state.current);
-        if (!update->version)
-                return app_out_of_memory(app);
-        for (size_t i = 0; i < update->taken.length; i++)
-                if (revise_service(update, version_service(update->version, update->taken.items[i])) != 0)
-                        return CLI_FAILED;
-        if (write_units(update) != 0)
+        if (revision_begin(app, app->state.current, revision) != 0)
                 return CLI_FAILED;
-        version_foreach (update->version, service)
-                if (!service_equals(service, version_service(app->state.current, service->name)) &&
-                    string_list_add(&update->concerned, service->name) < 0)
-                        return app_out_of_memory(app);
-        return app_add_dependencies(app, update->version, &update->concerned);
-}
-
-static int seal_all(Update *update) {
-        App *app = &update->app;
-        const char *name;
-        json_t *files;
-
-        json_object_foreach (update->bundles, name, files) {
-                json_auto_t *body = json_pack("{s:i, s:O}", "format", 1, "files", files);
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-
-                if (!body)
-                        return app_out_of_memory(app);
-                if (app_check_lock(app) != 0 || app_request(app, "POST", body, &answer, "/faering/v1/files/%s",
-                                                            app_container_name(app->name, name, 0).text) != 0)
+        for (size_t i = 0; i < update->taken.length; i++)
+                if (revise_service(update, version_service(revision->version, update->taken.items[i])) != 0)
                         return CLI_FAILED;
-                if (answer.status == 404)
-                        return app_fail_refused(app, &answer);
-                if (set_bundle(app, version_service(update->version, name), json_text(answer.json, "version")) != 0)
-                        return CLI_FAILED;
-        }
-        return write_units(update);
+        if (revision_write_units(app, revision) != 0)
+                return CLI_FAILED;
+        return revision_list_concerned(app, revision, &update->concerned);
 }
 
 /* ---- the verb ---- */
@@ -218,17 +152,17 @@ static int seal_all(Update *update) {
 static int show_plan(Update *update) {
         App *app = &update->app;
 
-        update->plan.version = update->version;
-        update->plan.bundles = update->bundles;
+        update->plan.version = update->revision.version;
+        update->plan.bundles = update->revision.bundles;
         if (app_show_plan(app, &update->plan) != 0)
                 return CLI_FAILED;
-        version_foreach (update->version, service)
+        version_foreach (update->revision.version, service)
                 if (json_object_get(update->images, service->image.use))
                         app_warn(app,
                                  "%s has shared its image with a service that is updated, and keeps "
                                  "the old one",
                                  service->name);
-        return update->no_copy ? 0 : app_preview_copy(app, update->version, APP_COPY_ALL);
+        return update->no_copy ? 0 : app_preview_copy(app, update->revision.version, APP_COPY_ALL);
 }
 
 static int carry_out(Update *update) {
@@ -239,16 +173,14 @@ static int carry_out(Update *update) {
         app_end_plan(app);
         if (cli_ask("Update?", update->change.yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
-        if ((!update->no_copy && app_copy_before(app, update->version, APP_COPY_ALL, &update->copies) != 0) ||
-            seal_all(update) != 0)
+        if ((!update->no_copy && app_copy_before(app, update->revision.version, APP_COPY_ALL, &update->copies) != 0) ||
+            revision_seal(app, &update->revision, &request->version) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
-        request->version =
-                app_choose_version(app, update->version, app->state.current->folder, &app->state.current->commit);
         request->services = &update->concerned;
         request->unselected = &update->plan.left_out;
         request->copies = &update->copies;
-        return request->version ? app_switch(app, &update->change) : app_out_of_memory(app);
+        return app_switch(app, &update->change);
 }
 
 static int run(Update *update) {
@@ -272,7 +204,7 @@ static int run(Update *update) {
 }
 
 int app_verb_update(void *group, VerbCall *call) {
-        _cleanup_(update_deinit) Update update = {.images = json_object(), .bundles = json_object()};
+        _cleanup_(update_deinit) Update update = {.images = json_object()};
         bool checks = false, as_json = false;
         const Option options[] = {
                 {"check", 0, OPTION_SWITCH, NULL, NULL, "only list the newer images; without APP, of all applications",
