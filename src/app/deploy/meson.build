@@ -22,6 +22,7 @@ app_deploy_sources = files(
   'records.c',
   'running.c',
   'sealed.c',
+  'sources.c',
   'supply.c',
   'takeover-files.c',
   'takeover-hosts.c',

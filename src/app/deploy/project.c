@@ -10,9 +10,10 @@
 #include "app/draft/copying.h"
 #include "app/draft/guard.h"
 #include "app/draft/publish.h"
+#include "app/draft/recording.h"
 #include "base/json.h"
-#include "os/user-file.h"
 #include "os/confined.h"
+#include "os/user-file.h"
 
 /* A project is read more than once. */
 static int read_file(void *userdata, const char *path, Buffer *content) {
@@ -58,7 +59,25 @@ static int look(void *userdata, const char *path, AppSource *ret, Error *error) 
         return ret->kind == APP_SOURCE_FOLDER ? measure_folder(path, ret, error) : 0;
 }
 
+/* These two also answer after project_read(), and then note nothing. */
+static int read_and_note(void *userdata, const char *path, Buffer *content) {
+        const Project *project = userdata;
+        const size_t before = buffer_length(content);
+        const int r = read_file(NULL, path, content);
+        const Slice added = {buffer_text(content).data + before, buffer_length(content) - before};
+
+        return project->is_recording && recording_note_file(project->recording, path, r, added) < 0 ? -ENOMEM : r;
+}
+
+static int look_and_note(void *userdata, const char *path, AppSource *ret, Error *error) {
+        const Project *project = userdata;
+        const int r = look(NULL, path, ret, error);
+
+        return r == 0 && project->is_recording ? recording_note_look(project->recording, path, ret) : r;
+}
+
 void project_deinit(Project *project) {
+        json_decref(project->recording);
         app_draft_deinit(&project->draft);
         compose_project_deinit(&project->compose);
         string_list_deinit(&project->old_placement);
@@ -66,8 +85,12 @@ void project_deinit(Project *project) {
 }
 
 AppInput project_input(Project *project) {
-        return (AppInput){
-                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .now = clock_wall()};
+        project->disk = (ComposeDisk){read_and_note, project};
+        return (AppInput){.project = &project->compose,
+                          .disk = &project->disk,
+                          .look = look_and_note,
+                          .home = getenv("HOME"),
+                          .now = clock_wall()};
 }
 
 static int draft(Project *project, const AppKnown *known, Error *error) {
@@ -140,15 +163,21 @@ static int draft_first(const Ui *ui, Project *project) {
 int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         _cleanup_free_ char *directory = get_current_dir_name();
         Error error = ERROR_NONE;
-        int r;
+        int r, code;
 
         if (!directory)
                 return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
         project->has_owners = !process_is_confined;
         request->directory = directory;
-        r = compose_load(request, &disk, &project->compose, &error);
+        project->recording = json_object();
+        project->is_recording = true;
+        r = compose_load(request, &(ComposeDisk){read_and_note, project}, &project->compose, &error);
+        if (r >= 0 && recording_note_request(project->recording, request, getenv("HOME")) < 0)
+                r = error_set(&error, -ENOMEM, "out of memory");
         request->directory = NULL;
-        return r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);
+        code = r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);
+        project->is_recording = false;
+        return code;
 }
 
 char *project_peek_name(const ComposeRequest *request) {

@@ -7,6 +7,9 @@
 typedef struct Project {
         ComposeProject compose;
         AppDraft draft;
+        json_t *recording; /* of what project_read() has used; see app/draft/recording.h */
+        bool is_recording;
+        ComposeDisk disk;
         bool deletes_files;       /* --delete-files */
         StringList old_placement; /* of AppKnown */
         bool has_owners;          /* those of its files mean something in a container. An archive has none */

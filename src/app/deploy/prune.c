@@ -2,6 +2,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/failures.h"
 #include "app/deploy/images.h"
+#include "app/deploy/sources.h"
 #include "app/draft/diff.h"
 #include "base/json.h"
 
@@ -11,6 +12,7 @@ enum { VERSIONS_KEPT = 10 };
 static int note_needs(App *app, const Version *version, json_t *needed) {
         version_foreach (version, service)
                 if (json_object_set_new(needed, service->bundle, json_true()) < 0 ||
+                    json_object_set_new(needed, service->source, json_true()) < 0 ||
                     json_object_set_new(needed, service->image.tag, json_true()) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; version && i < version->uploads.length; i++)
@@ -207,6 +209,8 @@ int app_prune(App *app) {
         int code;
 
         if (app_sweep_one_offs(app) != 0 || collect_store(app, needed) != 0 || collect_stray_bundles(app, needed) != 0)
+                return UI_FAILED;
+        if (sources_prune(app, needed) != 0)
                 return UI_FAILED;
         if (app->state.head.is_removed)
                 (void)failures_remove(app->fleet, app->name, &(Error){0}); /* as for the stray bundles */

@@ -177,6 +177,8 @@ static int read_service(Version *version, const char *name, const json_t *record
                 return -ENOMEM;
         if (service_read_image(service, json_object_get(record, "image")) < 0)
                 return -ENOMEM;
+        if (keep_text(&service->room, json_text(notes, "source"), &service->source) < 0)
+                return -ENOMEM;
         if (list_read(json_object_get(notes, "madePaths"), &service->made_paths) < 0)
                 return -ENOMEM;
         return read_writes(service, json_object_get(notes, "writable"));
@@ -310,6 +312,8 @@ static json_t *write_notes(const Service *service) {
         if (service->may_overlap && json_object_set(notes, "overlaps", json_true()) < 0)
                 return NULL;
         if (set_unless_empty(notes, "severalWritersAt", json_from_list(&service->several_writers_at)) < 0)
+                return NULL;
+        if (*service->source && json_object_set_new(notes, "source", json_string(service->source)) < 0)
                 return NULL;
         if (set_unless_empty(notes, "madePaths", json_from_list(&service->made_paths)) < 0)
                 return NULL;

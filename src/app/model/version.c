@@ -73,6 +73,7 @@ Service *version_add_service(Version *version, const char *name) {
         *service = (Service){.unit = "",
                              .timer = "",
                              .bundle = "",
+                             .source = "",
                              .schedule = "",
                              .cleaned = "",
                              .image = {.name = "", .use = "", .tag = "", .platform = ""}};

@@ -85,12 +85,16 @@ typedef struct ServiceInputs {
                 uploaded; /* the container's paths near the top of read-only folders that are too large for its bundle */
 } ServiceInputs;
 
+/* As a source: the service's Compose files use no variable, so they need not be kept. */
+#define SERVICE_NO_VARIABLES "none"
+
 typedef struct Service {
         const char *name;
         ServiceKind kind;
         unsigned replicas;
         const char *unit, *timer; /* the text of all its instances, without the settings for copies */
         const char *bundle, *schedule;
+        const char *source; /* the bundle with its Compose files, or SERVICE_NO_VARIABLES; "": none was kept */
         ServiceImage image;
         ServiceInputs inputs;
         bool has_buildkit_rules; /* its image was built by them */

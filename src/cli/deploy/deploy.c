@@ -11,6 +11,7 @@
 #include "app/deploy/paths.h"
 #include "app/deploy/previews.h"
 #include "app/deploy/project.h"
+#include "app/deploy/sources.h"
 #include "app/deploy/takeover.h"
 #include "app/draft/copying.h"
 #include "app/draft/partial.h"
@@ -398,6 +399,8 @@ static int read_project(FleetGroup *group, Deploy *deploy) {
                 return code;
         if (deploy->proxies.code != 0)
                 return deploy->proxies.code;
+        if (deploy_proxies_note(&deploy->proxies, deploy->project.recording) < 0)
+                return fleet_fail(group, "out of memory");
         if (project_is_empty(&group->ui, &deploy->project) && !deploy->print)
                 return CLI_FAILED;
         return read_domains(group, deploy);
@@ -497,15 +500,19 @@ static int carry_out(Deploy *deploy) {
         if ((!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
+        if (sources_seal(app, &deploy->project, &deploy->only.named) != 0)
+                return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
         request->version = app_choose_version(app, drafted, deploy->checkout.origin.folder, &deploy->checkout.commit);
+        if (!request->version)
+                return app_out_of_memory(app);
+        if (request->version != drafted && sources_renew(app, request->version, drafted, &deploy->checkout.commit) != 0)
+                return CLI_FAILED;
         deploy->tried = version_ref(request->version);
         request->unselected = &deploy->plan.left_out;
         request->uploads = &deploy->uploads;
         request->copies = &deploy->copied;
         deploy->change.work = deploy->project.draft.work;
-        if (!request->version)
-                return app_out_of_memory(app);
         code = app_switch(app, &deploy->change);
         return code == 0 && deploy->ends_preview ? app_write_head(app) : code; /* a switch to the same writes nothing */
 }

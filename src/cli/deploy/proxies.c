@@ -5,7 +5,10 @@
  */
 #include "cli/deploy/proxies.h"
 
+#include "app/draft/recording.h"
 #include "base/json.h"
+
+#define VARIABLE "FAERING_PROXIES"
 
 enum { PREFIX_MAX = 31 };
 
@@ -29,11 +32,15 @@ static int ask_range(DeployProxies *proxies) {
 const char *deploy_proxies_supply(void *userdata, Slice name) {
         DeployProxies *proxies = userdata;
 
-        if (!slice_equals(name, slice_from("FAERING_PROXIES")))
+        if (!slice_equals(name, slice_from(VARIABLE)))
                 return NULL;
         if (!proxies->group)
                 return "PROXIES";
         if (!*proxies->range && proxies->code == 0)
                 proxies->code = ask_range(proxies);
         return proxies->range;
+}
+
+int deploy_proxies_note(const DeployProxies *proxies, json_t *recording) {
+        return *proxies->range ? recording_note_supplied(recording, slice_from(VARIABLE), proxies->range) : 0;
 }

@@ -11,3 +11,6 @@ typedef struct DeployProxies {
 
 /* For ComposeRequest, with a DeployProxies. It asks the cluster once, and only if a file uses the variable. */
 const char *deploy_proxies_supply(void *userdata, Slice name);
+
+/* Adds the value to a project's recording, if a file has asked for it. -ENOMEM. */
+int deploy_proxies_note(const DeployProxies *proxies, json_t *recording);
