@@ -39,7 +39,7 @@ static int read_all(FleetClient *fleet, const char *application, json_t *records
         return 0;
 }
 
-int failures_add(FleetClient *fleet, const char *application, const Failure *failure, Error *error) {
+int app_failures_add(FleetClient *fleet, const char *application, const Failure *failure, Error *error) {
         json_auto_t *all = json_array();
         json_auto_t *record =
                 json_pack("{s:I, s:s, s:s, s:I, s:s}", "usec", (json_int_t)failure->time, "by", failure->by, "verb",
@@ -58,7 +58,7 @@ int failures_add(FleetClient *fleet, const char *application, const Failure *fai
         return r;
 }
 
-int failures_load(FleetClient *fleet, const char *application, json_t **ret, Error *error) {
+int app_failures_load(FleetClient *fleet, const char *application, json_t **ret, Error *error) {
         json_auto_t *all = json_array();
         const int r = all ? read_all(fleet, application, all, error) : error_set(error, -ENOMEM, "out of memory");
 
@@ -68,6 +68,6 @@ int failures_load(FleetClient *fleet, const char *application, json_t **ret, Err
         return 0;
 }
 
-int failures_remove(FleetClient *fleet, const char *application, Error *error) {
+int app_failures_remove(FleetClient *fleet, const char *application, Error *error) {
         return sealed_remove_all(fleet, kind, application, "", error);
 }

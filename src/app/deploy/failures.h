@@ -18,9 +18,9 @@ typedef struct Failure {
 } Failure;
 
 /* Stores it, and removes the oldest ones. It needs no lock. */
-int failures_add(FleetClient *fleet, const char *application, const Failure *failure, Error *error);
+int app_failures_add(FleetClient *fleet, const char *application, const Failure *failure, Error *error);
 
 /* An array of their records, the oldest first, which the caller releases. */
-int failures_load(FleetClient *fleet, const char *application, json_t **ret, Error *error);
+int app_failures_load(FleetClient *fleet, const char *application, json_t **ret, Error *error);
 
-int failures_remove(FleetClient *fleet, const char *application, Error *error);
+int app_failures_remove(FleetClient *fleet, const char *application, Error *error);

@@ -213,7 +213,7 @@ int app_prune(App *app) {
         if (sources_prune(app, needed) != 0)
                 return UI_FAILED;
         if (app->state.head.is_removed)
-                (void)failures_remove(app->fleet, app->name, &(Error){0}); /* as for the stray bundles */
+                (void)app_failures_remove(app->fleet, app->name, &(Error){0}); /* as for the stray bundles */
         code = app_list_machines(app, &machines);
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
                 _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);

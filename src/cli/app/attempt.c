@@ -88,7 +88,7 @@ void attempt_record(const App *app, ChangeVerb verb, const Version *version, con
         tail_write(&attempt.tail, &output);
         failure.output = text_of(&output);
         app->fleet->outage = 0; /* the command may have failed for just that */
-        if (exists(app) && failures_add(app->fleet, app->name, &failure, &error) < 0)
+        if (exists(app) && app_failures_add(app->fleet, app->name, &failure, &error) < 0)
                 ui_complain(app->ui, "warning: this failure is missing in \"faering app versions %s --failed\": %s",
                             app->name, error.text);
 }
@@ -132,7 +132,7 @@ int attempts_print(const App *app, bool as_json) {
         if (app->key && app->key->is_read_only)
                 return ui_fail(app->ui, "the key %s is read-only, and the output of a deploy may have secrets",
                                app->key->name);
-        if (failures_load(app->fleet, app->name, &records, &error) < 0)
+        if (app_failures_load(app->fleet, app->name, &records, &error) < 0)
                 return ui_fail(app->ui, "the failed deploys are sealed, and cannot be read: %s", error.text);
         json_array_foreach (records, i, item)
                 if (json_array_append_new(rows, make_row(item)) < 0)
