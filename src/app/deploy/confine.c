@@ -367,3 +367,14 @@ int app_grant_current(App *app, bool is_resumed) {
         }
         return 0;
 }
+
+bool app_keep_grant(App *app, const Version *base) {
+        const unsigned granted = find_granted(&app->state);
+        Head *head = &app->state.head;
+
+        if (granted == 0 || (!is_by_key(base) && (base->number == granted || base->number > head->granted_until)))
+                return false;
+        head->granted = granted;
+        head->granted_until = head->last + 1;
+        return true;
+}

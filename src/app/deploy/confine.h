@@ -35,3 +35,9 @@ void app_warn_of_root(App *app, const Version *version, const json_t *bundles);
 
 /* After a deploy or a rollback with full access has succeeded: its version is now the granted one. */
 int app_grant_current(App *app, bool is_resumed);
+
+/*
+ * For a switch with full access to a copy of `base`, whose file nobody has read. If that is a key's, this notes in the head,
+ * without writing it, that the next version grants nothing, and returns true.
+ */
+bool app_keep_grant(App *app, const Version *base);

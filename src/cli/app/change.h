@@ -33,6 +33,8 @@ typedef struct AppChange {
         const json_t *work; /* AppDraft.work, for its uploads; may be NULL */
         bool yes;           /* to questions about volumes */
         bool is_resumed;    /* another command has begun it */
+        bool keeps_grant;   /* it does not change what deploy keys may do */
+        unsigned restores;  /* the earlier version that the request's was made from, for a rollback; or 0 */
 
         /* What came of it. */
         RolloutStep result; /* the last step, without its actions */
@@ -115,6 +117,7 @@ typedef struct AppPlan {
         const Version *version;   /* to switch to */
         const json_t *bundles;    /* service → the entries of a bundle that is not stored yet; may be NULL */
         const Checkout *checkout; /* that it comes from; may be NULL */
+        const Version *restored;  /* the earlier version to which a rollback goes; NULL for other changes */
         bool lacks_builds;        /* a dry run has left out builds, so those images may differ */
         bool has_changes;         /* there is anything to confirm */
         StringList left_out;      /* the services that do not change, and cannot start while a machine is away */

@@ -1,4 +1,4 @@
-/* "faering app env": sets, lists and removes the variables that the cluster keeps for deploys. It never prints a value. */
+/* "faering app env": sets, lists, removes and applies the variables that the cluster keeps for deploys. It never prints a value. */
 #include <ctype.h>
 #include <errno.h>
 #include <unistd.h>
@@ -10,7 +10,10 @@
 #include "base/text-file.h"
 #include "base/text.h"
 #include "cli/app/change.h"
+#include "cli/app/variables.h"
 #include "cli/app/verbs.h"
+#include "cli/confirm.h"
+#include "cli/fleet/dry-run.h"
 #include "cli/store/store.h"
 #include "os/user-file.h"
 
@@ -115,6 +118,8 @@ static void tell_of_change(const App *app, const char *names) {
         if (head_is_preview(&app->state.head))
                 ui_complain(app->ui, "warning: %s is a preview, so its next push replaces its variables by those of %s",
                             app->name, mark->pattern);
+        else if (application_latest(&app->state))
+                printf("To apply it now, run \"faering app env apply %s\".\n", app->name);
         app_warn_of_near_name(app);
 }
 
@@ -205,20 +210,27 @@ int app_verb_env(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_free_ char *file = NULL;
         bool as_json = false, if_missing = false;
+        AppApply apply = {0};
         const Option options[] = {
                 {"env-file", 0, OPTION_STRING, "FILE", NULL, "for set: take the variables of a file like .env", &file,
                  NULL},
                 {"if-missing", 0, OPTION_SWITCH, NULL, NULL, "for set: keep each value that is already stored",
                  &if_missing, NULL},
                 VERB_FORM_OPTION(as_json),
+                OPTIONS_HEADING("Options for apply"),
+                APP_NO_COPY_OPTION(apply.no_copy),
+                APP_WAIT_OPTION(apply.change),
+                APP_NO_ROLLBACK_OPTION(apply.change),
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &apply.change.yes, NULL},
+                DRY_RUN_OPTION(true, apply.is_dry),
                 {0},
         };
         _cleanup_app_ App app = {0};
         const char *action;
         char *const *words;
 
-        call->hint =
-                "ACTION is set, unset or list. After set, a NAME without =VALUE reads the value from standard input.";
+        call->hint = "ACTION is set, unset, list or apply. After set, a NAME without =VALUE reads the value from "
+                     "standard input.";
         if (!verb_read(call, options))
                 return call->exit_code;
         action = verb_spell_out(call->arguments.items[0]);
@@ -230,6 +242,12 @@ int app_verb_env(void *userdata, VerbCall *call) {
         if (app_name_check(app.name, NULL) < 0 && preview_pattern_check(app.name, NULL) < 0)
                 return fleet_refuse(group,
                                     "the name of the application must follow the action, as in \"env set shop NAME\"");
+        if (str_equals(action, "apply") && !*words && !file && !as_json && !if_missing)
+                return app_apply_variables(&app, &apply);
+        if (!str_equals(action, "apply") && (apply.no_copy || apply.is_dry || apply.change.yes ||
+                                             apply.change.request.wait > 0 || apply.change.request.no_rollback))
+                return fleet_refuse(group,
+                                    "--no-copy, --wait, --no-rollback, --yes and --dry-run are only for \"env apply\"");
         if (str_equals(action, "set") && (*words || file) && !as_json)
                 return set(&app, words, file, if_missing ? STORED_IS_KEPT : STORED_IS_REPLACED);
         if (if_missing && !str_equals(action, "set"))
@@ -239,7 +257,7 @@ int app_verb_env(void *userdata, VerbCall *call) {
         if (str_equals(action, "list") && !*words && !file)
                 return list(&app, as_json);
         return fleet_refuse(group, "expected \"env set APP NAME[=VALUE]…\", \"env set APP --env-file FILE\", \"env "
-                                   "unset APP NAME…\" or \"env list APP\"");
+                                   "unset APP NAME…\", \"env list APP\" or \"env apply APP\"");
 }
 
 int app_leave_variables(App *app, bool removes) {

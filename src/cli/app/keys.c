@@ -14,6 +14,7 @@
 #include "cli/app/key-voters.h"
 #include "cli/app/preview-rules.h"
 #include "cli/app/verbs.h"
+#include "cli/choice.h"
 #include "host/installer/keys.h"
 #include "os/user-file.h"
 
@@ -49,8 +50,6 @@ static int read_key_file(const char *path, DeployKey *key, Error *error) {
 
 /* ---- allow ---- */
 
-typedef enum Choice { CHOICE_NOT_GIVEN, CHOICE_OFF, CHOICE_ON } Choice;
-
 /* The options of "allow". */
 typedef struct Wishes {
         char *name;
@@ -64,15 +63,6 @@ static void wishes_deinit(Wishes *wishes) {
         free(wishes->name);
         string_list_deinit(&wishes->images);
         string_list_deinit(&wishes->previews.publish);
-}
-
-static int read_choice(void *target, const char *text, Error *error) {
-        bool is_on = true;
-
-        if (text && str_parse_bool(slice_from(text), &is_on) < 0)
-                return error_set(error, -EINVAL, "\"%s\" is not true or false", text);
-        *(Choice *)target = is_on ? CHOICE_ON : CHOICE_OFF;
-        return 0;
 }
 
 static int read_cpus(void *target, const char *text, Error *error) {
@@ -262,7 +252,7 @@ int app_verb_allow(void *group, VerbCall *call) {
                 {"name", 0, OPTION_STRING, "NAME", NULL,
                  "the key's name in versions and events (default: the file's name)", &wishes.name, NULL},
                 {"read-only", 0, OPTION_CALL, NULL, NULL, "let the key read only the status and the logs",
-                 &wishes.read_only, read_choice},
+                 &wishes.read_only, cli_read_choice},
                 {"max-instances", 0, OPTION_U64, "N", NULL,
                  "let the key run up to N instances, of all services together", &wishes.bounds.instances, NULL},
                 {"max-memory", 0, OPTION_SIZE, "SIZE", NULL,
@@ -273,7 +263,7 @@ int app_verb_allow(void *group, VerbCall *call) {
                  &wishes.images, NULL},
                 {"amounts-to-root", 0, OPTION_CALL, NULL, NULL,
                  "accept that the application's privileges make the key's holder root; =false takes that back",
-                 &wishes.amounts_to_root, read_choice},
+                 &wishes.amounts_to_root, cli_read_choice},
 
                 OPTIONS_HEADING("Options for previews"),
                 {"publish", 0, OPTION_LIST, "SERVICE:PORT=*.DOMAIN[/PATH]", NULL,

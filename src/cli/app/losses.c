@@ -55,12 +55,11 @@ static void describe_earlier_job(const App *app, const Version *version, const S
 
 void app_describe_losses(const App *app, const AppPlan *plan) {
         const Note loss = {.kind = NOTE_LOSS, .script = SCRIPT_NOTHING};
-        const unsigned number = plan->version->number; /* a draft has none yet */
-        const bool is_rollback = number > 0 && number != app->state.head.current;
+        const bool is_rollback = plan->restored && plan->restored->number != app->state.head.current;
 
         version_foreach (plan->version, service)
                 if (is_rollback && service->kind == SERVICE_JOB && string_list_contains(&plan->changed, service->name))
-                        describe_earlier_job(app, plan->version, service);
+                        describe_earlier_job(app, plan->restored, version_service(plan->restored, service->name));
         version_foreach (app->state.current, old) {
                 const Service *new = version_service(plan->version, old->name);
 

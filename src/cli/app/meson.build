@@ -1,5 +1,6 @@
 cli_sources += files(
   'conflicts.c',
+  'apply.c',
   'attempt.c',
   'control.c',
   'copies.c',
@@ -25,12 +26,14 @@ cli_sources += files(
   'remarks.c',
   'remove.c',
   'revision.c',
+  'rollback-variables.c',
   'run.c',
   'switch.c',
   'tcp-ports.c',
   'top.c',
   'undoing.c',
   'update.c',
+  'variables.c',
   'verbs.c',
   'versions.c',
 )

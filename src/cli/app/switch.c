@@ -21,6 +21,7 @@ typedef struct Before {
         bool has_options;  /* the switch brings others */
         bool is_undo;      /* it takes back a change that had not ended well */
         bool copies_begin; /* it is the first to ask for copies */
+        unsigned restores; /* of AppChange */
 } Before;
 
 static void before_deinit(Before *before) {
@@ -81,6 +82,10 @@ static void record_success(App *app, const Before *before, size_t touched) {
         list_scaled(app, before, &scaled);
         if (earlier == 0)
                 app_record_event(app, "started", NULL, "was deployed as version %u%s", number, commit);
+        else if (before->restores > 0 && number > earlier)
+                app_record_event(app, "rolled-back", NULL,
+                                 "was rolled back to version %u%s with today's variables, as version %u",
+                                 before->restores, commit, number);
         else if (number < earlier || before->is_undo)
                 app_record_event(app, "rolled-back", NULL, "was rolled back to version %u%s", number, commit);
         else if (number > earlier)
@@ -188,6 +193,7 @@ static int run_switch(App *app, AppChange *change) {
                 .version = version_ref(app->state.current),
                 .has_options = !app_options_equal(&head->options, &head->before, true),
                 .is_undo = version->number == head->current && head->pending > 0 && head->pending != head->current,
+                .restores = change->restores,
                 .copies_begin = app_copies_begin(app, version)};
 
         if (app_options_copy(&before.options, &head->before) < 0)
@@ -208,7 +214,8 @@ static int run_switch(App *app, AppChange *change) {
                 return report_failure(app);
         if (change->result.outcome == ROLLOUT_UNDONE)
                 return report_undoing(app, change->result.is_well);
-        if (!app->key && change->request.verb != CHANGE_SCALE && app_grant_current(app, change->is_resumed) != 0)
+        if (!app->key && !change->keeps_grant && change->request.verb != CHANGE_SCALE &&
+            app_grant_current(app, change->is_resumed) != 0)
                 return CLI_FAILED;
         return report_success(app, &before, &change->result);
 }

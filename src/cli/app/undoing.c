@@ -102,7 +102,7 @@ static int find_undone(App *app, const AppPlan *plan, Newer *newer) {
 /* ---- the warnings ---- */
 
 static bool is_rollback(const AppPlan *plan) {
-        return plan->version->number > 0;
+        return plan->restored;
 }
 
 static void warn(App *app, const AppPlan *plan, const Version *version, const char *verb, Buffer *why) {
@@ -174,7 +174,7 @@ typedef enum Judgement {
 static Judgement judge(const App *app, const AppPlan *plan, const Newer *newer, const char *user) {
         const Version *version = newer->version;
 
-        if (is_rollback(plan) && version->number <= plan->version->number)
+        if (is_rollback(plan) && version->number <= plan->restored->number)
                 return JUDGE_STOP;
         if (is_rollback(plan))
                 return is_own(plan, version, user) ? JUDGE_PASS : JUDGE_EXAMINE;

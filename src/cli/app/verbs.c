@@ -27,7 +27,7 @@ const Verb app_verbs[] = {
         {"resume", "[APP]", "finish a change that was interrupted", app_verb_resume, "resume shop", 0},
         {"remove", "[APP]", "remove an application; its volumes stay, unless --volumes", app_verb_remove, "remove shop",
          0},
-        {"env", "ACTION APP [NAME[=VALUE]…]", "set, unset or list the sealed variables for deploys", app_verb_env,
+        {"env", "ACTION APP [NAME[=VALUE]…]", "set, unset, list or apply the sealed variables", app_verb_env,
          "env set shop DB_PASSWORD", 0},
         {"allow", "APP KEY", "let an ssh key deploy this application, and nothing else", app_verb_allow,
          "allow shop ci.pub", 0},

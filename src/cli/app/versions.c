@@ -1,9 +1,12 @@
 /* "faering app versions", "diff" and "rollback". */
+#include <unistd.h>
+
 #include "app/deploy/confine.h"
 #include "base/json.h"
 #include "cli/app/attempt.h"
 #include "cli/app/change.h"
 #include "cli/app/naming.h"
+#include "cli/app/variables.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
@@ -158,6 +161,13 @@ int app_verb_diff(void *group, VerbCall *call) {
         return CLI_OK;
 }
 
+/* A rollback with today's variables makes a new version, which is not kept before it has run. */
+static bool continues_rollback(const App *app) {
+        const Head *head = &app->state.head;
+
+        return !head->change.goes_back && (is_kept(app, head->pending) || head->change.verb == CHANGE_ROLLBACK);
+}
+
 /* After an interrupted deploy, back means to the current version. An interrupted rollback goes on. */
 static int choose_target(App *app, const char *named, Version **ret) {
         const Application *state = &app->state;
@@ -166,11 +176,10 @@ static int choose_target(App *app, const char *named, Version **ret) {
         if (named)
                 code = read_named(app, named, ret);
         else if (state->pending && state->current)
-                *ret = version_ref(is_kept(app, state->head.pending) && !state->head.change.goes_back ? state->pending
-                                                                                                      : state->current);
+                *ret = version_ref(continues_rollback(app) ? state->pending : state->current);
         else
                 code = read_previous(app, state->current, ret);
-        if (code != 0 || (*ret && is_kept(app, (*ret)->number)))
+        if (code != 0 || (*ret && (*ret == state->pending || is_kept(app, (*ret)->number))))
                 return code;
         return ui_fail(app->ui,
                        "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
@@ -188,8 +197,9 @@ static int check_reach(App *app, const Version *version) {
 static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
         DryRun run = {.group = app_group(app)};
 
-        if (plan->has_changes || plan->version->number != app->state.head.current || app->state.pending)
-                dry_run_say(&run, "%s would run version %u", app->name, plan->version->number);
+        if (plan->has_changes || plan->restored->number != app->state.head.current || app->state.pending)
+                dry_run_say(&run, "%s would run version %u%s", app->name, plan->restored->number,
+                            plan->version != plan->restored ? " with today's variables" : "");
         dry_run_end(&run);
         if (!no_copy && app_preview_copy(app, plan->version, APP_COPY_SCHEDULED) != 0)
                 return CLI_FAILED;
@@ -200,13 +210,18 @@ static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
 int app_verb_rollback(void *group, VerbCall *call) {
         AppChange change = {.request.verb = CHANGE_ROLLBACK};
         bool no_copy = false, dry = false;
-        const Option options[] = {APP_NO_COPY_OPTION(no_copy),
+        KeepWish keep = {0};
+        const Option options[] = {{"keep-variables", 0, OPTION_CALL, NULL, NULL,
+                                   "give that version today's stored variables; =false gives it its own", &keep.choice,
+                                   cli_read_choice},
+                                  APP_NO_COPY_OPTION(no_copy),
                                   APP_WAIT_OPTION(change),
                                   APP_NO_ROLLBACK_OPTION(change),
                                   {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL},
                                   DRY_RUN_OPTION(true, dry),
                                   {0}};
         _cleanup_version_ Version *version = NULL;
+        _cleanup_variables_revision_ VariablesRevision kept = {0};
         _cleanup_free_ char *question = NULL;
         _cleanup_app_plan_ AppPlan plan = {0};
         _cleanup_pairs_ Pairs copies = {0};
@@ -223,12 +238,19 @@ int app_verb_rollback(void *group, VerbCall *call) {
         code = choose_target(&app, call->arguments.items[1], &version);
         if (code != 0)
                 return code;
-        plan.version = change.request.version = version;
+        keep.may_ask = !change.yes && !dry && isatty(STDIN_FILENO);
+        keep.is_chosen = call->arguments.items[1];
+        if (app_keep_variables(&app, keep, &version, &kept) != 0)
+                return CLI_FAILED;
+        plan.restored = change.request.version = version;
+        plan.version = kept.revision.version ?: version;
+        plan.bundles = kept.revision.bundles;
         if (rollout_takes_back(&app.state, &change.request) &&
             app_options_copy(&app.state.head.options, &app.state.head.before) < 0)
                 return app_out_of_memory(&app);
         if ((app.key && check_reach(&app, version) != 0) || app_show_plan(&app, &plan) != 0)
                 return CLI_FAILED;
+        app_warn_of_unrevised(&app, &kept);
         if (dry)
                 return preview_rollback(&app, &plan, no_copy);
         app_end_plan(&app);
@@ -236,7 +258,9 @@ int app_verb_rollback(void *group, VerbCall *call) {
                               version->number);
         if (!question || (plan.has_changes && cli_ask(question, change.yes, &error) < 0))
                 return fleet_fail(group, "%s", error.text);
-        if (!no_copy && app_copy_before(&app, version, APP_COPY_SCHEDULED, &copies) != 0)
+        if (!no_copy && app_copy_before(&app, plan.version, APP_COPY_SCHEDULED, &copies) != 0)
+                return CLI_FAILED;
+        if (kept.revision.version && app_seal_rollback(&app, &kept.revision, &change) != 0)
                 return CLI_FAILED;
         change.request.copies = &copies;
         change.request.unselected = &plan.left_out;

@@ -55,7 +55,9 @@ static const GateOption of_deploy[] = {
         YES,
         {0},
 };
-static const GateOption of_rollback[] = {WAIT, NO_ROLLBACK, DRY_RUN, YES, {0}};
+static const GateOption of_rollback[] = {
+        {"keep-variables", 0, NULL, "give that version today's stored variables"}, WAIT, NO_ROLLBACK, DRY_RUN, YES, {0},
+};
 static const GateOption of_restart[] = {DRY_RUN, {0}};
 static const GateOption of_remove[] = {YES, {0}};
 static const GateOption of_listing[] = {{"output", 'o', "FORM", "text or json"}, {"json", 0, NULL, NULL}, {0}};
