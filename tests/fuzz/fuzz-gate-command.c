@@ -13,7 +13,8 @@ static bool is_listed(const char *words, Slice word) {
 static void check_words(const GateCommand *command, const DeployKey *key) {
         static const char options[] =
                 "--file --env --env-file --profile --only --pull --no-cache --recreate --delete-files --subject --wait "
-                "--no-rollback --dry-run --yes --output --json --follow --lines --tail --since --until --instance";
+                "--no-rollback --dry-run --yes --output --json --follow --lines --tail --since --until --instance "
+                "--keep-variables --failed";
         char *const *word = command->words.items;
         const bool reads = is_listed("ps logs versions", slice_from(*word));
         const bool changes = is_listed("deploy rollback restart", slice_from(*word)) ||
