@@ -36,8 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         QueueWaiter waiter = {.application = "shop", .user = "key:ci", .place = 2};
 
         assert(utf8_is_valid(slice_from(listed.subject)) && !strchr(listed.subject, '\n') && archived.time >= 0);
-        (void)queue_look(&waiter, record, 0);
-        assert(queue_look(&waiter, record, QUEUE_PATIENCE).ahead <= json_array_size(record));
+        (void)queue_look(&waiter, record, 1);
+        assert(queue_look(&waiter, record, 1 + QUEUE_PATIENCE).ahead <= json_array_size(record));
         assert(origin_add_remote(&origin, text) == 0);
         if (json_is_object(record)) {
                 check_head(record);

@@ -86,6 +86,19 @@ static QueueView survey(const QueueWaiter *waiter, const json_t *records, Entry 
         return view;
 }
 
+/*
+ * The count goes on after another command has passed and has had the lock. If it began again, this command would seem
+ * stalled to the later ones that have already passed the same place.
+ */
+static void count_stall(QueueWaiter *waiter, uint64_t place, Usec now) {
+        if (waiter->stalled != place)
+                waiter->stalled_for = 0;
+        else if (waiter->stalled_look > 0)
+                waiter->stalled_for += now - waiter->stalled_look;
+        waiter->stalled = place;
+        waiter->stalled_look = now;
+}
+
 QueueView queue_look(QueueWaiter *waiter, const json_t *records, Usec now) {
         Entry first;
         QueueView view = survey(waiter, records, &first);
@@ -95,14 +108,11 @@ QueueView queue_look(QueueWaiter *waiter, const json_t *records, Usec now) {
                 view = survey(waiter, records, &first);
         }
         if (view.holder.length > 0 || view.ahead == 0 || is_own(waiter, first)) {
-                waiter->stalled = 0;
+                waiter->stalled_look = 0;
                 return view;
         }
-        if (waiter->stalled != first.place) {
-                waiter->stalled = first.place;
-                waiter->stalled_since = now;
-        }
-        if (now - waiter->stalled_since < QUEUE_PATIENCE)
+        count_stall(waiter, first.place, now);
+        if (waiter->stalled_for < QUEUE_PATIENCE)
                 return view;
         waiter->passed = first.place;
         return survey(waiter, records, &first);

@@ -15,11 +15,12 @@
 /* What a command remembers while it waits. Zeroed but for the first two, it has just arrived. */
 typedef struct QueueWaiter {
         const char *application;
-        const char *user; /* "USER@HOST" or "key:NAME" */
-        uint64_t place;   /* of its ticket; 0: it has none */
-        uint64_t passed;  /* the last place that it has passed over */
-        uint64_t stalled; /* the place that has been first since `stalled_since`, with the lock free; 0: none */
-        Usec stalled_since;
+        const char *user;  /* "USER@HOST" or "key:NAME" */
+        uint64_t place;    /* of its ticket; 0: it has none */
+        uint64_t passed;   /* the last place that it has passed over */
+        uint64_t stalled;  /* the last place that it has seen first while the lock was free; 0: none */
+        Usec stalled_for;  /* how long it has seen that, in all */
+        Usec stalled_look; /* the time of its last look if that saw it; otherwise 0 */
 } QueueWaiter;
 
 typedef struct QueueView {
