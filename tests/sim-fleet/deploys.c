@@ -8,6 +8,7 @@
 #include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "network.h"
+#include "queue.h"
 #include "transfers.h"
 #include "visitors.h"
 
@@ -529,6 +530,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
                        .reboot = TIMER_INIT(on_reboot)};
 
         world_init(world, seed, verbose, &plan);
+        queue_run(world, seed);
         network_make_sites(world);
         programs_begin(world);
         visitors_begin(world, story.has_slow_stops || seed % 5 == 2);

@@ -16,6 +16,7 @@ sim_fleet_sources = files(
   'old-release.c',
   'people.c',
   'programs.c',
+  'queue.c',
   'recovery-watch.c',
   'recovery.c',
   'schedules.c',
