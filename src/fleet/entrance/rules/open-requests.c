@@ -39,6 +39,10 @@ int haproxy_count_uses(const char *stats, bool is_current, json_t *uses) {
         Slice lines = slice_from(stats);
         HaproxyServer server;
 
+        /* The master of HAProxy 3.0 goes on listing a worker that has ended during the reload. */
+        if (!is_current && (str_starts_with(stats, "Can't connect to the target CLI") ||
+                            str_starts_with(stats, "Can't find the target PID")))
+                return 0;
         if (!str_starts_with(stats, "# pxname,"))
                 return -EBADMSG;
         while (haproxy_next_server(&lines, &server)) {

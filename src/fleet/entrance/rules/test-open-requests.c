@@ -64,8 +64,14 @@ static void test_silence_is_no_answer(void **state) {
 
         (void)state;
         assert_int_equal(haproxy_count_uses("", true, uses), -EBADMSG);
-        assert_int_equal(haproxy_count_uses("Can't find the target PID\n", false, uses), -EBADMSG);
+        assert_int_equal(haproxy_count_uses("", false, uses), -EBADMSG);
         assert_int_equal(haproxy_list_old_workers("", &workers), -EBADMSG);
+}
+
+static void test_a_worker_that_has_ended_has_no_requests(void **state) {
+        (void)state;
+        assert_false(is_in_use("Can't connect to the target CLI!\n", false, ""));
+        assert_false(is_in_use("Can't find the target PID matching the prefix '@!9'\n", false, ""));
 }
 
 static void test_old_workers_are_listed(void **state) {
@@ -87,6 +93,7 @@ int main(void) {
                 cmocka_unit_test(test_only_the_current_worker_sends_new_requests),
                 cmocka_unit_test(test_websockets_do_not_count_but_tcp_connections_do),
                 cmocka_unit_test(test_silence_is_no_answer),
+                cmocka_unit_test(test_a_worker_that_has_ended_has_no_requests),
                 cmocka_unit_test(test_old_workers_are_listed),
         };
 
