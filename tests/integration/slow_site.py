@@ -26,7 +26,8 @@ class Handler(socketserver.StreamRequestHandler):
             self.rfile.read(int(head.get(b"content-length", b"0")))
             print("begun", path, flush=True)
             if path == "/socket":
-                self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+                self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n"
+                                 b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # for the key in RFC 6455, section 1.3
                 self.rfile.read()
                 return
             time.sleep(float(path[1:]))

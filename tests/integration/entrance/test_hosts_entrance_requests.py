@@ -8,10 +8,13 @@ from pathlib import Path
 import pytest
 import slow_site
 from applications import Application, prepare
+from caddy import install_newer_haproxy
 from fleets import wait_for
-from host_machines import HostMachines, host_machines
-from hosts import needs_hosts
+from host_machines import HostMachines, form_cluster, host_machines
+from hosts import Hosts, needs_hosts, run
 from probes import PYTHON, pack
+from released_build import LAST_RELEASE, build_release
+from stores import BUILD
 
 pytestmark = needs_hosts
 
@@ -21,18 +24,23 @@ BOUND_NOTE = "has not reported the end of its requests"
 SOCKET = ["-H", "Connection: upgrade", "-H", "Upgrade: websocket", "-H", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
 
 
-@pytest.fixture(scope="module", name="machines")
-def machines_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
-    folder = tmp_path_factory.mktemp("requests")
+def equip(machines: HostMachines, folder: Path) -> HostMachines:
     library = Path(sysconfig.get_path("stdlib"))
     needed = [*library.glob("*.py"), library / "collections", library / "encodings"]
     image = pack(folder / "image.tar", PYTHON, more={"/site.py": SCRIPT, **{str(path): path for path in needed}})
+    with image.open("rb") as archive:
+        subprocess.run(prepare(machines).command("exec", "m1", "--", "docker", "import", "-", "site"), stdin=archive, check=True, capture_output=True)
+    machines.write("m1", "/root/visitors.py", SCRIPT.read_text())
+    return machines
+
+
+@pytest.fixture(scope="module", name="machines", params=["installed", pytest.param("3.0", marks=pytest.mark.full)])
+def machines_fixture(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostMachines]:
+    folder = tmp_path_factory.mktemp("requests")
     with host_machines(folder, 2) as machines:
-        prepare(machines)
-        with image.open("rb") as archive:
-            subprocess.run(machines.command("exec", "m1", "--", "docker", "import", "-", "site"), stdin=archive, check=True, capture_output=True)
-        machines.write("m1", "/root/visitors.py", SCRIPT.read_text())
-        yield machines
+        for name in machines.names if request.param == "3.0" else []:
+            install_newer_haproxy(machines, name)
+        yield equip(machines, folder)
 
 
 def web(**keys: object) -> dict:
@@ -84,7 +92,7 @@ def visitors(app: Application, *forms: str) -> Iterator[set[str]]:
 
 
 @contextlib.contextmanager
-def request(app: Application, at: str, path: str, *options: str) -> Iterator[subprocess.Popen]:
+def open_request(app: Application, at: str, path: str, *options: str) -> Iterator[subprocess.Popen]:
     with subprocess.Popen(curl(app, at, f"https://{app.name}.test{path}", *options), stdout=subprocess.PIPE, text=True) as process:
         try:
             wait_for("the request has begun", lambda: count_begun(app, path))
@@ -98,6 +106,38 @@ def drain(app: Application, machine: str) -> None:
         app.machines.sh("m1", f"faering machine drain {machine}")
     finally:
         app.machines.sh("m1", f"faering machine uncordon {machine}")
+
+
+@pytest.mark.full
+def test_running_units_wait_after_an_upgrade_and_the_last_release_is_not_waited_for(tmp_path: Path) -> None:
+    """It comes first, because a process can have only one set of hosts at a time."""
+    def install(build: Path, *numbers: int) -> None:
+        for host in (hosts[number - 1] for number in numbers):
+            run(*hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
+            if host.leader:
+                host.sh("systemctl daemon-reload; systemctl restart faering-containers faering-fleet")
+
+    def await_script(machine: str, has_it: bool) -> None:
+        wait_for("HAProxy has reloaded", lambda: ("await.lua" in app.machines.sh(machine, "ls /run/faering/entrance/current/")) == has_it)
+
+    with Hosts(tmp_path, 2) as hosts:
+        install(build_release(LAST_RELEASE), 1, 2)
+        app = Application(equip(form_cluster(hosts), tmp_path), "kept", {"web": web(**{"x-faering": {"machines": ["m1"]}})})
+        publish(app)
+        starts = app.starts()
+        install(BUILD, 1, 2)
+        for name in app.machines.names:
+            await_script(name, True)
+        assert "unchanged" in app.deploy() and app.starts() == starts
+        with visitors(app) as outcomes:
+            app.app("restart")
+        assert outcomes == {"1"}
+
+        install(build_release(LAST_RELEASE), 2)
+        await_script("m2", False)
+        release(app, 2)
+        wait_for("m2 serves", lambda: fetch(app, "m2", "https://kept.test/0") == "2")
+        assert BOUND_NOTE not in fleet_log(app)
 
 
 def test_one_instance_that_stops_first_loses_no_request(machines: HostMachines) -> None:
@@ -145,10 +185,10 @@ def test_a_stop_waits_for_a_request_in_an_old_worker_but_not_for_a_websocket(mac
     with Application(machines, "old", {"web": web(stop_grace_period="1m")}) as app:
         publish(app)
         (other,) = set(machines.names) - {app.home()}
-        with request(app, other, "/socket", "--http1.1", *SOCKET), request(app, other, "/12") as slow:
+        with open_request(app, other, "/socket", "--http1.1", *SOCKET) as socket, open_request(app, other, "/12") as slow:
             machines.sh("m1", "faering entrance redirect www.old.test old.test")
-            wait_for("HAProxy has reloaded", lambda: machines.sh(other, "pgrep -c haproxy") == "3\n")
-            assert slow.poll() is None
+            wait_for("HAProxy has reloaded", lambda: machines.sh(other, "pgrep -fc 'haprox[y] '") == "3\n")
+            assert slow.poll() is None and socket.poll() is None
             app.app("stop")
             assert slow.communicate()[0] == "1"
         assert BOUND_NOTE not in fleet_log(app)
@@ -159,6 +199,6 @@ def test_a_stop_waits_for_a_request_in_an_old_worker_but_not_for_a_websocket(mac
 def test_an_endless_request_is_cut_at_the_bound(machines: HostMachines) -> None:
     with Application(machines, "endless", {"web": web(stop_grace_period="1s")}) as app:
         publish(app)
-        with request(app, "m2", "/1000"):
+        with open_request(app, "m2", "/1000"):
             release(app, 2)
         assert "is stopped after 11 s, although the entrance on machine m2" in fleet_log(app)
