@@ -79,15 +79,35 @@ static int add_backends(const Directory *directory, const Claim *claim, const Un
         return 0;
 }
 
+/*
+ * The claim of a deploy's healthy stand-in, if its service has just one other instance. It then gets all visitors, so they
+ * change to the new version at once and do not meet both in turn. It could not carry the load of several instances.
+ */
+static const Claim *find_sole_stand_in(const Directory *directory, const Claim *claims, size_t count) {
+        for (size_t i = 0; count == 2 && i < count; i++) {
+                const DirectoryUnit *unit = claims[i].unit;
+
+                if (unit->wanted.is_stand_in && str_equals(unit->wanted.owner, claims[0].unit->wanted.owner) &&
+                    unit->n_instances == 1 &&
+                    directory_fitness(directory, unit, &unit->instances[0]) == FITNESS_HEALTHY)
+                        return &claims[i];
+        }
+        return NULL;
+}
+
 /* The first of the claims is the oldest. */
 static json_t *make_route(const Directory *directory, const Claim *claims, size_t count) {
         const char *owner = claims[0].unit->wanted.owner;
         const UnitPublished *first = claims[0].published;
         json_auto_t *backends = json_array();
         Fitness best = FITNESS_DOUBTFUL;
-        bool is_awaited = false;
+        const Claim *stand_in = first->redirect ? NULL : find_sole_stand_in(directory, claims, count);
+        bool is_awaited = false, is_taken;
 
-        for (size_t i = 0; !first->redirect && i < count; i++) {
+        if (stand_in && add_backends(directory, stand_in, first, &best, backends) < 0)
+                return NULL;
+        is_taken = json_array_size(backends) > 0;
+        for (size_t i = 0; !first->redirect && !is_taken && i < count; i++) {
                 if (!str_equals(claims[i].unit->wanted.owner, owner))
                         continue;
                 if (add_backends(directory, &claims[i], first, &best, backends) < 0)

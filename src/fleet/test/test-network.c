@@ -136,6 +136,31 @@ static void test_the_fittest_instances_get_the_connections(void **state) {
         check(scene, "1.2 2.2", "1.2");
 }
 
+static void check_backends(Scene *scene, const char *backends) {
+        json_auto_t *document = derive(scene), *routes = routes_derive(&scene->directory);
+
+        assert_non_null(document);
+        check_addresses(json_object_get(json_array_get(routes, 0), "backends"), backends);
+}
+
+static void test_a_healthy_stand_in_gets_all_visitors_of_one_instance(void **state) {
+        const StateRecord healthy = {.address = "10.210.2.3", .hash = OTHER_HASH, .health = "passing"};
+        StateRecord unchecked = healthy, leaving = healthy;
+        Scene *scene = *state;
+
+        unchecked.health = "pending";
+        leaving.leaving = true;
+        put_unit(scene, "web@3.service", OTHER_HASH, WEB "[X-Faering]\nStandIn=true\n", "c");
+        report(scene, "c", "web@3.service", healthy);
+        check_backends(scene, "1.2 2.2 2.3");
+        assert_int_equal(registry_destroy_unit(scene->bench.registry, "web@2.service", NULL, NULL), 0);
+        check_backends(scene, "2.3");
+        report(scene, "c", "web@3.service", unchecked);
+        check_backends(scene, "1.2");
+        report(scene, "c", "web@3.service", leaving);
+        check_backends(scene, "1.2");
+}
+
 static void check_awaited(Scene *scene, bool is_awaited, const char *backends) {
         json_auto_t *document = derive(scene), *routes = routes_derive(&scene->directory);
 
@@ -373,6 +398,8 @@ static void test_a_role_needs_a_holder_in_each_network(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_healthy_stand_in_gets_all_visitors_of_one_instance, set_up,
+                                                tear_down),
                 cmocka_unit_test_setup_teardown(test_the_own_check_of_a_role_counts_more_than_the_state, set_up,
                                                 tear_down),
                 cmocka_unit_test_setup_teardown(test_a_role_needs_a_holder_in_each_network, set_up, tear_down),

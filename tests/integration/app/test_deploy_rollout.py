@@ -90,6 +90,20 @@ def test_one_instance_serves_through_a_deploy_a_failure_and_a_rollback(three: Ma
 
 
 @pytest.mark.variant
+def test_a_version_that_crashes_after_its_early_check_gives_the_visitors_back(three: Machines) -> None:
+    """The interval is longer than the test waits. Only an early check can let a version work."""
+    script = SITE + "; [ $EDITION != brittle ] || { sleep 2; killall httpd; sleep 0.2; exit 1; }"
+    web = service(script, environment={"EDITION": "first"}, healthcheck={"test": CHECK["test"], "interval": "1h"})
+    with Application(three, "site", {"web": web}) as app:
+        app.deploy("--publish", "web:80=site.test")
+        starts = app.starts()
+        with visits(three) as answers:
+            web["environment"]["EDITION"] = "brittle"
+            assert app.try_deploy().returncode == 1
+        assert answers - {"brittle"} == {"first"} and app.starts() == starts
+
+
+@pytest.mark.variant
 def test_the_way_back_to_two_instances_starts_the_second_before_it_replaces_the_first(three: Machines) -> None:
     check = {**CHECK, "retries": 1000}
     with Application(three, "pair", {"web": service(SITE, environment={"EDITION": "first"}, healthcheck=check, scale=2)}) as app:
