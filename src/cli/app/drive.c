@@ -154,6 +154,16 @@ static int write_head(App *app) {
         return code;
 }
 
+static void record_failure(const Driver *driver, const char *why) {
+        const RolloutRequest *request = &driver->change->request;
+        _cleanup_buffer_ Buffer described = BUFFER_INIT;
+
+        TEXT_COPY(driver->change->failure.text, why);
+        if (request->verb < CHANGE_START)
+                app_record_event(driver->app, "failed", why, "failed with version %u%s", request->version->number,
+                                 version_mention_commit(request->version, &described));
+}
+
 static int carry_out(Driver *driver, const RolloutAction *action) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *unit = action->unit.text;
@@ -199,10 +209,7 @@ static int carry_out(Driver *driver, const RolloutAction *action) {
                 app_name_conflicts(app, app->state.current, action->service, app_unit(app, unit));
                 return 0;
         case ROLLOUT_RECORD_FAILURE:
-                TEXT_COPY(driver->change->failure.text, action->text);
-                if (driver->change->request.verb < CHANGE_START)
-                        app_record_event(app, "failed", action->text, "failed with version %u",
-                                         driver->change->request.version->number);
+                record_failure(driver, action->text);
                 return 0;
         default:
                 return print(driver, action);

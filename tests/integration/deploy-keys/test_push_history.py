@@ -107,6 +107,7 @@ def test_failed_deploys_are_listed_with_the_end_of_their_output(pair):
         assert "\nno compiler\n" in push["output"] and push["output"].count("\n") == 40, push
         assert (own["by"], own["version"], own["dirty"]) == ("root@m1", 2, True) and "out of cheese" in own["output"], own
         assert f'commit {broken[:7]} "A try"):\n    ' in team.key.ok("versions flop --failed")
+        assert f"failed with version 2 (commit {team.first[:7]}-dirty" in pair.sh("m1", "faering events flop")
         assert "cheese" not in pair.sh("m1", "faering store ls --recursive /_faering/applications | xargs -n1 faering store get 2>&1 || true")
 
         for number in range(9):

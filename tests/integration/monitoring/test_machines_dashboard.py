@@ -75,6 +75,8 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
         "web": service("echo web has started; httpd -h /bin", depends_on={"db": {"condition": "service_healthy"}}),
         "report": {"image": "bb", "command": "true", "x-faering": {"schedule": "2099-01-01"}},
     }, volumes={"rows": {}})
+    shop.command()
+    machines.sh("m1", f"cd {shop.folder}; git init -q; git add .; git -c user.name=tester -c user.email=tester@example.org commit -qm 'Sell <b>posters'")
     for environment in ({"PASSWORD": PASSWORDS[0]}, {"PASSWORD": PASSWORDS[1]}, {"PASSWORD": PASSWORDS[1], "THEME": "dark"}):
         shop.services["web"]["environment"] = environment
         shop.deploy("--scale", "web=2", "--publish", "web:80=shop.localhost", "--copy-every", "1h",
@@ -89,6 +91,7 @@ def test_an_application_appears_with_its_services_links_data_and_versions(page: 
     assert page.evaluate("[...document.querySelectorAll('.outside')].map(a => a.href)") == ["http://10.66.0.12:8080/", "https://shop.localhost/",
                                                                                         "https://old.localhost/"]
     page.sees(r"\*.shop.localhost web:80 hsts local CA.*TCP port 2222 web:80.*old.localhost redirects to shop.localhost local CA")
+    page.sees(r"^3 current .* [0-9a-f]{7}-dirty Sell <b>posters", "tr")
     assert "PASSWORD" not in page.sees("web variable THEME", "dl")
     page.evaluate("document.querySelector('select').focus()")
     page.press("ArrowDown")
