@@ -87,6 +87,9 @@ void heads_deinit(Heads *heads);
 /* Errors come with `error`. */
 int app_load_heads(FleetClient *fleet, Heads *heads, Error *error);
 
+/* Fills the zeroed `head` with that of one application, likewise. -ENOENT: it has none. */
+int app_load_head(FleetClient *fleet, const char *name, Head *head, Error *error);
+
 /* A version of the application `name`, likewise. -ENOENT: the store lacks it. */
 int app_load_version(FleetClient *fleet, const char *name, unsigned number, Version **ret, Error *error);
 
@@ -156,6 +159,14 @@ int app_wait(App *app, Usec until);
 
 static inline const Instance *app_unit(const App *app, const char *unit) {
         return instances_find(&app->state.instances, unit);
+}
+
+/* Whether somebody has stopped the service, or its schedule. */
+static inline bool app_is_stopped(const App *app, const Service *service) {
+        const Instance *first =
+                app_unit(app, app_unit_name(app->name, service->name, 1, *service->timer ? "timer" : "service").text);
+
+        return first->exists && first->desired != UNIT_LAUNCHED;
 }
 
 /* Says that services may still run on a machine that is away. */

@@ -39,20 +39,11 @@ static int refuse_foreign(const DeployKey *key, const char *name, Error *error) 
 }
 
 int preview_confirm_owner(FleetClient *fleet, const DeployKey *key, const char *name, Error *error) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_head_ Head head = {0};
-        json_auto_t *value = NULL;
-        const json_t *record;
-        const int r = fleet_client_call(fleet, "GET", NULL, &answer, error, "/faering/v1/applications/%s", name);
+        const int r = app_load_head(fleet, name, &head, error);
 
         if (r < 0)
-                return r;
-        record = json_array_get(json_object_get(answer.json, "records"), 0);
-        if (!record)
-                return 0;
-        value = json_loads(json_text(record, "value"), 0, NULL);
-        if (head_read(value, &head) < 0)
-                return error_set(error, -ENOMEM, "out of memory");
+                return r == -ENOENT ? 0 : r;
         return preview_is_of_key(&head, key) ? 0 : refuse_foreign(key, name, error);
 }
 

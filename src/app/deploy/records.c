@@ -113,6 +113,17 @@ int app_load_heads(FleetClient *fleet, Heads *heads, Error *error) {
         return 0;
 }
 
+int app_load_head(FleetClient *fleet, const char *name, Head *head, Error *error) {
+        json_auto_t *records = NULL;
+        const int r = read_records(fleet, "applications", name, &records, error);
+
+        if (r < 0)
+                return r;
+        if (!json_object_get(records, name))
+                return error_set(error, -ENOENT, "there is no application \"%s\"", name);
+        return head_read(json_object_get(records, name), head) < 0 ? error_set(error, -ENOMEM, "out of memory") : 0;
+}
+
 int app_read_heads(const App *app, Heads *heads) {
         Error error = ERROR_NONE;
 

@@ -64,14 +64,9 @@ void attempt_forget(void) {
 
 /* Only the removal of an application removes its failures, so one that does not exist must get none. */
 static bool exists(const App *app) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_auto_t *head = NULL;
+        _cleanup_head_ Head head = {0};
 
-        if (fleet_client_call(app->fleet, "GET", NULL, &answer, &(Error){0}, "/faering/v1/applications/%s", app->name) <
-            0)
-                return false;
-        head = json_loads(json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value"), 0, NULL);
-        return json_int(head, "format") == APP_FORMAT && !json_flag(head, "removed");
+        return app_load_head(app->fleet, app->name, &head, &(Error){0}) >= 0 && !head.is_removed;
 }
 
 void attempt_record(const App *app, ChangeVerb verb, const Version *version, const Commit *commit) {

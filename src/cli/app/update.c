@@ -66,12 +66,9 @@ static int find_newer(Update *update) {
 
 /* Why the service is updated only if it is named, or NULL. */
 static const char *why_held(const App *app, const Service *service) {
-        const Instance *first =
-                app_unit(app, app_unit_name(app->name, service->name, 1, *service->timer ? "timer" : "service").text);
-
         if (service->volumes.length > 0 || service->writes_data)
                 return "has data";
-        return first->exists && first->desired != UNIT_LAUNCHED ? "is stopped" : NULL;
+        return app_is_stopped(app, service) ? "is stopped" : NULL;
 }
 
 /* A migration or a worker must not get ahead of the service whose image it shares. */

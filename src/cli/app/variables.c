@@ -102,13 +102,6 @@ static int warn_of_keys(const Pass *pass, const char *service) {
 
 /* ---- a service ---- */
 
-static bool is_stopped(const App *app, const Service *service) {
-        const Instance *first =
-                app_unit(app, app_unit_name(app->name, service->name, 1, *service->timer ? "timer" : "service").text);
-
-        return first->exists && first->desired != UNIT_LAUNCHED;
-}
-
 static int revise_in(const Pass *pass, Revision *revision, const char *name) {
         _cleanup_(open_bundle_deinit) OpenBundle bundle = {0};
         Service *service = version_service(revision->version, name);
@@ -144,7 +137,7 @@ static int revise_service(const Pass *pass, const Service *old) {
         tried = version_service(trial.version, old->name);
         if (str_equals(tried->bundle, old->bundle))
                 return 0;
-        if (pass->use == VARIABLES_APPLY && !pass->app->state.pending && is_stopped(pass->app, old))
+        if (pass->use == VARIABLES_APPLY && !pass->app->state.pending && app_is_stopped(pass->app, old))
                 return warn(pass, str_printf("%s is stopped, and keeps its variables. Start it, and apply them again",
                                              old->name));
         if (note_differences(pass, old, tried, json_object_get(trial.bundles, old->name)) != 0)
