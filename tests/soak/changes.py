@@ -42,11 +42,12 @@ class Changes:
         self.journal.count("advice", "followed")
         return self.despite_registry(site, lambda: self.person.on_server(f"{site.send(site.name)} {options}"))
 
-    def deploy(self, site: Site, attempt: Callable[[], Done] | None = None) -> None:
+    def deploy(self, site: Site, attempt: Callable[[], Done] | None = None) -> str:
         said = self.person.expect(self.try_deploy(site, attempt), f"the deploy of {site.name}")
         if not re.search(r"services?, unchanged", said):
             site.history.append(site.wanted)
         self.inspection.served_at_once(site, f"the deploy of {site.name}")
+        return said
 
     def edit(self, site: Site) -> None:
         site.wanted = replace(site.wanted, edition=f"v{next(self.labels)}")
@@ -77,17 +78,26 @@ class Changes:
         self.inspection.served_at_once(site, f"the failed deploy of {site.name} ({how})")
 
     def rollback(self, site: Site) -> None:
-        """An earlier version has the earlier password, which the database no longer takes. So no rollback goes back across a new one."""
-        if len(site.history) < 2 or site.history[-2].password != site.running.password:
+        """An earlier version may have a password that the database no longer takes. The owner keeps a stored one when the rollback offers that."""
+        password, earlier = site.running.password, site.history[:-1]
+        while site.stores_password and earlier and earlier[-1].password != password and replace(earlier[-1], password=password) == site.running:
+            earlier.pop()
+        if not earlier or (earlier[-1].password != password and not site.stores_password):
             self.change(site)
+            earlier = site.history[:-1]
         self.person.must(f"faering app rollback {site.name}")
-        site.history.pop()
+        site.history = [*earlier[:-1], replace(earlier[-1], password=password)]
         site.wanted = replace(site.wanted, images=site.running.images)
         self.inspection.served_at_once(site, f"the rollback of {site.name}")
 
     def password(self, site: Site) -> None:
         site.wanted = replace(site.wanted, password=site.new_password())
-        self.deploy(site)
+        if not site.stores_password:
+            self.deploy(site)
+            return
+        self.person.must(f"faering app env apply {site.name}")
+        site.history.append(replace(site.running, password=site.wanted.password))
+        self.inspection.served_at_once(site, f"the new password of {site.name}")
 
     def update(self, site: Site, what: str = "db") -> None:
         what = what if what in site.images else "db"

@@ -21,7 +21,7 @@ from receivers import program
 from setups import CLONE, Terminal, append, prepare_computer
 from stores import ROOT
 
-NAMES = tuple(f"{word}{suffix}.example.org" for word in ("feeds", "shop", "staging", "guests") for suffix in ("", "-new"))
+NAMES = (*(f"{word}{suffix}.example.org" for word in ("feeds", "shop", "staging", "guests") for suffix in ("", "-new")), "shop-pr-1.preview.example.org")
 YES_OR_NO = r"\[y/N\] \Z"
 ANSWERS = {r"(?i)wait.*\[y/N\] \Z": "n", YES_OR_NO: "y", r"\[Y/n\] \Z": "y", r"[Pp]assphrase.*: \Z": "open sesame"}
 PROGRESS = re.compile(r"^.*\x1b\[K.*\n", re.M)

@@ -27,6 +27,8 @@ class Promise(Enum):
     EXIT_CODE = "exit code 0 means that visitors are served"
     ADVICE = "printed advice works as typed"
     UNDISTURBED = "an upgrade restarts nothing"
+    KNOWN = "one knows what runs"
+    FINISHES = "running work finishes"
 
 
 @dataclass(frozen=True)

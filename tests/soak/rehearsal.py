@@ -17,7 +17,8 @@ from provider import Provider
 from steps import Action
 from upkeep import Upkeep
 from visitors import Visitors
-from year import OF_APPLICATIONS
+from week import Week
+from year import OF_MACHINES, OF_TEAM
 
 
 class Rehearsal:
@@ -26,7 +27,7 @@ class Rehearsal:
         self.person, self.visitors = Person(reader, seed), Visitors(reader)
         self.inspection = Inspection(self.person, self.visitors)
         self.changes = Changes(self.inspection)
-        self.upkeep = Upkeep(self.changes)
+        self.upkeep, self.week = Upkeep(self.changes), Week(self.changes)
 
     @contextlib.contextmanager
     def opened(self) -> Iterator[None]:
@@ -40,12 +41,12 @@ class Rehearsal:
         if kind == "second":
             self.changes.second()
             return
-        if kind not in OF_APPLICATIONS:
+        if kind in OF_MACHINES:
             getattr(self.upkeep, kind)(**options)
             return
         site = self.visitors.sites[-1 if options.pop("app", "") == "second" else 0]
         begun = time.time()
-        getattr(self.changes, kind)(site, **options)
+        getattr(self.week if kind in OF_TEAM else self.changes, kind)(site, **options)
         self.inspection.changes.append((site.name, begun, time.time()))
 
     def take(self, action: Action) -> None:

@@ -54,6 +54,10 @@ class Site(abc.ABC):
     def web(self) -> dict:
         return self.compose["services"][self.wanted.service]
 
+    @property
+    def stores_password(self) -> bool:
+        return ".env" not in self.files
+
     def read_project(self, folder: Path) -> "Site":
         self.files = {file.name: file.read_text() for file in folder.iterdir() if file.is_file()}
         self.compose = yaml.safe_load(self.files.pop("compose.yaml"))
@@ -101,7 +105,7 @@ class Site(abc.ABC):
         return f'''psql -c "ALTER USER postgres PASSWORD '{password}'"'''
 
     def keep_password(self, password: str) -> None:
-        if ".env" in self.files:
+        if not self.stores_password:
             self.files[".env"] = re.sub("DB_PASSWORD=.*", f"DB_PASSWORD={password}", self.files[".env"])
         else:
             self.person.must_at_home(f"echo {password} | ssh root@{self.person.seat} faering app env set {self.name} DB_PASSWORD")
@@ -163,10 +167,16 @@ class TeamShop(Shop):
         self.person.must_at_home(f"git -C ~/shop archive HEAD | ssh root@{self.person.seat} 'rm -rf {folder}; mkdir {folder}; tar -x -C {folder}'")
         return f"faering deploy {folder}/compose.yaml"
 
-    def deploy(self) -> Done:
-        machine = self.person.seat
-        self.files["deploy.sh"] = re.sub(r"for machine in \w+", f"for machine in {machine}", self.files["deploy.sh"])
+    def suit_last_release(self) -> None:
+        super().suit_last_release()
+        self.files["deploy.sh"] = self.files["deploy.sh"].replace(' --subject "$subject"', "")
+
+    def trust_seat(self) -> None:
+        self.files["deploy.sh"] = re.sub(r"for machine in \w+", f"for machine in {self.person.seat}", self.files["deploy.sh"])
         self.files["known_hosts"] = self.person.reader.computer.read(f"{HOME}/.ssh/known_hosts")
+
+    def deploy(self) -> Done:
+        self.trust_seat()
         self.commit()
         self.person.must_at_home("git -C ~/shop push -q origin HEAD:main")
         done = self.person.reader.run_job("main")

@@ -25,11 +25,11 @@ class Visitors(Timelines):
     def intervals(self) -> dict[Callable[[], object], float]:
         return {self.come: 2}
 
-    def get(self, site: Site, request: Request, door: str = "") -> str:
+    def get(self, site: Site, request: Request, door: str = "", seconds: float = PATIENCE_SECONDS) -> str:
         host, door = site.running.host, door or self.reader.door
         try:
             with contextlib.closing(http.client.HTTPConnection(host)) as connection:
-                connection.sock = self.tls.wrap_socket(self.cluster.connect(door, 443, PATIENCE_SECONDS), server_hostname=host)
+                connection.sock = self.tls.wrap_socket(self.cluster.connect(door, 443, seconds), server_hostname=host)
                 connection.request("GET" if request.body is None else "POST", request.path, request.body, request.headers)
                 answer = connection.getresponse()
                 page = answer.read().decode(errors="replace")
