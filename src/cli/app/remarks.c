@@ -24,9 +24,7 @@ void app_list_some(const StringList *names, Buffer *to) {
 static const char *const gap_reasons[] = {
         [ORDER_STARTS_FIRST] = "no machine has room for an additional instance. " TO_AVOID
                                "free some memory, or add a machine where its ports are free",
-        [ORDER_WRITES_DATA] =
-                "two containers must not write to the same data. If they may, as with uploads, the service "
-                "can start first with \"x-faering: {several_writers: [VOLUME]}\"",
+        [ORDER_WRITES_DATA] = "two containers must not write to the same data",
         [ORDER_GLOBAL] = "each machine has one instance, and is without it for a moment. The machines take turns",
         [ORDER_APART] = "an additional instance would have to be both apart and on the machine of its group",
         [ORDER_IN_THE_WAY] = "a network, a port or the machine changes. That happens only this once",
@@ -91,6 +89,19 @@ static bool has_had_gap(const App *app, const char *service, Order order) {
         return false;
 }
 
+/* A database must never get this advice. */
+static void advise_on_uploads(const App *app, const Service *service) {
+        if (service->publish.keys.length == 0)
+                return;
+        for (size_t i = 0; i < service->n_writes; i++)
+                if (*service->writes[i].database || service->writes[i].scope == WRITE_INSTANCE)
+                        return;
+        app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = has_had_gap(app, service->name, ORDER_WRITES_DATA)),
+                 "If %s writes only files such as uploads, and no database, it can start first with \"x-faering: "
+                 "{several_writers: [VOLUME]}\".",
+                 service->name);
+}
+
 static void describe_gaps(const App *app, const Version *version) {
         Buffer names[ARRAY_SIZE(gap_reasons)] = {0};
         bool is_new[ARRAY_SIZE(gap_reasons)] = {0};
@@ -110,6 +121,8 @@ static void describe_gaps(const App *app, const Version *version) {
                                  service->name, service->ports.items[0]);
                         continue;
                 }
+                if (order == ORDER_WRITES_DATA)
+                        advise_on_uploads(app, service);
                 text_list(&names[order], service->name);
                 if (!has_had_gap(app, service->name, order))
                         is_new[order] = true;

@@ -59,7 +59,9 @@ def test_the_plan_names_each_gap(pair: Machines) -> None:
         assert "gap" not in app.deploy().replace("gaps", "")
         for one in services.values():
             one["environment"] = {"NEW": "yes"}
-        gaps = dict(re.findall(r"^(.*) will have a gap: (.*)$", app.deploy("--dry-run"), re.M))
+        said = app.deploy("--dry-run")
+        gaps = dict(re.findall(r"^(.*) will have a gap: (.*)$", said, re.M))
+        assert "several_writers" not in said  # that is for published services
         assert sorted(gaps) == ["chosen", "db", "plain", "worker"]
         assert "same data" in gaps["db"] and "start-first" in gaps["worker"] and "no health check" in gaps["plain"] and "stop-first" in gaps["chosen"]
 

@@ -51,7 +51,8 @@ def uploads(machines: Machines) -> Iterator[list[str]]:
 def test_no_upload_is_lost_behind_the_fence_and_beside_copies(three: Machines) -> None:
     with site(three, "uploads:/uploads") as app:
         app.deploy("--copy-every", "1min", "--recover-after", "5min")
-        assert "web will have a gap" in edition(app, "second").deploy("--dry-run")
+        said = edition(app, "second").deploy("--dry-run")
+        assert "web will have a gap" in said and "If web writes only files such as uploads" in said, said
         app.services["web"]["x-faering"]["several_writers"] = ["uploads"]
         with uploads(three) as answers:
             said = app.deploy()
