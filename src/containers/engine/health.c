@@ -25,9 +25,9 @@ typedef struct HealthMonitor {
         WallUsec begin;
         uint64_t pauses; /* the container's, when it began */
         bool timed_out;
-        Usec started, due;   /* of the container's run, and of its next regular check. Both are monotonic */
-        Usec early_begin;    /* of the check under way, if that is ahead of its time; otherwise 0 */
-        Usec earliest;       /* for the next such check; USEC_INFINITY: there are none */
+        Usec started, due; /* of the container's run, and of its next regular check. Both are monotonic */
+        Usec early_begin;  /* of the check under way, if that is ahead of its time; otherwise 0 */
+        Usec earliest;     /* for the next such check; USEC_INFINITY: there are none */
         EngineCall call;
         uv_timer_t timer; /* until the next check, or until this one has taken too long */
 } HealthMonitor;
