@@ -58,8 +58,9 @@ static Haste judge_haste(const AgentUnit *unit, const RegistryUnit *wanted, cons
                 return HASTE_NONE;
         if (desired) /* it rests, or waits for its next attempt */
                 return desired->state != UNIT_LAUNCHED && !unit->hold.restarts ? HASTE_AT_ONCE : HASTE_NONE;
-        if (unit->volumes.length > 0)
-                return HASTE_FOR_DATA;
+        if (unit->volumes.length > 0) /* only a new text without these volumes can have another machine already */
+                return wanted->machine && !str_equals(wanted->machine, unit->agent->machine) ? HASTE_AT_ONCE
+                                                                                             : HASTE_FOR_DATA;
         return unit->network.is_exclusive ? HASTE_AT_ONCE : HASTE_NONE;
 }
 
