@@ -57,7 +57,8 @@ def visit(urls: list[str]) -> None:
     def fetch(url: str, method: str) -> str:
         parts = urllib.parse.urlsplit(url)
         address = parts.netloc.partition("@")[2]
-        peer = http.client.HTTPSConnection(address, timeout=120, context=context) if parts.scheme == "https" else http.client.HTTPConnection(address, timeout=120)
+        is_secure = parts.scheme == "https"
+        peer = http.client.HTTPSConnection(address, timeout=120, context=context) if is_secure else http.client.HTTPConnection(address, timeout=120)
         try:
             peer.request(method, parts.path, b"x" if method == "POST" else None, {"Host": parts.username or ""})
             answer = peer.getresponse()

@@ -16,9 +16,9 @@ typedef struct Seed {
         const char *key;    /* the list remembers `version` under it, and that is not merged again */
         const char *version;
         const char *owners; /* as in container.json: the checkout that they are from, APP_NO_OWNERS, or "" */
-        bool is_upload; /* `from` lies on the volume's disk, so its files may be linked */
-        bool mirror;    /* containers only read the files, so those that the source has lost are removed */
-        bool cleans;    /* those are removed, too, unless a container has changed them */
+        bool is_upload;     /* `from` lies on the volume's disk, so its files may be linked */
+        bool mirror;        /* containers only read the files, so those that the source has lost are removed */
+        bool cleans;        /* those are removed, too, unless a container has changed them */
 } Seed;
 
 enum { SEED_NOT_AT_HAND = 1 /* `from` is NULL, and the volume has another version */ };

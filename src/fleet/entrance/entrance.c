@@ -351,10 +351,11 @@ static void note_steering(Entrance *entrance, const char *problem) {
 static void on_steered(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
         const json_t *finished = json_object_get(result, "finished");
-        const unsigned pause = min_of(++entrance->counts * COUNT_MSEC_STEP, (unsigned)COUNT_MSEC_MAX);
+        const unsigned pause = min_of((entrance->counts + 1) * COUNT_MSEC_STEP, (unsigned)COUNT_MSEC_MAX);
 
         for (size_t i = 0; i < json_array_size(finished); i++)
                 entrance->config.finished(entrance->config.userdata, json_item(finished, i));
+        entrance->counts++;
         entrance->count.not_before = clock_monotonic() + pause * USEC_PER_MSEC;
         entrance->steering = NULL;
         entrance->load_has_waited = entrance->needs_load;

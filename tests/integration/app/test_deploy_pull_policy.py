@@ -60,7 +60,8 @@ def origins(app: Application) -> dict[str, str]:
     return {name: app.sh(name, "cat /origin") for name in app.services}
 
 
-@pytest.mark.parametrize("cases", [["missing-loaded", "missing-nowhere", "bare-served"], pytest.param(list(CASES), marks=pytest.mark.variant)], ids=["few", "all"])
+@pytest.mark.parametrize("cases", [["missing-loaded", "missing-nowhere", "bare-served"], pytest.param(list(CASES), marks=pytest.mark.variant)],
+                         ids=["few", "all"])
 def test_a_deploy_goes_by_the_table(site: tuple[HostMachines, PublicRegistry], cases: list[str]) -> None:
     with project(site, "table", cases) as app:
         assert "absent/Dockerfile does not exist, so bare-served uses the image" in app.deploy()
@@ -74,7 +75,8 @@ def test_compose_goes_by_the_table(tmp_path: Path) -> None:
         serve(registry)
         docker = Docker(dockerd, tmp_path)
         services = {name: one_service(registry, name) | {"network_mode": "none"} for name in CASES}
-        docker.write({"loaded/Dockerfile": dockerfile("loaded"), "table/Dockerfile": dockerfile("built"), "table/compose.yaml": json.dumps({"services": services})})
+        docker.write({"loaded/Dockerfile": dockerfile("loaded"), "table/Dockerfile": dockerfile("built"),
+                      "table/compose.yaml": json.dumps({"services": services})})
         docker("build", "loaded", *(f"--tag={registry.host}/{name}:1" for name in LOADED))
         docker("compose", "--project-directory", "table", "up", "-d")
         try:

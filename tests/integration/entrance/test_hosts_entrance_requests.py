@@ -59,7 +59,7 @@ def fetch(app: Application, at: str, url: str) -> str:
 def publish(app: Application, *options: str) -> None:
     app.deploy("--publish", f"web:80={app.name}.test", *options)
     for name in app.machines.names:
-        wait_for(f"{name} serves", lambda: fetch(app, name, f"https://{app.name}.test/0") == "1")
+        wait_for(f"{name} serves", lambda name=name: fetch(app, name, f"https://{app.name}.test/0") == "1")
 
 
 def release(app: Application, number: int, *options: str) -> None:
