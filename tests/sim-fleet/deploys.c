@@ -533,7 +533,8 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
         queue_run(world, seed);
         network_make_sites(world);
         programs_begin(world);
-        visitors_begin(world, story.has_slow_stops || seed % 5 == 2);
+        if (seed % 5 != 4) /* the wait for requests gives a new instance time, which can hide a gap */
+                visitors_begin(world, story.has_slow_stops || seed % 5 == 2);
         faults_init(world);
         world_cancel(world, &world->fault);
         for (size_t i = 0; i < plan.machines; i++) {
