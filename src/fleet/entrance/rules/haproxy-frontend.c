@@ -164,21 +164,21 @@ static void write_path_rules(Writer *writer) {
 
 /* Some requests pass through HAProxy twice. No other request ends the frontend's rules without a route. */
 static void write_second_pass(Buffer *to) {
-        /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
-         * date by then, so it hands the request to the new worker. */
+        /* HAProxy 2.6 loses an answer that comes while it still sends, so a small body goes in one piece with its head. */
         (void)buffer_append_string(to, "  default_backend successor\n"
                                        "  acl grpc req.hdr(content-type) -m str application/grpc\n"
                                        "  acl grpc req.hdr(content-type) -m beg application/grpc+\n"
-                                       "  http-request allow if { stopping } secure\n");
-        /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
-         * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
-         * section 9.2.1) takes the same hop, which has a connection for each request. gRPC needs HTTP/2 all the way.
-         * HAProxy 2.6 loses an answer that comes while it still sends, so a small body goes in one piece with its head. */
-        (void)buffer_append_string(to, "  acl safe method GET HEAD OPTIONS\n"
+                                       "  acl safe method GET HEAD OPTIONS\n"
                                        "  acl handed so_name -m str successor\n"
                                        "  http-request wait-for-body time 10m if !safe secure !handed !grpc"
-                                       " { req.hdr_val(content-length) 1:32768 } !{ req.fhdr(expect) -m found }\n"
-                                       "  http-request allow if !safe secure !handed !grpc\n");
+                                       " { req.hdr_val(content-length) 1:32768 } !{ req.fhdr(expect) -m found }\n");
+        /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
+         * date by then, so it hands the request to the new worker. */
+        (void)buffer_append_string(to, "  http-request allow if { stopping } secure\n");
+        /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
+         * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
+         * section 9.2.1) takes the same hop, which has a connection for each request. gRPC needs HTTP/2 all the way. */
+        (void)buffer_append_string(to, "  http-request allow if !safe secure !handed !grpc\n");
 }
 
 /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even before it
