@@ -11,7 +11,7 @@ enum { NAMED_MAX = 5 };
 
 void app_list_some(const StringList *names, Buffer *to) {
         for (size_t i = 0; i < min_of(names->length, (size_t)NAMED_MAX); i++)
-                text_list(to, names->items[i]);
+                (void)buffer_printf(to, "%s%s", i > 0 ? ", " : "", names->items[i]);
         if (names->length > NAMED_MAX)
                 (void)buffer_printf(to, " and %zu more", names->length - NAMED_MAX);
 }

@@ -79,7 +79,7 @@ def test_versions_name_their_commits_and_a_plan_each_one_that_it_undoes(pair):
         for commit, undone in ((team.first, 2), (second, 1), (third, 0)):
             said = pair.sh("m1", f"""mkdir /srv/{commit}; cd /srv/{commit}; git -C {team.clone} archive {commit} | tar -x; touch compose.yaml
                 faering deploy --name shop --dry-run 2>&1""")
-            assert said.count("may undo the newer version") == undone, said
+            assert said.count("may undo the newer version") == said.count("built new code for web,") == undone, said
 
         pair.sh("m1", f"cd {app.folder}; {GIT} pull -q {team.clone}; echo tried >code")
         assert "undo" not in app.deploy()
