@@ -94,7 +94,7 @@ def test_the_bundle_of_a_deploy_that_has_ended_early_goes_with_the_application(t
     app.deploy()
     engine(three, "m2", "stop")
     assert "so nothing was stopped" in edition(app, "second").try_deploy().stderr
-    assert len(bundles()) == 3
+    assert len([name for name in bundles() if name.startswith("shop")]) == 3
     engine(three, "m2", "start")
     app.app("remove", "--yes")
     assert bundles() == mine
