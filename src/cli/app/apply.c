@@ -4,14 +4,25 @@
 #include "cli/app/variables.h"
 #include "cli/confirm.h"
 
-/* A deploy that has failed for a wrong variable is still pending if it was the first, or had --no-rollback. */
+/*
+ * A deploy that has failed for a wrong variable is still pending if it was the first, or had --no-rollback. One that was
+ * interrupted may have been stopped on purpose, so its version must not go live here.
+ */
 static int check_state(const App *app) {
         const Change *change = &app->state.head.change;
         const ChangeVerb unfinished = head_unfinished(&app->state.head);
+        const bool stays_pending = unfinished == CHANGE_DEPLOY && !change->goes_back && !change->is_sending;
 
-        if (application_latest(&app->state) &&
-            (unfinished == CHANGE_NONE || (unfinished == CHANGE_DEPLOY && !change->goes_back && !change->is_sending)))
+        if (application_latest(&app->state) && unfinished == CHANGE_NONE)
                 return 0;
+        if (application_latest(&app->state) && stays_pending && (change->has_failed || !app->state.current))
+                return 0;
+        if (app->state.current && stays_pending)
+                return ui_fail(
+                        app->ui,
+                        "the deploy of version %u of %s has not ended. First finish it with \"faering app resume "
+                        "%s\", or undo it with \"faering app rollback %s\"",
+                        app->state.head.pending, app->name, app->name, app->name);
         return ui_fail(
                 app->ui,
                 "the last change of %s has not ended well. Finish it first, with \"faering app resume %s\" or a deploy",
@@ -82,6 +93,7 @@ int app_apply_variables(App *app, AppApply *apply) {
         if (app_show_plan(app, &plan) != 0)
                 return CLI_FAILED;
         app_warn_of_unrevised(app, &result);
+        app_warn_of_unstored(app, &result);
         if (apply->is_dry && !apply->no_copy && app_preview_copy(app, plan.version, APP_COPY_SCHEDULED) != 0)
                 return CLI_FAILED;
         app_end_plan(app);

@@ -13,17 +13,34 @@ static void say_nothing(const Ui *ui, UiKind kind, const char *text) {
         (void)text;
 }
 
-/* A rollback is urgent, so whatever prevents the offer must not stop it. */
-static void list_differences(App *app, Version *target, Buffer *to) {
-        _cleanup_variables_revision_ VariablesRevision result = {0};
+/* A rollback is urgent, so whatever prevents a comparison must not stop it. Returns whether there is a result. */
+static bool try_variables(App *app, Version *target, VariablesUse use, VariablesRevision *result) {
         const Ui *own = app->ui;
         Ui silent = *own;
+        int code;
 
         silent.write = say_nothing;
         app->ui = &silent;
-        if (app_revise_with_variables(app, target, VARIABLES_ROLLBACK, &result) == 0)
-                app_list_some(&result.revised, to);
+        code = app_revise_with_variables(app, target, use, result);
         app->ui = own;
+        return code == 0;
+}
+
+static void list_differences(App *app, Version *target, Buffer *to) {
+        _cleanup_variables_revision_ VariablesRevision result = {0};
+
+        if (try_variables(app, target, VARIABLES_ROLLBACK, &result))
+                app_list_some(&result.revised, to);
+}
+
+/* `kept` may still have variables that were removed since, so the version is also tried without those. */
+static bool differs_only_in_variables(App *app, Version *target, const VariablesRevision *kept) {
+        _cleanup_variables_revision_ VariablesRevision bare = {0};
+
+        if (version_has_same_services(kept->revision.version, app->state.current))
+                return true;
+        return kept->unstored.length > 0 && try_variables(app, target, VARIABLES_COMPARE, &bare) &&
+               version_has_same_services(bare.revision.version, app->state.current);
 }
 
 /* Returns whether the user wants them. */
@@ -91,8 +108,7 @@ int app_keep_variables(App *app, KeepWish wish, Version **target, VariablesRevis
                 if (app_revise_with_variables(app, *target, VARIABLES_ROLLBACK, result) != 0 ||
                     check_unknown(app, result) != 0)
                         return CLI_FAILED;
-                if (wish.is_chosen || app->state.pending ||
-                    !version_has_same_services(result->revision.version, app->state.current))
+                if (wish.is_chosen || app->state.pending || !differs_only_in_variables(app, *target, result))
                         break;
                 if (step_back(app, target, &has_moved) != 0)
                         return CLI_FAILED;

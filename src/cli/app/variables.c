@@ -13,7 +13,6 @@
 /* The work on the services of one recording. */
 typedef struct Pass {
         App *app;
-        VariablesUse use;
         VariablesRevision *result;
         json_t *recording;
         json_t *today; /* the stored variables that count */
@@ -31,6 +30,7 @@ void variables_revision_deinit(VariablesRevision *result) {
         revision_deinit(&result->revision);
         string_list_deinit(&result->revised);
         string_list_deinit(&result->unknown);
+        string_list_deinit(&result->unstored);
         string_list_deinit(&result->warnings);
 }
 
@@ -55,7 +55,7 @@ static int replay(Pass *pass, const char *source, json_t *stored) {
         if (sources_read(app, source, &pass->recording) != 0)
                 return CLI_FAILED;
         pass->today = json_object();
-        if (pass->use == VARIABLES_ROLLBACK)
+        if (pass->result->use == VARIABLES_ROLLBACK)
                 (void)json_object_update(pass->today, recording_stored(pass->recording));
         if (!pass->today || (stored && json_object_update(pass->today, stored) < 0))
                 return app_out_of_memory(app);
@@ -80,6 +80,20 @@ static int note_news(const Pass *pass) {
                 if (!string_list_contains(&deployed->warnings, wanted->warnings.items[i]) &&
                     warn(pass, strdup(wanted->warnings.items[i])) != 0)
                         return CLI_FAILED;
+        return 0;
+}
+
+/* Such a value may be the one for development, from an .env that has never counted. */
+static int note_unstored(const Pass *pass, const json_t *stored) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (recording_stored(pass->recording), name, value) {
+                if (json_object_get(stored, name) || !json_object_get(pass->wanted.project.variables, name))
+                        continue;
+                if (list_add_once(&pass->result->unstored, name) < 0)
+                        return app_out_of_memory(pass->app);
+        }
         return 0;
 }
 
@@ -137,7 +151,7 @@ static int revise_service(const Pass *pass, const Service *old) {
         tried = version_service(trial.version, old->name);
         if (str_equals(tried->bundle, old->bundle))
                 return 0;
-        if (pass->use == VARIABLES_APPLY && !pass->app->state.pending && app_is_stopped(pass->app, old))
+        if (pass->result->use == VARIABLES_APPLY && !pass->app->state.pending && app_is_stopped(pass->app, old))
                 return warn(pass, str_printf("%s is stopped, and keeps its variables. Start it, and apply them again",
                                              old->name));
         if (note_differences(pass, old, tried, json_object_get(trial.bundles, old->name)) != 0)
@@ -146,7 +160,8 @@ static int revise_service(const Pass *pass, const Service *old) {
 }
 
 static int run_pass(Pass *pass, const char *source, json_t *stored) {
-        if (replay(pass, source, stored) != 0 || note_news(pass) != 0 || warn_of_keys(pass, NULL) != 0)
+        if (replay(pass, source, stored) != 0 || note_news(pass) != 0 || note_unstored(pass, stored) != 0 ||
+            warn_of_keys(pass, NULL) != 0)
                 return CLI_FAILED;
         version_foreach (pass->result->revision.base, service)
                 if (str_equals(service->source, source) && revise_service(pass, service) != 0)
@@ -165,12 +180,12 @@ int app_revise_with_variables(App *app, Version *base, VariablesUse use, Variabl
                 return ui_fail(app->ui, "%s", error.text);
         if (revision_begin(app, base, &result->revision) != 0)
                 return CLI_FAILED;
-        if (use == VARIABLES_ROLLBACK && json_object_size(stored.values) == 0)
-                return 0;
+        result->use = use;
         version_foreach (base, service) {
-                _cleanup_(pass_deinit) Pass pass = {.app = app, .use = use, .result = result};
+                _cleanup_(pass_deinit) Pass pass = {.app = app, .result = result};
 
-                if (!*service->source && string_list_add(&result->unknown, service->name) < 0)
+                if (!*service->source && (use == VARIABLES_APPLY || json_object_size(stored.values) > 0) &&
+                    string_list_add(&result->unknown, service->name) < 0)
                         return app_out_of_memory(app);
                 if (!*service->source || str_equals(service->source, SERVICE_NO_VARIABLES) ||
                     string_list_contains(&done, service->source))
@@ -186,4 +201,16 @@ int app_revise_with_variables(App *app, Version *base, VariablesUse use, Variabl
 void app_warn_of_unrevised(const App *app, const VariablesRevision *result) {
         for (size_t i = 0; i < result->warnings.length; i++)
                 app_warn(app, "%s", result->warnings.items[i]);
+}
+
+void app_warn_of_unstored(const App *app, const VariablesRevision *result) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        if (result->unstored.length == 0)
+                return;
+        app_list_some(&result->unstored, &names);
+        app_warn(app, "these variables are no longer stored, and get %s: %s",
+                 result->use == VARIABLES_APPLY ? "the value that .env or the shell had at the last deploy"
+                                                : "the value that was stored when that version was deployed",
+                 text_of(&names));
 }

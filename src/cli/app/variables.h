@@ -5,14 +5,17 @@
 
 typedef enum VariablesUse {
         VARIABLES_APPLY, /* to the version that runs. A stopped service keeps its own, since a change would start it */
-        VARIABLES_ROLLBACK, /* to an earlier one. It keeps those that are no longer stored */
+        VARIABLES_ROLLBACK, /* to an earlier one. It keeps those of its deploy that are no longer stored */
+        VARIABLES_COMPARE,  /* to an earlier one, which gets only today's */
 } VariablesUse;
 
 /* Zeroed is empty. */
 typedef struct VariablesRevision {
+        VariablesUse use;
         Revision revision;
         StringList revised;  /* what changes, such as "variable PASSWORD of web" */
         StringList unknown;  /* the services whose Compose file the cluster does not have */
+        StringList unstored; /* variables that were stored at the deploy, are no longer, and still get a value */
         StringList warnings; /* about all else that does not get the variables */
 } VariablesRevision;
 
@@ -22,8 +25,9 @@ void variables_revision_deinit(VariablesRevision *result);
 /* Fills the zeroed `result`. It stores nothing. */
 int app_revise_with_variables(App *app, Version *base, VariablesUse use, VariablesRevision *result);
 
-/* Adds its warnings to the plan. */
+/* These add its warnings to the plan. */
 void app_warn_of_unrevised(const App *app, const VariablesRevision *result);
+void app_warn_of_unstored(const App *app, const VariablesRevision *result);
 
 /* ---- apply.c ---- */
 

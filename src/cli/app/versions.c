@@ -3,6 +3,7 @@
 
 #include "app/deploy/confine.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/app/attempt.h"
 #include "cli/app/change.h"
 #include "cli/app/naming.h"
@@ -194,6 +195,17 @@ static int check_reach(App *app, const Version *version) {
         return confinement_check_version(app, &confinement, version, NULL);
 }
 
+static void tell_of_stopped(const App *app, const AppPlan *plan) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        version_foreach (plan->version, service)
+                if (app_is_stopped(app, service) && app_replicas(app, service) > 0 &&
+                    !string_list_contains(&plan->left_out, service->name))
+                        text_list(&names, service->name);
+        if (buffer_length(&names) > 0)
+                app_advise(app, "This also starts what is stopped: %s.", text_of(&names));
+}
+
 static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
         DryRun run = {.group = app_group(app)};
 
@@ -251,6 +263,8 @@ int app_verb_rollback(void *group, VerbCall *call) {
         if ((app.key && check_reach(&app, version) != 0) || app_show_plan(&app, &plan) != 0)
                 return CLI_FAILED;
         app_warn_of_unrevised(&app, &kept);
+        app_warn_of_unstored(&app, &kept);
+        tell_of_stopped(&app, &plan);
         if (dry)
                 return preview_rollback(&app, &plan, no_copy);
         app_end_plan(&app);

@@ -3,7 +3,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from applications import QUICK_CHECK, Application, edition, prepare, service
+from applications import QUICK_CHECK, Application, edition, kill_at, prepare, service
 from machines import Machines
 from released_build import LAST_RELEASE, older_programs, upgrade_programs
 
@@ -116,6 +116,38 @@ def test_a_rollback_keeps_a_new_password_and_runs_no_migration_again(pair):
         assert "migrated first new" in app.app("run", "migrate")
         elsewhere(pair, "rollback back 2 --yes")
         assert app.sh("web", "echo $PASSWORD") == "old"
+
+
+@pytest.mark.variant
+def test_a_variable_that_is_no_longer_stored_never_comes_back_in_silence(pair):
+    with edition(Application(pair, "gone", {"web": built(env_file=".env")}), "first") as app:
+        app.write(".env", "TOKEN=development\n")
+        elsewhere(pair, "env set gone TOKEN=production")
+        app.deploy()
+        edition(app, "second").deploy()
+        elsewhere(pair, "env unset gone TOKEN")
+        assert "get the value that .env or the shell had at the last deploy: TOKEN" in elsewhere(pair, "env apply gone --yes")
+        assert "change no service" in elsewhere(pair, "env apply gone --yes")
+        for change in ("set gone ADDED=1", "unset gone ADDED"):
+            elsewhere(pair, f"env {change}")
+            elsewhere(pair, "env apply gone --yes")
+        app.app("stop", "web")
+        said = elsewhere(pair, "rollback gone --keep-variables --yes")
+        assert "goes back to version 1" in said and "stored when that version was deployed: TOKEN" in said, said
+        assert "also starts what is stopped: web" in said and app.sh("web", "echo ${ADDED-none} $TOKEN $(cat /edition)") == "none production first"
+
+
+def test_the_version_of_an_interrupted_deploy_does_not_go_live(pair):
+    migrate = {"image": "bb", "init": True, "command": "true"}
+    web = service(healthcheck=QUICK_CHECK, environment=["WORD"], depends_on={"migrate": {"condition": "service_completed_successfully"}})
+    with Application(pair, "aborted", {"migrate": migrate, "web": web}) as app:
+        app.deploy()
+        migrate["command"] = "sh -c 'echo migrating; exec sleep 1d'"
+        kill_at(pair, app.command(), "to change", "INT", (app, "migrating")).communicate()
+        elsewhere(pair, "env set aborted WORD=new")
+        assert 'undo it with "faering app rollback aborted"' in elsewhere(pair, "env apply aborted --yes", 1)
+        elsewhere(pair, "rollback aborted --yes")
+        assert "2 services, 1 to change" in elsewhere(pair, "env apply aborted --yes")
 
 
 @pytest.mark.variant
