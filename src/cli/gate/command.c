@@ -188,6 +188,38 @@ static int pass_option(void *target, const char *value, Error *error) {
         return 0;
 }
 
+/* The last option with a value that stands before the word, or NULL. */
+static const GateOption *find_option_before(const GateVerb *verb, const StringList *given, const char *word) {
+        const GateOption *found = NULL;
+
+        for (size_t i = 1; i < given->length && !(found && str_equals(given->items[i], word)); i++)
+                for (const GateOption *option = verb->options; option->name; option++) {
+                        const char *text = given->items[i];
+                        const bool is_long = str_starts_with(text, "--") && str_starts_with(text + 2, option->name) &&
+                                             strchr("=", text[2 + strlen(option->name)]);
+                        const bool is_short = option->letter && text[0] == '-' && text[1] == option->letter;
+
+                        if (option->argument && (is_long || is_short))
+                                found = option;
+                }
+        return found;
+}
+
+/* A word too many after an option is usually the rest of its value. */
+static int refuse_word(const GateVerb *verb, const StringList *given, const char *word, const DeployKey *key,
+                       Error *error) {
+        const GateOption *option = word ? find_option_before(verb, given, word) : NULL;
+
+        if (!option)
+                return error_set(error, -EINVAL, "expected \"%s %s%s\"", verb->name, key->application, verb->arguments);
+        return error_set(
+                error, -EINVAL,
+                "expected \"%s %s%s\", but there is also the word \"%.100s\". ssh removes one pair of quotes, so a "
+                "value with blanks needs two, as in --%s \"'%stwo words'\"",
+                verb->name, key->application, verb->arguments, word, option->name,
+                strchr(option->argument, '=') ? "NAME=" : "");
+}
+
 static int read_verb(const GateVerb *verb, const StringList *given, const DeployKey *key, GateCommand *command,
                      Error *error) {
         _cleanup_string_list_ StringList arguments = {0};
@@ -213,7 +245,8 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
         if (wants_help)
                 return write_help(key, verb, options, command);
         if (arguments.length == 0 || arguments.length - 1 > verb->most)
-                return error_set(error, -EINVAL, "expected \"%s %s%s\"", verb->name, key->application, verb->arguments);
+                return refuse_word(verb, given, arguments.length > 0 ? arguments.items[verb->most + 1] : NULL, key,
+                                   error);
         if (deploy_key_is_for_previews(key) && !deploy_key_opens(key, arguments.items[0]))
                 return error_set(
                         error, -EPERM,

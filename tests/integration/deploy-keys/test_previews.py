@@ -160,6 +160,15 @@ def test_previews_expire_without_their_key(one):
     wait_until("the timer has stopped", lambda: one.run("m1", "systemctl", "is-active", TIMER).returncode != 0)
 
 
+def test_a_value_that_has_lost_its_quotes_is_explained(one):
+    key = allowed(one, "word-*")
+    for options, example in (("--subject Fix the cart", "--subject \"'two words'\""), ("--wait 1m --subject=Fix the cart -f a", "--subject \"'two"),
+                             ("-e A=Fix the cart", "--env \"'NAME=two words'\"")):
+        said = key.run(f"deploy word-1 {options}").stderr
+        assert 'the word "the". ssh removes one pair of quotes' in said and example in said, said
+    assert "quotes" not in key.run("remove word-1 word-2").stderr
+
+
 @pytest.mark.variant
 def test_the_bound_and_the_expiry_hold_across_voters(tmp_path: Path):
     with keyed_machines(tmp_path, 3) as machines:
