@@ -104,6 +104,10 @@ int key_word_refusals(const KeyCheck *check, StringList *lines) {
         const char *app = check->app->name;
         _cleanup_buffer_ Buffer advice = BUFFER_INIT;
 
+        if (deploy_key_is_for_previews(check->key) && !check->project)
+                return key_refusals_word(
+                        check->refusals,
+                        "Push the commit of that version again, which gives it the key's present settings", lines);
         if (deploy_key_is_for_previews(check->key))
                 return key_refusals_word(check->refusals,
                                          "Leave that out of the preview with a profile, or with a further Compose file "
@@ -161,6 +165,13 @@ static bool lacks_grant(const KeyCheck *check, const Pairing *pairing, const Use
         return !uses_have(pairing->granted, use->identity) || (pairing->is_new && !(use->flags & USE_COPIABLE));
 }
 
+/* Continues "which ". */
+static const char *why_not_granted(const KeyCheck *check, const Use *use) {
+        if (!deploy_key_is_for_previews(check->key))
+                return "the last deploy with full access has not given to it";
+        return use->published ? "is not in the key's --publish" : "a preview cannot have";
+}
+
 static void check_uses(const KeyCheck *check, const Pairing *pairing) {
         const Uses *wanted = pairing->wanted, *granted = pairing->granted;
 
@@ -172,9 +183,7 @@ static void check_uses(const KeyCheck *check, const Pairing *pairing) {
                 if (use->key && str_equals(use->key, "volumes") && *use->entry) /* one mount has several uses */
                         refusal.subject = use->entry;
                 key_refuse(check, refusal, "give %s %s, which %s", pairing->service, use->phrase,
-                           deploy_key_is_for_previews(check->key)
-                                   ? "a preview cannot have"
-                                   : "the last deploy with full access has not given to it");
+                           why_not_granted(check, use));
         }
         for (const Use *use = granted->items; check->shared && use && use < granted->items + granted->length; use++)
                 if ((use->flags & USE_KEPT) && !uses_have(wanted, use->identity) &&
@@ -324,8 +333,9 @@ static void check_writers(const KeyCheck *check) {
                 const Service *running = application_service(check->app, service->name);
                 const Service *granted = version_service(check->granted.version, service->name);
 
-                if (service->has_several_writers && !(running && running->has_several_writers) &&
-                    !(granted && granted->has_several_writers))
+                /* All data of a preview is its own. */
+                if (service->has_several_writers && !deploy_key_is_for_previews(check->key) &&
+                    !(running && running->has_several_writers) && !(granted && granted->has_several_writers))
                         key_refuse(check,
                                    (Refusal){GRAVITY_DATA, service->name, "x-faering", .entry = "several_writers"},
                                    "give %s \"several_writers\"", service->name);

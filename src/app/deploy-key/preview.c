@@ -257,8 +257,7 @@ static void adapt_service(Adapting *work, json_t *service) {
         const char *network;
 
         leave_out_all(work, service, "dns external_links mac_address ports");
-        leave_out_all(work, json_object_get(service, "x-faering"),
-                      COPY_WORDS " data publish redirect several_writers shared");
+        leave_out_all(work, json_object_get(service, "x-faering"), COPY_WORDS " data publish redirect shared");
         json_object_foreach (json_object_get(service, "networks"), network, endpoint)
                 leave_out_all(work, endpoint, "driver_opts ipv4_address ipv6_address link_local_ips mac_address");
         for (size_t i = json_array_size(mounts); i-- > 0;)

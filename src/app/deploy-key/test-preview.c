@@ -40,7 +40,7 @@ static void test_what_belongs_to_production_is_reported_by_name(_unused_ void **
                  "redirect of the project"},
                 {VOLUME("") "x-faering: {copy_every: 1h, recover_after: 1h}\n", "copy_every of the project"},
                 {WEB "    volumes: [/d]\n    x-faering: {before_copy: dump, several_writers: true}\n",
-                 "several_writers of web"},
+                 "before_copy of web"},
                 {VOLUME("{external: true}"), "vol is replaced by a new volume of its own"},
                 {VOLUME("{name: shop_rows}"), "shop_rows is replaced"},
                 {VOLUME("{driver_opts: {type: none, o: bind, device: /srv}}"), "driver_opts of vol is left out"},

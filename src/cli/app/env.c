@@ -7,6 +7,7 @@
 #include "app/deploy/variables.h"
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/shell-word.h"
 #include "base/text-file.h"
 #include "base/text.h"
 #include "cli/app/change.h"
@@ -113,12 +114,16 @@ static void tell_of_change(const App *app, const char *names) {
                 printf("The next push of each preview %s will apply the change to %s.\n", app->name, names);
                 return;
         }
+        if (head_is_preview(&app->state.head)) {
+                ui_complain(app->ui,
+                            "warning: %s is a preview, so the change to %s counts only if you deploy to that name "
+                            "yourself. A push replaces its variables by those of \"faering app env set %s\"",
+                            app->name, names, shell_word(mark->pattern).text);
+                return;
+        }
         printf("The %s deploy of %s will apply the change to %s.\n", application_latest(&app->state) ? "next" : "first",
                app->name, names);
-        if (head_is_preview(&app->state.head))
-                ui_complain(app->ui, "warning: %s is a preview, so its next push replaces its variables by those of %s",
-                            app->name, mark->pattern);
-        else if (application_latest(&app->state))
+        if (application_latest(&app->state))
                 printf("To apply it now, run \"faering app env apply %s\".\n", app->name);
         app_warn_of_near_name(app);
 }

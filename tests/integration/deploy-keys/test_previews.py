@@ -160,6 +160,24 @@ def test_previews_expire_without_their_key(one):
     wait_until("the timer has stopped", lambda: one.run("m1", "systemctl", "is-active", TIMER).returncode != 0)
 
 
+@pytest.mark.variant
+def test_the_advice_for_a_preview_works(one):
+    key = allowed(one, "tip-*")
+    web = {**WEB, "env_file": ".env", "volumes": ["rows:/rows"], "x-faering": {"several_writers": True}}
+    data = project({**KEEPS, "services": {"web": web}})
+    for value in ("one", "two"):
+        one.sh("m1", f"faering app env set 'tip-*' GREETING={value}")
+        assert "several_writers" not in key.ok("deploy tip-1", data)
+    said = one.sh("m1", "faering app env set tip-1 GREETING=own 2>&1")
+    assert "faering app env set 'tip-*'" in said and "will apply" not in said
+
+    one.sh("m1", "faering app allow 'tip-*' previews --publish 'web:80=*.other.test'")
+    said = refusal(key, "rollback tip-1")
+    assert "tip-1.preview.test, which is not in the key's --publish" in said and "Push the commit" in said
+    assert "https://tip-1.other.test" in key.ok("deploy tip-1", data)
+    key.ok("remove tip-1")
+
+
 def test_a_value_that_has_lost_its_quotes_is_explained(one):
     key = allowed(one, "word-*")
     for options, example in (("--subject Fix the cart", "--subject \"'two words'\""), ("--wait 1m --subject=Fix the cart -f a", "--subject \"'two"),
