@@ -68,13 +68,19 @@ static int check_unknown(const App *app, const VariablesRevision *result) {
                 const Service *service = version_service(result->revision.base, result->unknown.items[i]);
                 const Service *running = version_service(app->state.current, service->name);
 
-                if (!running || !str_equals(running->bundle, service->bundle))
-                        return ui_fail(app->ui,
-                                       "the cluster has no Compose file for %s in version %u, as after a deploy by "
-                                       "release 0.4.0, so it "
-                                       "cannot get today's variables. Nothing was changed: deploy that version's "
-                                       "source, or leave out --keep-variables",
-                                       service->name, result->revision.base->number);
+                if (running && str_equals(running->bundle, service->bundle))
+                        continue;
+                if (head_is_preview(&app->state.head))
+                        return ui_fail(
+                                app->ui,
+                                "a preview gets the stored variables only with a push. Nothing was changed: push "
+                                "the commit of version %u again, or leave out --keep-variables",
+                                result->revision.base->number);
+                return ui_fail(app->ui,
+                               "the cluster has no Compose file for %s in version %u, as after a deploy by "
+                               "release 0.4.0, so it cannot get today's variables. Nothing was changed: deploy that "
+                               "version's source, or leave out --keep-variables",
+                               service->name, result->revision.base->number);
         }
         return 0;
 }

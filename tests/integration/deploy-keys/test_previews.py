@@ -168,6 +168,7 @@ def test_the_advice_for_a_preview_works(one):
     for value in ("one", "two"):
         one.sh("m1", f"faering app env set 'tip-*' GREETING={value}")
         assert "several_writers" not in key.ok("deploy tip-1", data)
+    assert "push the commit of version 1 again" in refusal(key, "rollback tip-1 --keep-variables")
     said = one.sh("m1", "faering app env set tip-1 GREETING=own 2>&1")
     assert "faering app env set 'tip-*'" in said and "will apply" not in said
 
