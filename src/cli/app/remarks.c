@@ -24,7 +24,8 @@ void app_list_some(const StringList *names, Buffer *to) {
 static const char *const gap_reasons[] = {
         [ORDER_STARTS_FIRST] = "no machine has room for an additional instance. " TO_AVOID
                                "free some memory, or add a machine where its ports are free",
-        [ORDER_WRITES_DATA] = "two containers must not write to the same data",
+        [ORDER_WRITES_DATA] = "two containers must not write to the same data. Only a service without such data can "
+                              "start first",
         [ORDER_GLOBAL] = "each machine has one instance, and is without it for a moment. The machines take turns",
         [ORDER_APART] = "an additional instance would have to be both apart and on the machine of its group",
         [ORDER_IN_THE_WAY] = "a network, a port or the machine changes. That happens only this once",
