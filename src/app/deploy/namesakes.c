@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "base/unit-clients.h"
 
 /* A version has the aliases only of services in the cluster network. */
 static int list_names(const Service *service, const char *network, StringList *names) {
@@ -28,9 +29,24 @@ static int list_networks(const Service *service, StringList *networks) {
         return 0;
 }
 
+/* The container_name under which "docker ps" lists the service. It is empty if the list has APP.SERVICE.N. */
+static Slice listed_name(const Service *service) {
+        static const char key[] = "\nEnvironment=" UNIT_CLIENT_NAME_VARIABLE "=";
+        const char *line = strstr(service->unit, key);
+
+        if (!line || !strstr(service->unit, "\nEnvironment=" UNIT_CLIENT_NAME_FIRST_VARIABLE "="))
+                return slice_from("");
+        line += strlen(key);
+        return (Slice){line, strcspn(line, "\n")};
+}
+
 int namesakes_note(App *app, const Service *service, const char *owner) {
         _cleanup_string_list_ StringList networks = {0};
+        const Slice listed = listed_name(service);
 
+        if (listed.length > 0 &&
+            json_object_setn_new(app->foreign_names, listed.data, listed.length, json_string(owner)) < 0)
+                return -ENOMEM;
         if (list_networks(service, &networks) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < networks.length; i++) {
@@ -72,12 +88,25 @@ static void warn_of_names_in(const App *app, const char *network, const StringLi
                             app->name, text_of(&others), network, text_of(&shared));
 }
 
+static void warn_of_listed_name(const App *app, const Service *service) {
+        _cleanup_free_ char *name = slice_dup(listed_name(service));
+        const char *owner = name ? json_text(app->foreign_names, name) : "";
+
+        if (*owner)
+                ui_complain(app->ui,
+                            "warning: the application %s has the container_name %s, too. On a machine that runs both, "
+                            "\"docker ps\" and programs that read docker.sock see two containers of that name. Give %s "
+                            "another container_name",
+                            owner, name, service->name);
+}
+
 void namesakes_warn(const App *app, const Version *version) {
         _cleanup_string_list_ StringList networks = {0}, names = {0};
 
         version_foreach (version, service) {
                 _cleanup_string_list_ StringList own = {0};
 
+                warn_of_listed_name(app, service);
                 (void)list_networks(service, &own);
                 (void)list_networks(service, &networks);
                 for (size_t i = 0; i < own.length; i++)

@@ -238,6 +238,9 @@ def test_listings_show_container_name_in_a_new_application_with_the_socket(one: 
         assert listed("--filter label=faering.application=desk") == ["desk.db.1", "desk.proxy.1"]
         assert one.sh("m1", "docker exec desk.db.1 echo own; docker exec front-desk echo given") == "own\ngiven\n"
         assert "unchanged" in app.deploy() and "front-desk" not in one.sh("m1", "faering status")
+        assert "container_name" not in app.deploy("--dry-run")
+        with Application(one, "twin", {"proxy": proxy, "db": service(container_name="front-desk")}) as twin:
+            assert "warning: the application desk has the container_name front-desk, too" in twin.deploy("--dry-run")
     with Application(one, "older", {"db": service(container_name="front-desk", healthcheck=QUICK_CHECK)}) as app:
         app.deploy()
         app.services["proxy"] = proxy
