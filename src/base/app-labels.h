@@ -31,7 +31,7 @@
 #define APPLICATION_TAG_PREFIX APPLICATION_REGISTRY "/app:"
 #define APPLICATION_BASE_TAG "base-"
 
-/* In the description of an image, this is true if a deploy has given it one of its names, by a pull or by a build. */
+/* In the description of an image that is asked for with "?lent=1", this says whether a deploy has given that name. */
 #define APPLICATION_LENT_MEMBER "NamedByDeploy"
 
 /* Ends the refusal of an image for a deploy key. It takes the application and the repository. */

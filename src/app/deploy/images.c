@@ -10,9 +10,11 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/image-origin.h"
 #include "app/deploy/images-confined.h"
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "client/fleet/names.h"
 #include "os/file.h"
 
@@ -31,6 +33,8 @@ typedef struct Resolver {
         const char *awaited;  /* the one of the servers whose announcement was last waited for */
         const json_t *model;  /* of the service whose image is obtained */
         StringList aliases;   /* with a deploy key: each name that a build would have given, and then its tag */
+        /* While a build can take the place of the named image, this gets the reason of a failed pull. Otherwise NULL. */
+        Error *pull_failure;
 } Resolver;
 
 static void resolver_deinit(Resolver *resolver) {
@@ -87,16 +91,6 @@ static int connect_first(Resolver *resolver) {
 }
 
 /* ---- fixing an image ---- */
-
-static const char *find_digest(const json_t *found, const char *name) {
-        const json_t *digests = json_object_get(found, "RepoDigests");
-
-        for (size_t i = json_array_size(digests); i-- > 0;)
-                if (slice_equals(app_image_repository(json_item(digests, i)), app_image_repository(name)) &&
-                    (!strchr(name, '@') || str_ends_with(json_item(digests, i), strchr(name, '@'))))
-                        return json_item(digests, i);
-        return NULL;
-}
 
 static int copy_to(Resolver *resolver, const char *holder, const char *machine, const json_t *image) {
         const DockerKeptImage kept = {json_text(image, "use"), json_text(image, "tag"), json_text(image, "platform"),
@@ -184,24 +178,36 @@ static int fix(Resolver *resolver, DockerClient *engine, const char *holder, con
         return 0;
 }
 
-/* Which of the images that machines have under a name will do. */
+/* A deploy's image may be made of older sources, or of those of another application. So it never replaces a build. */
+static bool will_do(const Resolver *resolver, const ImageOrigin *origin) {
+        return !resolver->pull_failure || !image_origin_is_deploy(origin);
+}
+
+/* `found` is the image that has the wanted name. *ret stays NULL if it will not do. */
+static int fix_found(Resolver *resolver, DockerClient *engine, const char *holder, const json_t *wanted,
+                     const json_t *found, json_t **ret) {
+        const char *name = json_text(wanted, "name");
+        ImageOrigin origin;
+
+        if (image_origin_of_name(resolver->app, found, name, &origin) != 0)
+                return UI_FAILED;
+        if (!will_do(resolver, &origin))
+                return 0;
+        image_origin_warn(resolver->app, &origin, name);
+        return fix(resolver, engine, holder, wanted, found, image_origin_digest(found, name), ret);
+}
+
+/* Which of the images that machines have under a name are looked for. */
 typedef enum Present {
         PRESENT_ANY,
-        PRESENT_LOADED,    /* no registry has given it */
-        PRESENT_NOT_BUILT, /* no deploy has made it, perhaps from older sources or those of another application */
+        PRESENT_LOADED, /* no registry has given it */
 } Present;
-
-static bool will_do(const json_t *found, const char *name, Present which) {
-        if (which == PRESENT_LOADED)
-                return !find_digest(found, name);
-        return which == PRESENT_ANY || find_digest(found, name) || !json_flag(found, APPLICATION_LENT_MEMBER);
-}
 
 /* *ret stays NULL if no machine has the image. An image that was loaded on a worker does not count, as no other can fetch it. */
 static int fix_present(Resolver *resolver, const json_t *wanted, Present which, json_t **ret) {
         const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
 
-        for (size_t i = 0; i < resolver->servers.length; i++) {
+        for (size_t i = 0; !*ret && i < resolver->servers.length; i++) {
                 _cleanup_docker_ DockerClient *other = NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 DockerClient *engine;
@@ -209,14 +215,14 @@ static int fix_present(Resolver *resolver, const json_t *wanted, Present which, 
                 if (i > 0 && app_await_engine(resolver->app, resolver->servers.items[i], &other) != 0)
                         return UI_FAILED;
                 engine = i > 0 ? other : resolver->engine;
-                if (engine && inspect(engine, name, &answer) != 0)
+                if (engine && image_origin_inspect(engine, name, &answer) != 0)
                         return UI_FAILED;
                 if (answer.status != 200 || (*platform && !strstr(platform, json_text(answer.json, "Architecture"))))
                         continue;
-                if (!will_do(answer.json, name, which))
+                if (which == PRESENT_LOADED && image_origin_digest(answer.json, name))
                         return 0;
-                return fix(resolver, engine, resolver->servers.items[i], wanted, answer.json,
-                           find_digest(answer.json, name), ret);
+                if (fix_found(resolver, engine, resolver->servers.items[i], wanted, answer.json, ret) != 0)
+                        return UI_FAILED;
         }
         return 0;
 }
@@ -269,19 +275,60 @@ static int fix_as_before(Resolver *resolver, const json_t *wanted, json_t **ret)
         return 0;
 }
 
-/* *ret stays NULL if the pull fails. */
-static int fix_pulled(Resolver *resolver, const json_t *wanted, json_t **ret) {
-        const char *name = json_text(wanted, "name");
-        _cleanup_json_answer_ JsonAnswer answer = {0};
+/* A Ui that keeps a problem for a later sentence, and passes on all else. */
+typedef struct ProblemKeeper {
+        Ui ui;
+        const Ui *next;
+        Error *problem;
+} ProblemKeeper;
+
+static void keep_problem(const Ui *ui, UiKind kind, const char *text) {
+        static const char prefix[] = "Error response from daemon: ";
+        const ProblemKeeper *keeper = (const ProblemKeeper *)ui;
+
+        if (kind == UI_PROBLEM)
+                TEXT_COPY(keeper->problem->text, text + (str_starts_with(text, prefix) ? strlen(prefix) : 0));
+        else
+                keeper->next->write(keeper->next, kind, text);
+}
+
+static ConfinedImages confine(const Resolver *resolver) {
+        return (ConfinedImages){resolver->app, &resolver->wishes, resolver->engine, resolver->first};
+}
+
+/* With `public_as`, no log-in is used, and the image gets only that tag. Returns whether the pull has worked. */
+static bool pull_image(Resolver *resolver, const json_t *wanted, const char *public_as) {
+        const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
+        const ConfinedImages images = confine(resolver);
+        const Ui *usual = resolver->engine->ui;
+        ProblemKeeper keeper = {.ui = *usual, .next = usual, .problem = resolver->pull_failure};
+        int code;
 
         ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         resolver->app->ui->flush();
-        if (app_pull_image(resolver->engine, name, json_text(wanted, "platform")) != 0)
+        keeper.ui.write = keep_problem;
+        if (keeper.problem)
+                resolver->engine->ui = &keeper.ui;
+        if (public_as)
+                code = confined_images_pull(&images, name, platform, public_as);
+        else
+                code = app_pull_image(resolver->engine, name, platform);
+        resolver->engine->ui = usual;
+        return code == 0;
+}
+
+/* *ret stays NULL if the pull fails. If no registry answers, a pull ends well with any image that a machine has under the name. */
+static int fix_pulled(Resolver *resolver, const json_t *wanted, json_t **ret) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (!pull_image(resolver, wanted, NULL))
                 return 0;
-        if (inspect(resolver->engine, name, &answer) != 0)
+        if (image_origin_inspect(resolver->engine, json_text(wanted, "name"), &answer) != 0 ||
+            fix_found(resolver, resolver->engine, resolver->first, wanted, answer.json, ret) != 0)
                 return UI_FAILED;
-        return fix(resolver, resolver->engine, resolver->first, wanted, answer.json, find_digest(answer.json, name),
-                   ret);
+        if (!*ret && resolver->pull_failure)
+                TEXT_COPY(resolver->pull_failure->text, "its registry does not answer");
+        return 0;
 }
 
 static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
@@ -323,10 +370,6 @@ int app_pull_again(App *app, const ServiceImage *image, json_t **ret) {
 
 /* ---- with a deploy key ---- */
 
-static ConfinedImages confine(const Resolver *resolver) {
-        return (ConfinedImages){resolver->app, &resolver->wishes, resolver->engine, resolver->first};
-}
-
 /* With full access, every image is a usual one. */
 static int judge(Resolver *resolver, const char *name, ConfinedAccess *ret) {
         ConfinedImages images;
@@ -342,16 +385,12 @@ static int judge(Resolver *resolver, const char *name, ConfinedAccess *ret) {
 
 /* The image counts as a loaded one, so that no machine asks its registry with a log-in. *ret stays NULL if the pull fails. */
 static int fix_pulled_in_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
-        const ConfinedImages images = confine(resolver);
-        const char *name = json_text(wanted, "name");
         _cleanup_free_ char *own = str_printf(APP_REPOSITORY ":%s.building", resolver->app->name);
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
 
         if (!own)
                 return app_out_of_memory(resolver->app);
-        ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
-        resolver->app->ui->flush();
-        if (confined_images_pull(&images, name, json_text(wanted, "platform"), own) != 0)
+        if (!pull_image(resolver, wanted, own))
                 return 0;
         if (inspect(resolver->engine, own, &found) != 0 ||
             fix(resolver, resolver->engine, resolver->first, wanted, found.json, NULL, ret) != 0)
@@ -646,6 +685,20 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
 
 /* ---- pull_policy beside build ---- */
 
+/* The service may have taken a deploy's image while it had nothing to build from. *ret then stays NULL. */
+static int keep_fixed(Resolver *resolver, const char *service, const json_t *named, json_t **ret) {
+        json_auto_t *image = find_fixed(resolver->app, service, named);
+        ImageOrigin origin;
+
+        if (!image)
+                return 0;
+        if (image_origin_of_kept(resolver->app, image, &origin) != 0)
+                return UI_FAILED;
+        if (will_do(resolver, &origin))
+                *ret = take_ptr(image);
+        return 0;
+}
+
 /* Looks for the named image in Compose's order, and gives up in silence: *ret then stays NULL. A dry run pulls nothing. */
 static int find_ready_made(Resolver *resolver, const char *service, const json_t *named, json_t **ret) {
         const char *name = json_text(named, "name"), *policy = json_text(named, "pull");
@@ -662,9 +715,9 @@ static int find_ready_made(Resolver *resolver, const char *service, const json_t
                 pull = fix_pulled_in_public;
         if (upgrades && pull(resolver, named, ret) != 0)
                 return UI_FAILED;
-        if (!*ret)
-                *ret = find_fixed(resolver->app, service, named);
-        if (!*ret && access == CONFINED_USUAL && fix_present(resolver, named, PRESENT_NOT_BUILT, ret) != 0)
+        if (!*ret && keep_fixed(resolver, service, named, ret) != 0)
+                return UI_FAILED;
+        if (!*ret && access == CONFINED_USUAL && fix_present(resolver, named, PRESENT_ANY, ret) != 0)
                 return UI_FAILED;
         return !*ret && pulls && !upgrades ? pull(resolver, named, ret) : 0;
 }
@@ -680,6 +733,8 @@ static int choose_source(Resolver *resolver, const Service *service, json_t *wan
         const bool may_pull = !str_equals(policy, "never");
         _cleanup_free_ char *key = key_of(wanted);
         json_auto_t *named = json_copy(wanted), *image = NULL;
+        Error failure = ERROR_NONE;
+        int code;
 
         if (!key || !named)
                 return app_out_of_memory(app);
@@ -696,8 +751,18 @@ static int choose_source(Resolver *resolver, const Service *service, json_t *wan
                                     service->name, name);
                 return 0;
         }
-        if (find_ready_made(resolver, service->name, named, &image) != 0)
-                return UI_FAILED;
+        resolver->pull_failure = &failure;
+        code = find_ready_made(resolver, service->name, named, &image);
+        resolver->pull_failure = NULL;
+        if (code != 0)
+                return code;
+        if (*failure.text && image)
+                ui_complain(app->ui,
+                            "warning: the image %s could not be pulled (%s), so the cluster's own copy is used", name,
+                            failure.text);
+        else if (*failure.text)
+                ui_say(app->ui, "The image %s could not be pulled (%s), so %s is built.\n", name, failure.text,
+                       service->name);
         if (!image) {
                 if (resolver->is_dry && may_pull)
                         app_advise(app, "A deploy would first try to pull %s for %s.", name, service->name);

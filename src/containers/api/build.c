@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/app-labels.h"
 #include "base/encode.h"
 #include "containers/api/build-answer.h"
 #include "containers/api/build-query.h"
@@ -93,10 +94,20 @@ static int find_secret(void *userdata, const char *id, Buffer *contents) {
         return decode_base64(contents, BASE64_URL, buffer_slice(&encoded));
 }
 
+/* A name that a deploy moves from a person's image to its own no longer stands for anything that the person has made. */
+static bool lends_name(const ImageStore *images, const Image *image, const char *name) {
+        Image *before;
+
+        if (image_store_may_lend(images, name))
+                return true;
+        return !str_starts_with(name, APPLICATION_TAG_PREFIX) && image_store_find(images, name, &before, NULL) >= 0 &&
+               before != image;
+}
+
 static int tag(BuildRequest *one, Image *image, const char *name, Error *error) {
         char brief[REFERENCE_TEXT_MAX];
         ImageStore *images = one->api->engine->images;
-        const bool lends = one->query.application && image_store_may_lend(images, name);
+        const bool lends = one->query.application && lends_name(images, image, name);
         Reference reference;
         int r = image_store_tag(images, image, name, error);
 

@@ -370,7 +370,18 @@ static void write_layers(JsonWriter *writer, const Image *image) {
         json_end_object(writer);
 }
 
-static void write_inspection(JsonWriter *writer, const Image *image, json_t *config) {
+static bool is_lent(const Image *image, const char *name) {
+        char full[REFERENCE_TEXT_MAX];
+        Reference reference;
+
+        if (reference_parse(name, &reference, NULL) < 0)
+                return false;
+        reference_format(&reference, full);
+        return string_list_contains(&image->lent, full);
+}
+
+/* `asked` is the name of which a deploy wants to know who has given it, or NULL. */
+static void write_inspection(JsonWriter *writer, const Image *image, json_t *config, const char *asked) {
         json_t *history = json_object_get(config, "history");
         json_t *last = json_array_get(history, json_array_size(history) - (json_array_size(history) > 0));
 
@@ -380,8 +391,8 @@ static void write_inspection(JsonWriter *writer, const Image *image, json_t *con
         write_names(writer, image, NULL);
         json_key(writer, "RepoDigests");
         write_digests(writer, image, NULL);
-        if (image->lent.length > 0)
-                json_field_bool(writer, APPLICATION_LENT_MEMBER, true);
+        if (asked)
+                json_field_bool(writer, APPLICATION_LENT_MEMBER, is_lent(image, asked));
         json_field_string(writer, "Parent", image->step.parent);
         json_field_string(writer, "Comment", json_text(last, "comment"));
         json_field_string(writer, "Created", json_text(config, "created"));
@@ -410,6 +421,7 @@ static void write_inspection(JsonWriter *writer, const Image *image, json_t *con
 }
 
 void images_api_inspect(ImagesApi *api, HttpRequest *request, const char *name) {
+        _cleanup_free_ char *asks_lent = images_query(request, "lent");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter writer = json_writer(&text);
         Error error = ERROR_NONE;
@@ -421,7 +433,7 @@ void images_api_inspect(ImagesApi *api, HttpRequest *request, const char *name) 
                 images_respond_error(request, r, &error);
                 return;
         }
-        write_inspection(&writer, image, config);
+        write_inspection(&writer, image, config, asks_lent ? name : NULL);
         json_decref(config);
         images_respond_json(request, 200, &text);
 }

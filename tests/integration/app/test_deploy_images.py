@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import BUSYBOX, Application, built_app, edition, prepare, service
+from applications import BUSYBOX, QUICK_CHECK, Application, built_app, edition, prepare, service
 from fleets import wait_for
 from machines import Machines
 from statuses import image_holders, status
@@ -127,3 +127,17 @@ def test_what_a_deploy_has_fetched_goes_with_its_last_application_and_the_users_
     wait_for("m2 has caught up", lambda: three.run("m2", "sh", "-c", "docker images -q && docker ps -aq && echo all").stdout == "all\n")
     wait_for("m3 has what it had",
              lambda: set(three.sh("m3", TAGS).split()) == {"bb:latest", *(f"localhost:1/{name}:latest" for name in ("pulled", "base", "wanted"))})
+
+
+@pytest.mark.variant
+def test_what_another_machine_has_built_for_another_application_replaces_no_build(three: Machines) -> None:
+    """While the registry does not answer, a pull on m2 takes the image that m1 has under the name."""
+    model = service(image="localhost:1/site", build=".", pull_policy="missing", healthcheck=QUICK_CHECK)
+    with Application(three, "trial", {"web": model}) as trial, Application(three, "live", {"web": model}) as live:
+        trial.write("Dockerfile", "FROM bb\nRUN echo trial >/origin\n")
+        trial.deploy()
+        three.write("m2", f"{live.folder}/Dockerfile", "FROM bb\nRUN echo live >/origin\n")
+        three.write("m2", f"{live.folder}/compose.yaml", json.dumps(live.file))
+        said = three.sh("m2", f"cd {live.folder}; faering deploy --yes 2>&1")
+        assert "Pulling localhost:1/site on m2" in said and "(its registry does not answer), so web is built" in said
+        assert live.sh("web", "cat /origin") == "live"

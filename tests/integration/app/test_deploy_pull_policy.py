@@ -1,5 +1,6 @@
 """Services that have both `image` and `build`. One table says where their images come from, for a deploy and for Compose."""
 import json
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -64,7 +65,10 @@ def origins(app: Application) -> dict[str, str]:
                          ids=["few", "all"])
 def test_a_deploy_goes_by_the_table(site: tuple[HostMachines, PublicRegistry], cases: list[str]) -> None:
     with project(site, "table", cases) as app:
-        assert "absent/Dockerfile does not exist, so bare-served uses the image" in app.deploy()
+        said = app.deploy()
+        assert "absent/Dockerfile does not exist, so bare-served uses the image" in said
+        assert re.search(r"The image \S+/missing-nowhere:1 could not be pulled \(.*no such image.*\), so missing-nowhere is built", said), said
+        assert "Error response" not in said
         assert origins(app) == {name: CASES[name] for name in cases}
         assert f"{len(cases)} services, unchanged" in app.deploy()
 
@@ -97,6 +101,69 @@ def test_an_image_that_a_deploy_has_built_hides_no_change(site: tuple[HostMachin
         assert origins(app)["missing-served"] == "changed"
         app.deploy("--pull", "--only", "missing-served")
         assert origins(app)["missing-served"] == "pulled"
+
+
+def named(site: tuple[HostMachines, PublicRegistry], name: str, image: str, **source: str) -> Application:
+    """Its only service is "web". What it builds has the application's name as its origin."""
+    app = Application(site[0], name, {"web": service(image=image, healthcheck=QUICK_CHECK | {"test": ["CMD", "sh", "-c", ":"]}, **source)})
+    app.write("Dockerfile", dockerfile(name))
+    return app
+
+
+@pytest.mark.variant
+@pytest.mark.parametrize("policy", ["missing", "always"])
+def test_a_silent_registry_hands_out_no_build_of_another_application(site: tuple[HostMachines, PublicRegistry], policy: str) -> None:
+    image = f"127.0.0.1:1/{policy}"  # nothing listens there
+    with named(site, "trial", image, build=".") as trial, named(site, "live", image, build=".", pull_policy=policy) as live:
+        if policy == "always":  # the name was a person's before the build took it
+            site[0].sh("m1", f"docker tag bb {image}")
+        trial.deploy()
+        assert f"The image {image} could not be pulled (its registry does not answer), so web is built" in live.deploy()
+        assert origins(live) == {"web": "live"}
+
+
+@pytest.mark.variant
+def test_a_build_replaces_a_shared_image_but_not_one_that_a_person_has_tagged(site: tuple[HostMachines, PublicRegistry]) -> None:
+    image = "127.0.0.1:1/shared"
+    with named(site, "maker", image, build=".") as maker, named(site, "taker", image) as taker:
+        maker.deploy()
+        site[0].sh("m1", f"docker tag {image} {image}:approved")
+        taker.deploy()
+        taker.services["approved"] = taker.services["web"] | {"image": f"{image}:approved"}
+        for model in taker.services.values():
+            model.update(build=".", pull_policy="missing")
+        assert "came from no registry" not in taker.deploy()
+        assert origins(taker) == {"web": "taker", "approved": "maker"}
+        assert "2 services, unchanged" in taker.deploy()
+
+
+@pytest.mark.variant
+def test_the_plan_names_the_application_that_has_built_a_named_image(site: tuple[HostMachines, PublicRegistry]) -> None:
+    image = f"{site[1].host}/taken:1"
+    warning = f"warning: the image {image} was built by the application test, and came from no registry"
+    with named(site, "test", image, build=".") as test, named(site, "real", image) as real:
+        assert "came from no registry" not in test.deploy()
+        assert warning in real.deploy("--dry-run")
+        assert warning in real.deploy()
+        assert origins(real) == {"web": "test"}
+        assert "1 service, unchanged" in real.deploy()
+        assert "came from no registry" not in real.deploy("--pull")
+        assert origins(real) == {"web": "pulled"}
+
+
+@pytest.mark.variant
+def test_a_build_of_a_key_takes_no_name(site: tuple[HostMachines, PublicRegistry]) -> None:
+    image = f"{site[1].host}/guarded:1"
+    with named(site, "keyed", image) as app:
+        app.deploy()
+        before = site[0].sh("m1", f"docker inspect -f '{{{{.Id}}}}' {image}")
+        key = Key(site[0], "namer")
+        key.allow(app.name, "--image", "bb", "--image", image.removesuffix(":1"))
+        app.services["web"]["build"] = {"context": ".", "tags": [f"{image}-more"]}
+        key.ok("deploy keyed", archive({"compose.yaml": json.dumps(app.file), "Dockerfile": dockerfile("built")}))
+        assert origins(app) == {"web": "built"}
+        assert site[0].sh("m1", f"docker inspect -f '{{{{.Id}}}}' {image}") == before
+        assert "1-more" not in site[0].sh("m1", "docker images")
 
 
 @pytest.mark.variant
