@@ -6,6 +6,7 @@ app_deploy_sources = files(
   'failures.c',
   'fitness.c',
   'forecast.c',
+  'forgotten.c',
   'image-origin.c',
   'images-confined.c',
   'images.c',

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/forgotten.h"
 #include "app/deploy/keys.h"
 #include "base/app-keys.h"
 #include "base/duration.h"
@@ -144,6 +145,8 @@ static int create(App *app) {
                                "%s cannot become a preview, because the cluster has %s for that name. Nothing was "
                                "changed: choose another name",
                                app->name, leftover);
+        if (forgotten_refuse(app, "A new preview must start empty, so nothing was changed") != 0)
+                return UI_FAILED;
         if (!app->lock.holder)
                 return check_room(app);
         if (app_lock_writers(app) != 0)

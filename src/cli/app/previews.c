@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "app/deploy/event.h"
+#include "app/deploy/forgotten.h"
 #include "base/app-keys.h"
 #include "base/json.h"
 #include "cli/app/own-volumes.h"
@@ -48,6 +49,8 @@ int app_remove_own_preview(FleetGroup *group, const char *name) {
                 return CLI_FAILED;
         if (head_is_preview(&app.state.head))
                 return app_end_preview(&app, NULL);
+        if (forgotten_refuse(&app, "The key cannot show that it is a preview's, so nothing was removed") != 0)
+                return CLI_FAILED;
         printf("There is no preview %s, so nothing was removed.\n", name);
         return CLI_OK;
 }

@@ -1,4 +1,5 @@
 /* list: the volumes from this machine's daemon, and their sizes from the machines that have them. */
+#include "app/deploy/forgotten.h"
 #include "base/json.h"
 #include "cli/listing.h"
 #include "cli/volume/volume.h"
@@ -130,6 +131,23 @@ static void tell_of_copying(const json_t *volume, json_t *told) {
         }
 }
 
+/* The engines are asked only if the store can have forgotten something. The list is right without their answers. */
+static void tell_of_forgotten(FleetGroup *group, json_t *all) {
+        const App everyone = {.fleet = &group->client, .ui = &group->ui};
+        json_auto_t *found = NULL;
+        const json_t *volume;
+        size_t i;
+
+        if (!json_flag(all, "rewound") || forgotten_find(&everyone, all, &found) != 0)
+                return;
+        json_array_foreach (found, i, volume)
+                (void)fprintf(stderr,
+                              "volume %s: %s has it, but the cluster has forgotten its application. \"%s remove %s\" "
+                              "deletes it\n",
+                              json_text(volume, "name"), fleet_machine_label(json_text(volume, "machine")).text,
+                              group->program, json_text(volume, "name"));
+}
+
 int volume_verb_list(void *userdata, VerbCall *call) {
         static const Column columns[] = {
                 {"VOLUME", .key = "name"},
@@ -166,5 +184,6 @@ int volume_verb_list(void *userdata, VerbCall *call) {
                 tell_troubles(volume);
                 tell_of_copying(volume, told);
         }
+        tell_of_forgotten(group, all);
         return CLI_OK;
 }

@@ -2,6 +2,7 @@
  * remove: deletes volumes. fleet first keeps all units away, then the home's engine deletes the files, and only then does
  * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
  */
+#include "app/deploy/forgotten.h"
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "cli/volume/volume.h"
@@ -143,10 +144,15 @@ static void forget_drills(FleetGroup *group, const char *name) {
                                error.text);
 }
 
+/* A forgotten volume gets a record first. Without one that says "removed", a new volume would wait for the deleted data. */
 static int remove_one(FleetGroup *group, json_t *volume) {
         const char *name = json_text(volume, "name");
-        int code = fleet_order_volume(group, "remove", volume, "");
+        int code = 0;
 
+        if (json_flag(volume, "forgotten"))
+                code = fleet_order_volume(group, "fill", volume, json_text(volume, "machine"));
+        if (code == 0)
+                code = fleet_order_volume(group, "remove", volume, "");
         if (code == 0 && *json_text(volume, "machine")) {
                 (void)json_object_del(volume, "index"); /* the first order has changed it */
                 code = (has_files_to_delete(volume) ? delete_files(group, volume) : 0)
@@ -174,6 +180,29 @@ void volume_describe_removal(FleetGroup *group, const json_t *all, json_t *chose
         }
 }
 
+/* Adds a stand-in to `all` if machines have the volume, but the cluster has forgotten it. The first of them counts as its home. */
+static int add_forgotten(FleetGroup *group, json_t *all, const char *name) {
+        const App everyone = {.fleet = &group->client, .ui = &group->ui};
+        json_auto_t *found = NULL, *places = json_array(), *lone = volume_of_lone_copies(all, name);
+        json_t *volume;
+        size_t i;
+
+        if (!strchr(name, '.') || volume_is_path(name) || fleet_find_volume(all, name))
+                return 0;
+        if (forgotten_find(&everyone, all, &found) != 0)
+                return CLI_FAILED;
+        json_array_foreach (found, i, volume)
+                if (str_equals(json_text(volume, "name"), name) && json_array_append(places, volume) < 0)
+                        return fleet_fail(group, "out of memory");
+        if (json_array_size(places) == 0)
+                return 0;
+        volume = json_pack("{s:s, s:s, s:b, s:b, s:O, s:O*}", "name", name, "machine",
+                           json_text(json_array_get(places, 0), "machine"), "present", true, "forgotten", true,
+                           "dataOn", places, "copies", json_object_get(lone, "copies"));
+        return json_array_append_new(json_object_get(all, "volumes"), volume) < 0 ? fleet_fail(group, "out of memory")
+                                                                                  : 0;
+}
+
 int volume_verb_remove(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool yes = false;
@@ -190,6 +219,8 @@ int volume_verb_remove(void *userdata, VerbCall *call) {
         code = fleet_get_volumes(group, &all);
         for (size_t i = 0; code == 0 && i < call->arguments.length; i++) {
                 volume_name_normalize(call->arguments.items[i]);
+                if (add_forgotten(group, all, call->arguments.items[i]) != 0)
+                        return CLI_FAILED;
                 volume = fleet_find_volume(all, call->arguments.items[i]);
                 if (!volume)
                         fleet_complain(group, "there is no volume %s; see \"%s list\"", call->arguments.items[i],

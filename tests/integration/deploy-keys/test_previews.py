@@ -1,5 +1,6 @@
 """Previews of branches, through a real sshd. src/app/deploy-key/test-preview.c has each line that a preview leaves out."""
 import json
+import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -186,6 +187,29 @@ def test_a_value_that_has_lost_its_quotes_is_explained(one):
         said = key.run(f"deploy word-1 {options}").stderr
         assert 'the word "the". ssh removes one pair of quotes' in said and example in said, said
     assert "quotes" not in key.run("remove word-1 word-2").stderr
+
+
+@pytest.mark.variant
+def test_a_new_preview_gets_no_data_that_a_restore_has_forgotten(tmp_path: Path):
+    with keyed_machines(tmp_path) as machines:
+        key = allowed(machines, "pr-*")
+        data = project({**KEEPS, "services": {"web": {**WEB, "volumes": ["rows:/rows", "/unnamed", "./files:/files"]}}})
+        key.ok("deploy pr-known", project(KEEPS))
+        machines.sh("m1", "echo secret >/root/phrase; faering backup --passphrase-file /root/phrase /root/saved; docker volume create pr-1.mine")
+        key.ok("deploy pr-1", data)
+        machines.sh("m1", "faering app exec pr-1 web -- touch /rows/old /unnamed/old /files/old")
+        machines.sh("m1", "faering cluster leave --force && faering restore --passphrase-file /root/phrase /root/saved")
+        wait_until("the key works again", lambda: key.run("ps pr-known").returncode == 0)
+
+        (advice,) = {re.search('"(faering volume remove .*)"', refusal(key, f"{verb} pr-1", data))[1] for verb in ("deploy", "remove")}
+        told = re.findall(r"volume (\S+): m1 has it, but the cluster has forgotten", machines.sh("m1", "faering volume list 2>&1"))
+        assert len(told) == 3 and sorted(told) == sorted(advice.split()[3:]) and not listed(machines, "pr-1")
+        wait_until("its container is gone", lambda: "pr-1.web" not in machines.sh("m1", "docker ps"))
+        machines.sh("m1", f"{advice} --yes")
+        assert "forgotten" not in machines.sh("m1", "faering volume list 2>&1")
+        key.ok("deploy pr-1", data)
+        assert "old" not in machines.sh("m1", "faering app exec pr-1 web -- ls /rows /unnamed /files")
+        machines.sh("m1", "docker volume inspect pr-1.mine pr-known.added.rows")
 
 
 @pytest.mark.variant
