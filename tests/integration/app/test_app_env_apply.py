@@ -118,7 +118,6 @@ def test_a_rollback_keeps_a_new_password_and_runs_no_migration_again(pair):
         assert app.sh("web", "echo $PASSWORD") == "old"
 
 
-@pytest.mark.variant
 def test_a_variable_that_is_no_longer_stored_never_comes_back_in_silence(pair):
     with edition(Application(pair, "gone", {"web": built(env_file=".env")}), "first") as app:
         app.write(".env", "TOKEN=development\n")

@@ -110,8 +110,7 @@ def named(site: tuple[HostMachines, PublicRegistry], name: str, image: str, **so
     return app
 
 
-@pytest.mark.variant
-@pytest.mark.parametrize("policy", ["missing", "always"])
+@pytest.mark.parametrize("policy", ["missing", pytest.param("always", marks=pytest.mark.variant)])
 def test_a_silent_registry_hands_out_no_build_of_another_application(site: tuple[HostMachines, PublicRegistry], policy: str) -> None:
     image = f"127.0.0.1:1/{policy}"  # nothing listens there
     with named(site, "trial", image, build=".") as trial, named(site, "live", image, build=".", pull_policy=policy) as live:

@@ -10,7 +10,7 @@ from fleets import wait_for
 from machines import Machines, needs_root
 from statuses import problems
 
-pytestmark = [needs_root, pytest.mark.variant]
+pytestmark = needs_root
 # Each visit is an upload, which the answer confirms.
 SITE = r"""mkdir -p /www/cgi-bin; echo up >/www/index.html; [ $EDITION != broken ] || exit 1
 printf '#!/bin/sh\necho $QUERY_STRING >>/uploads/list; echo; echo %s' $EDITION >/www/cgi-bin/upload
@@ -73,6 +73,7 @@ def test_no_upload_is_lost_behind_the_fence_and_beside_copies(three: Machines) -
         assert "web will have a gap" in said and "additional instance" not in said, said
 
 
+@pytest.mark.variant
 def test_a_conflict_in_a_relative_folder_is_named_although_the_additional_instance_has_met_it(three: Machines) -> None:
     with site(three, "./uploads:/uploads", several_writers=True) as app:
         app.write("uploads/logo", "first")
