@@ -36,7 +36,7 @@ def busy_shop(machines: Machines, **others: dict) -> Iterator[Application]:
            "depends_on": list(others.keys() & {"db"}), "x-faering": {"schedule": "*:*:0/2", "machines": "m1"}}
     with Application(machines, "shop", {"job": job, **others}, volumes={"rows": {}}) as app:
         release(app, 1).deploy()
-        wait_for("a run has begun", lambda: log(app) == ["begins 1"])
+        wait_for("a run has begun", lambda: log(app), lambda lines: lines == ["begins 1"])
         yield app
 
 
