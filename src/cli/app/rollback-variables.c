@@ -26,10 +26,18 @@ static bool try_variables(App *app, Version *target, VariablesUse use, Variables
         return code == 0;
 }
 
-static void list_differences(App *app, Version *target, Buffer *to) {
-        _cleanup_variables_revision_ VariablesRevision result = {0};
+static bool has_earlier(const App *app, const Version *version) {
+        return version->previous < version->number && numbers_have(&app->state.head.versions, version->previous);
+}
 
-        if (try_variables(app, target, VARIABLES_ROLLBACK, &result))
+/* Lists nothing if today's variables would leave the rollback nothing to do: they are then what the user wants to undo. */
+static void list_differences(App *app, KeepWish wish, Version *target, Buffer *to) {
+        _cleanup_variables_revision_ VariablesRevision result = {0};
+        const bool may_step_back = !wish.is_chosen && has_earlier(app, target);
+
+        if (!try_variables(app, target, VARIABLES_ROLLBACK, &result))
+                return;
+        if (may_step_back || !version_has_same_services(result.revision.version, app->state.current))
                 app_list_some(&result.revised, to);
 }
 
@@ -47,7 +55,7 @@ static bool differs_only_in_variables(App *app, Version *target, const Variables
 static bool offer(App *app, KeepWish wish, Version *target) {
         _cleanup_buffer_ Buffer differences = BUFFER_INIT;
 
-        list_differences(app, target, &differences);
+        list_differences(app, wish, target, &differences);
         if (buffer_length(&differences) == 0)
                 return false;
         if (!wish.may_ask) {
@@ -90,7 +98,7 @@ static int step_back(App *app, Version **target, bool *ret_has_moved) {
         const unsigned previous = (*target)->previous;
         Version *earlier = NULL;
 
-        *ret_has_moved = previous < (*target)->number && numbers_have(&app->state.head.versions, previous);
+        *ret_has_moved = has_earlier(app, *target);
         if (!*ret_has_moved)
                 return 0;
         if (app_read_version(app, previous, &earlier) != 0)
