@@ -1,23 +1,15 @@
-/* Starts and stops the units for deploy keys, and reloads sshd. */
+/* Starts and stops the units for deploy keys. */
 #include "cluster/gate.h"
 
 #include <errno.h>
 
 #include "base/json.h"
 #include "cluster/rules/paths.h"
+#include "cluster/sshd.h"
 #include "os/run-program.h"
-
-/* Debian has the first pair, and other systems the second. */
-static const struct {
-        const char *service, *socket;
-} sshd_units[] = {{"ssh.service", "ssh.socket"}, {"sshd.service", "sshd.socket"}};
 
 static int systemctl(const char *verb, const char *first, const char *second, Error *error) {
         return run_program((const char *const[]){"systemctl", verb, first, second, NULL}, slice_from(""), error);
-}
-
-static bool is_active(const char *unit) {
-        return systemctl("is-active", unit, NULL, NULL) >= 0;
 }
 
 bool gate_belongs_here(void) {
@@ -55,24 +47,6 @@ int gate_notice_heads(const Keys *heads, Error *error) {
         return 0;
 }
 
-bool gate_sshd_runs(void) {
-        for (size_t i = 0; i < ARRAY_SIZE(sshd_units); i++)
-                if (is_active(sshd_units[i].service) || is_active(sshd_units[i].socket))
-                        return true;
-        return false;
-}
-
-int gate_reload_sshd(Error *error) {
-        for (size_t i = 0; i < ARRAY_SIZE(sshd_units); i++) {
-                if (!is_active(sshd_units[i].service))
-                        continue;
-                /* After a reload, Debian 12's sshd would try to bind the port that systemd holds for it, and end. */
-                return systemctl(is_active(sshd_units[i].socket) ? "restart" : "reload", sshd_units[i].service, NULL,
-                                 error);
-        }
-        return 0;
-}
-
 int gate_remove(Error *error) {
         (void)systemctl("stop", GATE_EXPIRY_TIMER, NULL, NULL);
         (void)systemctl("stop", GATE_OPEN_UNIT, GATE_SOCKET_UNIT, NULL);
@@ -81,5 +55,5 @@ int gate_remove(Error *error) {
         /* An sshd that reads broken settings ends. It may keep ours meanwhile, since they admit nobody any more. */
         if (run_program((const char *const[]){"sshd", "-t", NULL}, slice_from(""), NULL) < 0)
                 return 0;
-        return gate_reload_sshd(error);
+        return sshd_reload(error);
 }

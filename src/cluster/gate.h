@@ -19,11 +19,5 @@ int gate_notice_keys(const Keys *keys, Error *error);
 /* Its KeysChanged for the heads of applications. On a voter, GATE_EXPIRY_TIMER runs while one of them is a preview's. */
 int gate_notice_heads(const Keys *heads, Error *error);
 
-/* Whether systemd runs sshd, or listens for it. */
-bool gate_sshd_runs(void);
-
-/* Makes a running sshd read its settings again. Its sessions go on. */
-int gate_reload_sshd(Error *error);
-
 /* Stops the units and takes the drop-in away, if this machine has it. */
 int gate_remove(Error *error);

@@ -7,6 +7,7 @@ cluster_sources = files(
   'gate.c',
   'join-server.c',
   'pem.c',
+  'sshd.c',
   'system-files.c',
   'system-follow.c',
   'system-knock.c',

@@ -23,6 +23,7 @@ os_sources = files(
   'libsystemd.c',
   'link-lease.c',
   'link.c',
+  'listeners.c',
   'machine-state.c',
   'neighbor.c',
   'port-trial.c',

@@ -155,6 +155,19 @@ def test_settings_that_are_in_the_way_are_named_and_left_alone(site):
     site.key.ok("ps site")
 
 
+def test_a_key_works_at_once_although_sshd_is_slow_to_reload(site):
+    """As in Debian's unit, the reload is over for systemd before sshd has acted on the signal."""
+    slow = "/etc/systemd/system/ssh.service.d/slow.conf"
+    site.host.write(slow, '[Service]\nExecReload=\nExecReload=setsid -f sh -c "sleep 2; kill -HUP $MAINPID"\n')
+    try:
+        site.host.ok("systemctl", "daemon-reload")
+        with sshd_settings(site.host, "{}"):
+            site.key.allow("site")
+            site.key.ok("ps site")
+    finally:
+        site.host.sh(f"rm {slow}; systemctl daemon-reload")
+
+
 def test_status_names_a_voter_that_admits_no_keys(site, one):
     def status() -> str:
         return one.run("m1", "faering", "status").stdout

@@ -21,6 +21,7 @@
 #include "cluster/gate.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
+#include "cluster/sshd.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
@@ -141,7 +142,7 @@ static int set_up_sshd(Error *error) {
                 r = install(text, &now, buffer_length(&old) == 0, error);
         if (r < 0)
                 return r;
-        r = access(CANDIDATE, F_OK) == 0 ? gate_reload_sshd(error) : 0;
+        r = access(CANDIDATE, F_OK) == 0 ? sshd_reload(error) : 0;
         if (r < 0)
                 return error_prefix(error, r, "cannot reload sshd");
         (void)unlink(CANDIDATE);
@@ -165,7 +166,7 @@ static int open_gate(System *system, Error *error) {
         r = run_program((const char *const[]){"systemctl", "start", GATE_SOCKET_UNIT, NULL}, slice_from(""), error);
         if (r < 0)
                 return r;
-        if (!gate_sshd_runs())
+        if (!sshd_runs())
                 return error_set(error, -ESRCH,
                                  "its sshd does not run as ssh.service. Run \"systemctl enable --now ssh\" there");
         return 0;
