@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from applications import Application, prepare, service
 from host_machines import form_cluster
 from hosts import Host, Hosts, wait_until
+from machines import Machines
 from shared_address import ADDRESS, Answer, Visitor, add_address
 
 SECONDS = 180
@@ -45,12 +46,13 @@ class Book:
         return wait_until(self.status, lambda: re.search(pattern, self.status()), SECONDS)
 
     def settle(self) -> None:
-        """Until the status is green, which promises that the data could recover."""
+        """Until the status is green, which promises that the data could recover, and until that would take the usual time."""
         wait_until(self.status, lambda: self.volume().get("recovery", {}).get("state") == "ready" and not self.volume()["transfers"], SECONDS)
         self.await_status("is all right")
         self.home = self.machines.hosts[self.volume()["hostname"]]
         self.others = [host for host in self.hosts if host is not self.home]
         self.writer = self.visitor.wait()
+        await_renewals(self.machines, name_of(self.home))
 
     def await_copy(self) -> None:
         """Of something that is written from now on. The first may have been under way."""
@@ -82,6 +84,20 @@ class Book:
 
     def stored(self) -> set[str]:
         return set(self.home.read("/var/lib/faering/containers/volumes/book_data/_data/rows").split())
+
+
+def await_renewals(machines: Machines, machine: str) -> None:
+    """A daemon that has started, hung or lost the store gives 15 minutes to a home that is lost within the next three seconds, as
+    after an outage. Any daemon may lead next. Three renewals span four seconds."""
+    key = f"/_coreos.com/fleet/machines/{machines.sh(machine, 'cat /etc/machine-id').strip()}/object"
+    indices = set()
+
+    def is_renewed_thrice() -> bool:
+        node = json.loads(machines.sh(machine, f"etcdctl --endpoints unix:///run/faering/store/client.sock -o json get {key}"))["node"]
+        indices.add(node["modifiedIndex"])
+        return len(indices) > 3
+
+    wait_until(f"{machine} has renewed its registration three times", is_renewed_thrice)
 
 
 def name_of(host: Host) -> str:

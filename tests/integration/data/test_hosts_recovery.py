@@ -34,31 +34,39 @@ def book_fixture(deployed: Book) -> Book:
 @contextlib.contextmanager
 def power_cut(book: Book) -> Iterator[None]:
     cut_power(book.home)
-    yield
-    restore_power(book.home)
+    try:
+        yield
+    finally:
+        restore_power(book.home)
 
 
 @contextlib.contextmanager
 def pulled_cable(book: Book) -> Iterator[None]:
     book.home.cut()
-    yield
-    book.home.heal()
+    try:
+        yield
+    finally:
+        book.home.heal()
 
 
 @contextlib.contextmanager
 def partition(book: Book) -> Iterator[None]:
     """Visitors still reach the home."""
     book.hosts.part([book.home], book.others)
-    yield
-    book.hosts.heal()
+    try:
+        yield
+    finally:
+        book.hosts.heal()
 
 
 @contextlib.contextmanager
 def one_way_partition(book: Book) -> Iterator[None]:
     for host in book.others:
         host.deaf_to(book.home)
-    yield
-    book.hosts.heal()
+    try:
+        yield
+    finally:
+        book.hosts.heal()
 
 
 def hanging_fleet(book: Book) -> contextlib.AbstractContextManager:
@@ -176,7 +184,6 @@ def test_an_outage_of_the_store_costs_a_stall_and_a_mended_link_is_fenced_too(bo
         assert "are silent until there is a majority" in " ".join(book.home.run("faering", "status").stdout.split())
         assert not book.home.read("/root/answer")
     wait_until("the same container answers on the same connection", lambda: book.writer in book.home.read("/root/answer"))
-    book.await_copy()  # a home that is lost in the first seconds after an outage gets 15 minutes, as if the outage had taken it
 
 
 def test_the_others_drop_the_packets_of_a_home_whose_lease_does_not_end(book: Book) -> None:
