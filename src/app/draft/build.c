@@ -122,11 +122,17 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
         return add(arguments, json_string(context));
 }
 
+static bool is_missing(const Drafting *service, const char *path) {
+        AppSource source = {0};
+
+        return service->input->look(service->input->disk->userdata, path, &source, &(Error){0}) >= 0 &&
+               source.kind == APP_SOURCE_MISSING;
+}
+
 /* 1: the file that the build would begin with does not exist, and there is a warning. A context at a URL is not looked at. */
 static int warn_if_nothing_to_build(Drafting *service, const json_t *build) {
         const char *context = json_text(build, "context"), *file = json_text(build, "dockerfile");
-        _cleanup_free_ char *path = NULL;
-        AppSource source = {0};
+        _cleanup_free_ char *path = NULL, *lower = str_printf("%s/dockerfile", context);
 
         if (context[0] != '/')
                 return 0;
@@ -134,10 +140,11 @@ static int warn_if_nothing_to_build(Drafting *service, const json_t *build) {
                 path = strdup(context);
         else
                 path = file[0] == '/' ? strdup(file) : str_printf("%s/%s", context, *file ? file : "Dockerfile");
-        if (!path)
+        if (!path || !lower)
                 return -ENOMEM;
-        if (service->input->look(service->input->disk->userdata, path, &source, &(Error){0}) < 0 ||
-            source.kind != APP_SOURCE_MISSING)
+        if (!is_missing(service, path))
+                return 0;
+        if ((!*file || str_equals(file, "Dockerfile")) && !is_missing(service, lower)) /* the builder takes that, too */
                 return 0;
         if (compose_warn(service->project, service->model, "build", "%s does not exist, so %s uses the image %s", path,
                          service->name, json_text(service->model, "image")) < 0)

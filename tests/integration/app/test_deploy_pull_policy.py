@@ -110,6 +110,13 @@ def named(site: tuple[HostMachines, PublicRegistry], name: str, image: str, **so
     return app
 
 
+def test_a_dockerfile_in_small_letters_is_built(site: tuple[HostMachines, PublicRegistry]) -> None:
+    with named(site, "small", f"{site[1].host}/small:1", build="app") as app:
+        app.write("app/dockerfile", dockerfile("built"))
+        assert "does not exist" not in app.deploy()
+        assert origins(app) == {"web": "built"}
+
+
 @pytest.mark.parametrize("policy", ["missing", pytest.param("always", marks=pytest.mark.variant)])
 def test_a_silent_registry_hands_out_no_build_of_another_application(site: tuple[HostMachines, PublicRegistry], policy: str) -> None:
     image = f"127.0.0.1:1/{policy}"  # nothing listens there
