@@ -61,6 +61,8 @@ static void test_what_belongs_to_production_is_reported_by_name(_unused_ void **
                 {WEB "    mem_limit: -1\n", "the memory limit of web is 256m"},
                 {WEB "    deploy: {resources: {limits: {cpus: 4, memory: 4g}, reservations: {cpus: 2}}}\n",
                  "processors of web is 0.7"},
+                {WEB "    mem_limit: 4g\n    cpus: 4\n    deploy: {resources: {limits: {cpus: 4, memory: 4g}}}\n",
+                 "the memory limit of web is 256m"},
                 {WEB "    cpu_quota: 400000\n", "cpu_quota of web"},
                 {WEB "    stop_grace_period: 1h\n", "stop_grace_period of web is 300s"},
                 {WEB "    logging: {driver: journald}\n", "logging of web"},

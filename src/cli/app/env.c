@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "app/deploy/keys.h"
 #include "app/deploy/project.h"
 #include "app/deploy/variables.h"
 #include "base/encode.h"
@@ -107,11 +108,21 @@ static int lock(App *app, AppName *room, App *holder) {
         return preview_is_pattern(app->name) ? 0 : app_read(app, false);
 }
 
+/* Any pattern can have variables, so a typing mistake would otherwise show only in a preview that lacks them. */
+static void tell_of_pattern(const App *app, const char *names) {
+        _cleanup_deploy_keys_ DeployKeys keys = {0};
+
+        printf("The next push of each preview %s will apply the change to %s.\n", app->name, names);
+        if (deploy_keys_load(app->fleet, app->name, &keys, &(Error){0}) == 0 && keys.length == 0)
+                ui_complain(app->ui, "warning: no key has the pattern %s yet; \"faering app keys\" lists all",
+                            app->name);
+}
+
 static void tell_of_change(const App *app, const char *names) {
         const PreviewMark *mark = &app->state.head.preview;
 
         if (preview_is_pattern(app->name)) {
-                printf("The next push of each preview %s will apply the change to %s.\n", app->name, names);
+                tell_of_pattern(app, names);
                 return;
         }
         if (head_is_preview(&app->state.head)) {
@@ -153,7 +164,7 @@ static int change(App *app, json_t *changes, IfStored if_stored) {
                         return ui_fail(
                                 app->ui,
                                 "%s has no variable %s; \"faering app env list %s\" names all. Nothing was changed",
-                                app->name, name, app->name);
+                                app->name, name, shell_word(app->name).text);
                 if (!json_is_null(value) && json_object_set(variables.values, name, value) < 0)
                         return app_out_of_memory(app);
                 variables.reach_env_file |= !json_is_null(value);

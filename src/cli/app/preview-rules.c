@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "app/deploy/keys.h"
 #include "app/deploy/previews.h"
 #include "app/draft/publish.h"
 #include "base/duration.h"
@@ -128,6 +129,38 @@ static void warn_of_orders(App *app, const char *domain) {
                     domain, domain + 1);
 }
 
+static bool is_of_any_key(const Head *head, const DeployKeys *keys) {
+        for (size_t i = 0; i < keys->length; i++)
+                if (preview_is_of_key(head, &keys->items[i]))
+                        return true;
+        return false;
+}
+
+/* A key that replaces another one often has another name, because the default is that of its file. */
+static int warn_of_orphans(App *app, const DeployKey *key) {
+        _cleanup_deploy_keys_ DeployKeys keys = {0};
+        _cleanup_heads_ Heads heads = {0};
+        Error error = ERROR_NONE;
+
+        if (ui_check(app->ui, deploy_keys_load(app->fleet, key->application, &keys, &error), &error) != 0 ||
+            app_read_heads(app, &heads) != 0)
+                return CLI_FAILED;
+        for (size_t i = 0; i < heads.names.length; i++) {
+                const Head *head = &heads.items[i];
+
+                if (!head_is_preview(head) || head->preview.is_ending ||
+                    !str_equals(head->preview.pattern, key->application) || is_of_any_key(head, &keys))
+                        continue;
+                ui_complain(app->ui,
+                            "warning: %s is a preview of the former key %s, so pushes to it fail until it expires. "
+                            "\"faering app allow %s %s --name %s\" hands that key's previews to this one",
+                            heads.names.items[i], head->preview.key, shell_word(key->application).text, key->name,
+                            head->preview.key);
+                break;
+        }
+        return 0;
+}
+
 /* A push does not ask about the CA's terms, because only an administrator can accept them. */
 int preview_rules_announce(App *app, const DeployKey *key) {
         _cleanup_free_ char *domain = deploy_key_preview_host(key, "");
@@ -146,7 +179,7 @@ int preview_rules_announce(App *app, const DeployKey *key) {
         if (entrance_ask_terms(app_group(app), &hosts, false) != 0)
                 return CLI_FAILED;
         warn_of_orders(app, domain);
-        return 0;
+        return warn_of_orphans(app, key);
 }
 
 int preview_rules_name_rest(App *app, const DeployKey *key) {

@@ -180,6 +180,18 @@ def test_the_advice_for_a_preview_works(one):
     key.ok("remove tip-1")
 
 
+def test_a_mistaken_pattern_or_name_of_a_key_is_reported(one):
+    key = allowed(one, "new-*")
+    assert "warning" not in one.sh("m1", "faering app env set 'new-*' A=b 2>&1")
+    assert "warning: no key has the pattern new*" in one.sh("m1", "faering app env set 'new*' A=b 2>&1")
+    refusal(key, "deploy new-1", project({"services": {"web": {"build": "."}}}))  # the preview exists all the same
+    assert "former" not in Key(one, "beside").allow("new-*", "--publish", "web:80=*.preview.test")
+    said = one.sh("m1", "faering app allow 'new-*' previews --name renamed 2>&1")
+    assert "new-1 is a preview of the former key previews" in said and "is not a preview" in refusal(key, "remove new-1")
+    assert "former" not in one.sh("m1", re.search('"(faering app allow .*)" hands', said)[1] + " 2>&1")
+    assert "removed with its data" in key.ok("remove new-1")
+
+
 def test_a_value_that_has_lost_its_quotes_is_explained(one):
     key = allowed(one, "word-*")
     for options, example in (("--subject Fix the cart", "--subject \"'two words'\""), ("--wait 1m --subject=Fix the cart -f a", "--subject \"'two"),
