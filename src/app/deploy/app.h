@@ -41,6 +41,7 @@ typedef struct App {
         json_t *places;                 /* the plan's rows for the machines of global units; may be NULL */
         Pairs pins;                     /* those of them that must get just that machine, if they have none */
         StringList crowded;             /* the services that have no room for an additional instance */
+        Pairs image_holders;            /* as in RolloutRequest; app_supply_version() sets it */
         json_t *routes;                 /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
         json_t *foreign_names; /* "NETWORK NAME" → another application that has the name there; NULL likewise */

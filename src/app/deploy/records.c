@@ -21,6 +21,7 @@ void app_deinit(App *app) {
         json_decref(app->places);
         pairs_deinit(&app->pins);
         string_list_deinit(&app->crowded);
+        pairs_deinit(&app->image_holders);
         json_decref(app->routes);
         json_decref(app->on_bridge);
         json_decref(app->off_bridge);

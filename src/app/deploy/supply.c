@@ -3,6 +3,8 @@
 
 #include "app/deploy/engine.h"
 #include "base/json.h"
+#include "base/text.h"
+#include "client/fleet/images.h"
 #include "client/fleet/names.h"
 
 /* `machine` NULL: that of the daemon, or another if that only votes. */
@@ -46,6 +48,56 @@ static bool has_other_image(const Version *version, const Service *service) {
         return version && (!old || !str_equals(old->image.use, service->image.use));
 }
 
+/* Adds the machines that have the image, by `answer` of /faering/v1/image-holders. */
+static int add_holders(const json_t *answer, const StringList *present, const ServiceImage *image, StringList *ids) {
+        json_auto_t *images = fleet_images_list(
+                answer, present, service_image_is_pinned(image) ? FLEET_IMAGES_PINNED : FLEET_IMAGES_IN_NO_REGISTRY);
+        const json_t *holders = json_object_get(json_find(images, "tag", image->tag), "holders");
+
+        for (size_t i = 0; i < json_array_size(holders); i++)
+                if (list_add_once(ids, json_item(holders, i)) < 0)
+                        return -ENOMEM;
+        return images ? 0 : -ENOMEM;
+}
+
+/* A new image is not announced yet, but mostly has the layers of the one that runs. */
+static int note_holders(App *app, const json_t *answer, const StringList *present, const Service *service) {
+        const Service *old = version_service(app->state.current, service->name);
+        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_buffer_ Buffer words = BUFFER_INIT;
+
+        if (add_holders(answer, present, &service->image, &ids) < 0)
+                return -ENOMEM;
+        if (old && add_holders(answer, present, &old->image, &ids) < 0)
+                return -ENOMEM;
+        string_list_sort(&ids);
+        for (size_t i = 0; i < ids.length; i++)
+                (void)buffer_printf(&words, "%s%s", i > 0 ? " " : "", ids.items[i]);
+        return pairs_set(&app->image_holders, service->name, text_of(&words));
+}
+
+static bool may_start_first(const App *app, const Version *version, const Service *service) {
+        return app->state.current && application_order(&app->state, version, service) == ORDER_STARTS_FIRST;
+}
+
+/* The holders are only a wish, so a refusal is no failure. Release 0.3.0 does not know them. */
+static int find_holders(App *app, const Version *version) {
+        const FleetRequest request = {.method = "GET", .target = "/faering/v1/image-holders", .takes_refusals = true};
+        _cleanup_string_list_ StringList present = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        version_foreach (version, service) {
+                if (!may_start_first(app, version, service))
+                        continue;
+                if (answer.status == 0 &&
+                    (app_send(app, &request, &answer) != 0 || app_list_machines(app, &present) != 0))
+                        return UI_FAILED;
+                if (present.length > 1 && note_holders(app, answer.json, &present, service) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
 int app_supply_version(App *app, const Version *version, bool checks_all) {
         _cleanup_string_list_ StringList done = {0};
 
@@ -66,7 +118,7 @@ int app_supply_version(App *app, const Version *version, bool checks_all) {
                     supply(app, service, NULL, &done) != 0)
                         return UI_FAILED;
         }
-        return 0;
+        return find_holders(app, version);
 }
 
 /* While a change is unfinished, the unit may be of either version. */

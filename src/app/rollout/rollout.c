@@ -54,13 +54,24 @@ static Unit make_unit(const Rollout *run, Part *part, unsigned number, bool is_t
                 .is_timer = is_timer};
 }
 
-/* With the mark, fleet does not take the stand-in for a second instance. One instance connects from the address of its name. */
-static int write_stand_in(Part *part) {
-        const char *text = part->texts[FORM_SERVICE];
+/*
+ * With the mark, fleet does not take the stand-in for a second instance. One instance connects from the address of its name.
+ * Visitors wait for the stand-in, so it prefers a machine that need not fetch the whole image.
+ */
+static int write_stand_in(const Rollout *run, Part *part) {
+        const Pairs *holders = run->request.image_holders;
+        Slice rest = slice_from(holders ? pairs_get(holders, part->service->name) : ""), machine;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        part->texts[FORM_STAND_IN] = str_printf("%s%s", text, strstr(text, "\n" APP_ENDPOINT) ? "StandIn=true\n" : "");
-        return part->texts[FORM_STAND_IN] ? text_hash(part->texts[FORM_STAND_IN], part->hashes[FORM_STAND_IN], NULL)
-                                          : -ENOMEM;
+        (void)buffer_append_string(&text, part->texts[FORM_SERVICE]);
+        if (strstr(part->texts[FORM_SERVICE], "\n" APP_ENDPOINT))
+                (void)buffer_append_string(&text, "StandIn=true\n");
+        while (rest.length > 0 && slice_split(&rest, ' ', &machine))
+                (void)buffer_printf(&text, "ImageOn=%.*s\n", (int)machine.length, machine.data);
+        part->texts[FORM_STAND_IN] = buffer_steal_string(&text, NULL);
+        if (!part->texts[FORM_STAND_IN])
+                return -ENOMEM;
+        return text_hash(part->texts[FORM_STAND_IN], part->hashes[FORM_STAND_IN], NULL);
 }
 
 static int add_part(Rollout *run, const Service *service, Error *error) {
@@ -81,7 +92,7 @@ static int add_part(Rollout *run, const Service *service, Error *error) {
         }
         unchanged = count_unchanged(run, part);
         part->units = calloc(forms * part->replicas + 1, sizeof(*part->units));
-        if (unchanged < 0 || !part->units || write_stand_in(part) < 0 ||
+        if (unchanged < 0 || !part->units || write_stand_in(run, part) < 0 ||
             text_networking(part->texts[FORM_SERVICE], &part->networking) < 0 ||
             map_put(&run->by_service, slice_from(service->name), part, NULL) < 0)
                 return -ENOMEM;

@@ -21,10 +21,12 @@ typedef struct RolloutRequest {
         const StringList *unselected; /* services that stay stopped if they are */
         const StringList *uploads;    /* services that need ROLLOUT_UPLOAD before they start */
         const StringList *crowded;    /* services for which the plan has found no room to start first */
-        const Pairs *homes;           /* new unit with data → the machine that the plan has named */
-        const Pairs *planned;         /* unit → the machine that the plan expects it to have */
-        const Pairs *copies;          /* volume → the ID of the copy that was just made of it */
-        Usec wait;                    /* --wait; 0: not given */
+        const Pairs
+                *image_holders; /* service → the IDs of the machines that have its layers, with blanks between them */
+        const Pairs *homes;     /* new unit with data → the machine that the plan has named */
+        const Pairs *planned;   /* unit → the machine that the plan expects it to have */
+        const Pairs *copies;    /* volume → the ID of the copy that was just made of it */
+        Usec wait;              /* --wait; 0: not given */
         bool can_ask;
         bool no_rollback;
 } RolloutRequest;

@@ -199,6 +199,7 @@ static int run_switch(App *app, AppChange *change) {
         if (app_options_copy(&before.options, &head->before) < 0)
                 return app_out_of_memory(app);
         change->request.crowded = &app->crowded;
+        change->request.image_holders = &app->image_holders;
         if (!change->request.homes)
                 change->request.homes = &app->pins;
         if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0)

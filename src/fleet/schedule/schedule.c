@@ -284,6 +284,7 @@ bool schedule_is_no_worse(const PictureUnit *unit, const PictureMachine *here, c
 
 typedef struct Score {
         size_t avoided, spread, load;
+        bool has_image;
 } Score;
 
 static bool score_is_better(const Score *a, const char *a_id, const Score *b, const char *b_id) {
@@ -291,13 +292,16 @@ static bool score_is_better(const Score *a, const char *a_id, const Score *b, co
                 return a->avoided < b->avoided;
         if (a->spread != b->spread)
                 return a->spread < b->spread;
+        if (a->has_image != b->has_image)
+                return a->has_image;
         if (a->load != b->load)
                 return a->load < b->load;
         return strcmp(a_id, b_id) < 0;
 }
 
 static Score score_of(const PictureUnit *unit, const PictureMachine *machine) {
-        return (Score){avoided_here(unit, machine), spread_here(unit, machine), load_without(machine, unit)};
+        return (Score){avoided_here(unit, machine), spread_here(unit, machine), load_without(machine, unit),
+                       string_list_contains(&unit->requirements->image_holders, machine->id)};
 }
 
 bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b) {
@@ -379,6 +383,7 @@ static Decision choose(const Picture *picture, const PictureUnit *unit, PictureT
         decision.load = best.load;
         decision.avoided = best.avoided;
         decision.spread = best.spread;
+        decision.has_image = best.has_image;
         decision.spreads = unit && unit->group ? unit->requirements->spread : NULL;
         return decision;
 }
@@ -467,7 +472,7 @@ Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
         Decision decision = {.quick = true, .unit = unit};
 
         if (picture->machines.length < SCHEDULE_QUICK_MACHINES || unit->counted || unit->group || unit->team || unit->avoids.length > 0 ||
-            unit->requirements->volumes.length > 0)
+            unit->requirements->volumes.length > 0 || unit->requirements->image_holders.length > 0)
                 return schedule_decide(picture, unit);
         decision.machine = picture_least_loaded(picture, unit, is_able, &decision.eligible);
         if (!decision.machine && !picture->index.valid) /* there was no memory for it */
@@ -478,6 +483,8 @@ Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
 }
 
 static void describe_wishes(const Decision *decision, Buffer *to) {
+        if (decision->has_image)
+                (void)buffer_append_string(to, " among those that have its image");
         if (decision->avoided > 0)
                 (void)buffer_printf(to, ", although %zu units that it avoids are there", decision->avoided);
         if (!decision->spreads)

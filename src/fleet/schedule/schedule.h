@@ -47,6 +47,7 @@ typedef struct Decision {
         size_t load;             /* units on the chosen machine, without this one */
         size_t avoided;          /* units there that it avoids */
         size_t spread;           /* others of its group on machines of the same value; SPREAD_NO_VALUE: it has none */
+        bool has_image;          /* the unit says that its image is there */
         bool quick;              /* the others were not looked at */
         const char *spreads;     /* the key of Spread=, borrowed from the unit; NULL without */
         Refusal refusals[OBSTACLE_KINDS];
@@ -70,8 +71,8 @@ typedef struct Decision {
 #define SPREAD_NO_VALUE SIZE_MAX
 
 /* Of the machines that may run the unit: those with the fewest units that it avoids, of these those whose value of Spread=
- * has the fewest of its group, then the one with the fewest units, then with the least ID. Where the unit is now does not
- * count. For units that are not global; the desired state is not looked at. */
+ * has the fewest of its group, then those with its image, then the one with the fewest units, then with the least ID. Where the
+ * unit is now does not count. For units that are not global; the desired state is not looked at. */
 Decision schedule_decide(const Picture *picture, const PictureUnit *unit);
 
 /* The same choice for one that is placed nowhere, without looking at every machine: by the picture's index. Tells of no

@@ -19,6 +19,7 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         }
         free(requirements->metadata);
         string_list_deinit(&requirements->avoids);
+        string_list_deinit(&requirements->image_holders);
         free(requirements->spread);
         free(requirements->spread_group);
         free(requirements->health_check);
@@ -56,9 +57,10 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
         return !requirements->global && !requirements->machine_id && requirements->peers.length == 0 &&
                requirements->conflicts.length == 0 && requirements->replaces.length == 0 &&
                requirements->n_metadata == 0 && requirements->avoids.length == 0 && !requirements->spread &&
-               requirements->move_after == 0 && requirements->failures_within == plain->failures_within &&
-               !requirements->stop_on_partition && !requirements->no_overlap && !requirements->health_check &&
-               requirements->volumes.length == 0 && requirements->health_interval == plain->health_interval &&
+               requirements->image_holders.length == 0 && requirements->move_after == 0 &&
+               requirements->failures_within == plain->failures_within && !requirements->stop_on_partition &&
+               !requirements->no_overlap && !requirements->health_check && requirements->volumes.length == 0 &&
+               requirements->health_interval == plain->health_interval &&
                requirements->health_timeout == plain->health_timeout && !unit_application_key(requirements);
 }
 
@@ -112,6 +114,7 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
             (r = string_list_add_all(&result.conflicts, &from->conflicts)) < 0 ||
             (r = string_list_add_all(&result.replaces, &from->replaces)) < 0 ||
             (r = string_list_add_all(&result.volumes, &from->volumes)) < 0 ||
+            (r = string_list_add_all(&result.image_holders, &from->image_holders)) < 0 ||
             (r = string_list_add_all(&result.avoids, &from->avoids)) < 0)
                 return r;
         result.metadata = calloc(from->n_metadata + 1, sizeof(*result.metadata));
@@ -418,6 +421,13 @@ static bool is_word(const char *value, const char *word) {
         return value && strcasecmp(value, word) == 0;
 }
 
+static int read_image_holders(const UnitFile *file, StringList *ids) {
+        for (const UnitOption *option = NULL; (option = unitfile_next(file, "X-Faering", "ImageOn", option));)
+                if (string_list_add(ids, option->value) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 static int read_own(const UnitFile *file, const char *name, UnitRequirements *result) {
         _cleanup_free_ char *move = NULL, *within = NULL, *partition = NULL, *overlap = NULL;
         _cleanup_string_list_ StringList avoids = {0};
@@ -542,8 +552,9 @@ int unit_requirements_read(const UnitFile *file, const char *name, UnitRequireme
             (r = read_spellings(file, &spellings_metadata, name, &metadata)) < 0 ||
             (r = add_metadata(&result, &metadata)) < 0 ||
             (r = read_spellings(file, &spellings_global, name, &globals)) < 0 ||
-            (r = read_own(file, name, &result)) < 0 || (r = read_health(file, name, &result)) < 0 ||
-            (r = read_volumes(file, name, &result.volumes)) < 0 || (r = read_application_keys(file, name, &result)) < 0)
+            (r = read_image_holders(file, &result.image_holders)) < 0 || (r = read_own(file, name, &result)) < 0 ||
+            (r = read_health(file, name, &result)) < 0 || (r = read_volumes(file, name, &result.volumes)) < 0 ||
+            (r = read_application_keys(file, name, &result)) < 0)
                 return r;
         if (machines.length > 0)
                 result.machine_id = take_ptr(machines.items[0]);

@@ -55,7 +55,9 @@ typedef struct UnitRequirements {
         size_t n_metadata;
 
         /* keys of our own (docs/units.md) */
-        StringList avoids;       /* Avoids=: globs; as conflicts, but only a wish */
+        StringList avoids; /* Avoids=: globs; as conflicts, but only a wish */
+        StringList
+                image_holders;   /* ImageOn= in [X-Faering]: IDs of machines that it prefers to others with less load */
         char *spread;            /* Spread=: a metadata key whose values share the group; NULL */
         char *spread_group;      /* its second word, or the template, or the unit's name; NULL without spread */
         UnitResources resources; /* Memory=, CPU=; of [Service] MemoryMax=, CPUQuota= */

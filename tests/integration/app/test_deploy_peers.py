@@ -9,7 +9,7 @@ import shutil
 import subprocess
 
 import pytest
-from applications import CHECK, Application, prepare, service
+from applications import CHECK, Application, edition, prepare, service
 from fleets import wait_for
 from machines import Machines
 from probes import pack
@@ -99,6 +99,32 @@ def test_one_instance_connects_from_its_name_also_while_it_is_replaced(three):
         assert set(senders(app)) < set(own)
         app.app("scale", "web=1")
         wait_for("it has its name's address again", lambda: app.sh("web", "wget -qO /dev/null http://witness/true") == "" and senders(app) == named)
+
+
+@pytest.mark.variant
+def test_the_additional_instance_prefers_a_machine_with_the_layers(three):
+    def holders():
+        return {name for name in three.names if "layers." in three.sh(name, "docker images --format '{{.Tag}}'")}
+
+    def announced():
+        answer = three.sh("m1", "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-holders")
+        records = [json.loads(record["value"]) for record in json.loads(answer)["records"]]
+        return sum(":layers." in tag and entry.get("has", False) for record in records for tag, entry in record["images"].items())
+
+    web = service("touch /tmp/well; httpd -h /bin", healthcheck=CHECK, build=".", **{"x-faering": {"publish": "80=layers.test"}})
+    del web["image"]
+    with edition(Application(three, "layers", {"web": web}), "first") as app:
+        three.sh("m1", "faering machine cordon m2 m3")
+        try:
+            app.deploy()
+        finally:
+            three.sh("m1", "faering machine uncordon m2 m3")
+        (second,) = holders() - {"m1"}
+        wait_for("both say that they have the image", lambda: announced() == 2)
+        with Application(three, "ballast", {"idle": service(scale=2, **on(second))}) as ballast:
+            ballast.deploy()
+            assert "additional instance" in edition(app, "second").deploy()
+            assert holders() == {"m1", second}
 
 
 @pytest.mark.parametrize("bound", [{}, {"mac_address": "02:42:ac:11:00:42"}], ids=["cluster", "bridges"])
