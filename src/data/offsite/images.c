@@ -73,6 +73,7 @@ int offsite_digest_images(StringList *tags, char ret[static APP_DIGEST_TEXT]) {
         return buffer_failed(&text) ?: app_digest(buffer_text(&text), ret);
 }
 
+/* A preview may end at any moment, and each push to one would make all images go off-site again. */
 static int list_images(FleetClient *fleet, Images *images, Error *error) {
         _cleanup_heads_ Heads heads = {0};
         int r = app_load_heads(fleet, &heads, error);
@@ -80,6 +81,8 @@ static int list_images(FleetClient *fleet, Images *images, Error *error) {
         if (r < 0)
                 return r;
         for (size_t i = 0; i < heads.names.length; i++) {
+                if (head_is_preview(&heads.items[i]))
+                        continue;
                 r = add_application(fleet, heads.names.items[i], &heads.items[i], images, error);
                 if (r < 0)
                         return r;
