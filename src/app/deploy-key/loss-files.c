@@ -164,13 +164,14 @@ static bool is_litter(const char *path) {
                str_ends_with(path, "~");
 }
 
-static int refuse_file(const LossPair *pair, const char *path, Error *error) {
-        return error_set(error, -EPERM,
-                         "%s would lose %s, which the archive lacks" LOSS_UNCHANGED SEND_IT LOSS_IF_MEANT,
-                         pair->wanted.service->name, shown(pair->check, path), pair->check->app->name);
+static int refuse_file(const LossPair *pair, const char *path) {
+        return loss_refuse(pair->check,
+                           str_printf("%s would lose %s, which the archive lacks", pair->wanted.service->name,
+                                      shown(pair->check, path)),
+                           str_printf(SEND_IT LOSS_IF_MEANT, pair->check->app->name));
 }
 
-static int check_removed(const LossPair *pair, const char *phrase, bool minds_ignored, Error *error) {
+static int check_removed(const LossPair *pair, const char *phrase, bool minds_ignored) {
         _cleanup_(mounted_deinit) Mounted file = {0};
         int length, r;
 
@@ -179,21 +180,21 @@ static int check_removed(const LossPair *pair, const char *phrase, bool minds_ig
         if (!file.source)
                 return 0;
         if (file.is_data && is_missing_or_empty(pair->check, file.source))
-                return refuse_file(pair, file.source, error);
+                return refuse_file(pair, file.source);
         length = minds_ignored && !is_litter(file.path) ? loss_find_ignored(pair->check, file.path) : 0;
         if (length < 0)
                 return length;
         if (length > 0) {
                 file.path[length] = '\0';
-                return is_missing_or_empty(pair->check, file.path) ? refuse_file(pair, file.path, error) : 0;
+                return is_missing_or_empty(pair->check, file.path) ? refuse_file(pair, file.path) : 0;
         }
         *strrchr(file.path, '/') = '\0';
         r = lacks_submodule(pair->check, file.path);
-        return r > 0 ? refuse_file(pair, file.path, error) : r;
+        return r > 0 ? refuse_file(pair, file.path) : r;
 }
 
 /* A large folder is not in the bundle, so only the notes say what it had. */
-static int check_uploaded(const LossPair *pair, const char *inside, Error *error) {
+static int check_uploaded(const LossPair *pair, const char *inside) {
         const json_t *mount = find_bind(pair, inside);
         _cleanup_free_ char *path = NULL;
         int r;
@@ -207,15 +208,15 @@ static int check_uploaded(const LossPair *pair, const char *inside, Error *error
                 return 0;
         r = lacks_submodule(pair->check, path);
         if (r != 0)
-                return r < 0 ? r : refuse_file(pair, path, error);
+                return r < 0 ? r : refuse_file(pair, path);
         r = loss_find_ignored(pair->check, path);
         if (r <= 0)
                 return r;
         path[r] = '\0';
-        return look(pair->check, path).kind == APP_SOURCE_MISSING ? refuse_file(pair, path, error) : 0;
+        return look(pair->check, path).kind == APP_SOURCE_MISSING ? refuse_file(pair, path) : 0;
 }
 
-static int check_pointers(const LossPair *pair, Error *error) {
+static int check_pointers(const LossPair *pair) {
         const json_t *file, *old;
         size_t i;
 
@@ -224,35 +225,36 @@ static int check_pointers(const LossPair *pair, Error *error) {
                         continue;
                 old = json_find(pair->running.files, "path", json_text(file, "path"));
                 if (old && !str_starts_with(json_text(old, "data"), LFS_POINTER))
-                        return error_set(error, -EPERM,
-                                         "%s would get pointers of Git LFS in place of its files" LOSS_UNCHANGED
-                                         "Have the job run \"git lfs pull\", and send \"tar -c --exclude=.git .\"",
-                                         pair->wanted.service->name);
+                        return loss_refuse(
+                                pair->check,
+                                str_printf("%s would get pointers of Git LFS in place of its files",
+                                           pair->wanted.service->name),
+                                strdup("Have the job run \"git lfs pull\", and send \"tar -c --exclude=.git .\""));
         }
         return 0;
 }
 
-int loss_check_files(const LossPair *pair, Error *error) {
+int loss_check_files(const LossPair *pair) {
         const int brings = pair->author == INPUTS_OF_KEY ? 1 : brings_ignored(pair);
 
         if (brings < 0)
                 return brings;
         for (size_t i = 0; i < json_array_size(pair->phrases); i++) {
-                const int r = check_removed(pair, json_item(pair->phrases, i), brings == 0, error);
+                const int r = check_removed(pair, json_item(pair->phrases, i), brings == 0);
 
                 if (r < 0)
                         return r;
         }
         for (size_t i = 0; i < pair->running.service->inputs.uploaded.length; i++) {
-                const int r = check_uploaded(pair, pair->running.service->inputs.uploaded.items[i], error);
+                const int r = check_uploaded(pair, pair->running.service->inputs.uploaded.items[i]);
 
                 if (r < 0)
                         return r;
         }
-        return check_pointers(pair, error);
+        return check_pointers(pair);
 }
 
-int loss_check_secrets(const LossCheck *check, Error *error) {
+int loss_check_secrets(const LossCheck *check) {
         static const char *const kinds[] = {"configs", "secrets"};
         const ComposeProject *project = check->input.project;
         const json_t *declared;
@@ -261,16 +263,18 @@ int loss_check_secrets(const LossCheck *check, Error *error) {
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 json_object_foreach (json_object_get(project->model, kinds[i]), name, declared) {
                         const char *path = json_text(declared, "file");
+                        Error placed;
 
-                        if (!*path || look(check, path).kind != APP_SOURCE_MISSING)
+                        if (!volume_contains(check->archive, path) || look(check, path).kind != APP_SOURCE_MISSING)
                                 continue;
-                        (void)compose_refuse(
-                                project, declared, "file", error,
-                                "%s does not exist in the archive" LOSS_UNCHANGED
-                                "Write \"environment: NAME\" instead, and let an administrator store the content with "
-                                "\"faering app env set %s --if-missing NAME\"",
-                                shown(check, path), check->app->name);
-                        return -EPERM;
+                        (void)compose_refuse(project, declared, "file", &placed, "%s does not exist in the archive",
+                                             shown(check, path));
+                        if (loss_refuse(check, strdup(placed.text),
+                                        str_printf("Write \"environment: NAME\" instead, and let an administrator "
+                                                   "store the content with "
+                                                   "\"faering app env set %s --if-missing NAME\"",
+                                                   check->app->name)) < 0)
+                                return -ENOMEM;
                 }
         return 0;
 }

@@ -14,8 +14,6 @@
 
 #define KEYS_WITH_FILES "configs extends include secrets volumes"
 
-enum { NAMES_BYTES = 100 }; /* so that an Error has room for the advice */
-
 /* In ascending order. */
 typedef enum Effect { EFFECT_NONE, EFFECT_PERHAPS, EFFECT_CHANGES, EFFECT_REMOVES } Effect;
 
@@ -159,7 +157,8 @@ static int lacks_line(const LossPair *pair, const char *name) {
         return path ? loss_find_ignored(pair->check, path) : -ENOMEM;
 }
 
-static int add_lines(const LossPair *pair, StringList *lost) {
+/* It leaves out those that are `named` already. */
+static int add_lines(const LossPair *pair, const StringList *named, StringList *lost) {
         json_auto_t *container = app_container_of(pair->running.files);
         const json_t *entries = json_object_get(json_object_get(container, "create"), "Env");
 
@@ -167,7 +166,7 @@ static int add_lines(const LossPair *pair, StringList *lost) {
                 _cleanup_free_ char *name = strndup(json_item(entries, i), strcspn(json_item(entries, i), "="));
                 const int r = name ? lacks_line(pair, name) : -ENOMEM;
 
-                if (r < 0 || (r > 0 && list_add_once(lost, name) < 0))
+                if (r < 0 || (r > 0 && !string_list_contains(named, name) && list_add_once(lost, name) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -188,20 +187,14 @@ static const char *find_source(const LossPair *pair, ComposeInputKind kind, cons
         return ".env";
 }
 
-/* It names those that have the source of the first, so that one command stores them. */
-static int refuse(const LossPair *pair, ComposeInputKind kind, const StringList *lost, Error *error) {
-        const char *app = pair->check->app->name, *file = find_source(pair, kind, lost->items[0]);
+/* Names the lost variables that came from `file`, so that one command stores them. */
+static int refuse_source(const LossPair *pair, ComposeInputKind kind, const StringList *lost, const char *file) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT, ways = BUFFER_INIT;
-        size_t more = 0;
+        const char *app = pair->check->app->name;
 
-        for (size_t i = 0; i < lost->length; i++) {
-                if (buffer_length(&names) < NAMES_BYTES && str_equals(file, find_source(pair, kind, lost->items[i])))
+        for (size_t i = 0; i < lost->length; i++)
+                if (str_equals(file, find_source(pair, kind, lost->items[i])))
                         text_list(&names, lost->items[i]);
-                else
-                        more++;
-        }
-        if (more > 0)
-                (void)buffer_printf(&names, " and %zu more", more);
         if (*file)
                 (void)buffer_printf(&ways,
                                     "If the key may read their whole file, \"faering app env set %s --if-missing "
@@ -214,23 +207,37 @@ static int refuse(const LossPair *pair, ComposeInputKind kind, const StringList 
                                     app);
         else
                 (void)buffer_append_string(&ways, "If the new value is meant, push once with -e NAME=VALUE");
-        return error_set(error, -EPERM,
-                         "%s would lose values that the running version has and this push lacks: %s" LOSS_UNCHANGED
-                         "An administrator stores each with \"faering app env set %s --if-missing NAME\". %s",
-                         pair->wanted.service->name, text_of(&names), app, text_of(&ways));
+        if (buffer_failed(&names) || buffer_failed(&ways))
+                return -ENOMEM;
+        return loss_refuse(
+                pair->check,
+                str_printf("%s would lose values that the running version has and this push lacks: %s",
+                           pair->wanted.service->name, text_of(&names)),
+                str_printf("An administrator stores each with \"faering app env set %s --if-missing NAME\". %s", app,
+                           text_of(&ways)));
 }
 
-int loss_check_variables(const LossPair *pair, Error *error) {
-        _cleanup_string_list_ StringList lost = {0};
+static int refuse(const LossPair *pair, ComposeInputKind kind, const StringList *lost) {
+        _cleanup_string_list_ StringList files = {0};
+
+        for (size_t i = 0; i < lost->length; i++)
+                if (list_add_once(&files, find_source(pair, kind, lost->items[i])) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < files.length; i++)
+                if (refuse_source(pair, kind, lost, files.items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int loss_check_variables(const LossPair *pair) {
+        _cleanup_string_list_ StringList variables = {0}, lines = {0};
 
         compose_inputs_foreach (pair->check->input.project, input)
                 if (input->kind == COMPOSE_VARIABLE &&
                     (!*input->service || str_equals(input->service, pair->wanted.service->name)) &&
-                    add_variable(pair, input, &lost) < 0)
+                    add_variable(pair, input, &variables) < 0)
                         return -ENOMEM;
-        if (lost.length > 0)
-                return refuse(pair, COMPOSE_VARIABLE, &lost, error);
-        if (add_lines(pair, &lost) < 0)
+        if (refuse(pair, COMPOSE_VARIABLE, &variables) < 0 || add_lines(pair, &variables, &lines) < 0)
                 return -ENOMEM;
-        return lost.length > 0 ? refuse(pair, COMPOSE_LINE, &lost, error) : 0;
+        return refuse(pair, COMPOSE_LINE, &lines);
 }

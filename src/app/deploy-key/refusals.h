@@ -13,6 +13,7 @@ typedef enum Gravity {
         GRAVITY_REACH,     /* ports, names, networks, volumes and images of others */
         GRAVITY_DATA,
         GRAVITY_RESTRICTION, /* it would end one, or weaken the copies */
+        GRAVITY_LOSS,        /* the push lacks something that the running version has */
         GRAVITY_SETTING,
 } Gravity;
 

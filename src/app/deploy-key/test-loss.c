@@ -32,6 +32,14 @@ static json_t *bundle_of(const Side *side, const Service *service) {
         return json_pack("[{s:s, s:s}]", "path", "container.json", "data", text_of(&data));
 }
 
+static void put_into_words(KeyRefusals *refusals, Buffer *to) {
+        _cleanup_string_list_ StringList lines = {0};
+
+        assert_int_equal(key_refusals_word(refusals, "", &lines), 0);
+        for (size_t i = 0; i < lines.length; i++)
+                assert_int_equal(buffer_printf(to, "%s\n", lines.items[i]), 0);
+}
+
 /* It compares the first service of each side. */
 static void expect(Case one) {
         _cleanup_side_ Side running = {0}, pushed = {0};
@@ -40,9 +48,11 @@ static void expect(Case one) {
         const ComposeDisk disk = {read_bundle, &archive};
         Application app = {.name = "shop"};
         LossCheck check = {&app, .input = {&pushed.project, &disk, .look = look_by_name}, .archive = "/project"};
+        _cleanup_key_refusals_ KeyRefusals refusals = {0};
+        _cleanup_buffer_ Buffer said = BUFFER_INIT;
         Error error = ERROR_NONE;
-        int r;
 
+        check.refusals = &refusals;
         if (side_draft(slice_from(one.running), &running, &error) < 0 || side_draft(archive, &pushed, &error) < 0)
                 fail_msg("%s", error.text);
         check.granted = app.current = running.draft.version;
@@ -51,12 +61,13 @@ static void expect(Case one) {
                 assert_int_equal(loss_note_inputs(&running.project, &app.head.options, one.author, service), 0);
         old = bundle_of(&running, app.current->services[0]);
         new = bundle_of(&pushed, check.wanted->services[0]);
-        r = loss_check_service(&check, (AppSide){app.current->services[0], old},
-                               (AppSide){check.wanted->services[0], new}, &error);
-        if (r == 0)
-                r = loss_check_version(&check, &error);
-        if (one.refusal ? r != -EPERM || !strstr(error.text, one.refusal) : r != 0)
-                fail_msg("%s\n---\n%s\ngot %d \"%s\"", one.running, one.pushed, r, error.text);
+        assert_int_equal(loss_check_service(&check, (AppSide){app.current->services[0], old},
+                                            (AppSide){check.wanted->services[0], new}),
+                         0);
+        assert_int_equal(loss_check_version(&check), 0);
+        put_into_words(&refusals, &said);
+        if (one.refusal ? !strstr(text_of(&said), one.refusal) : key_refusals_exist(&refusals))
+                fail_msg("%s\n---\n%s\ngot \"%s\"", one.running, one.pushed, text_of(&said));
 }
 
 static void test_a_missing_variable_is_found_in_any_setting(_unused_ void **state) {
@@ -101,7 +112,12 @@ static void test_edits_are_told_from_losses(_unused_ void **state) {
                 {INPUTS_OF_PERSON, USES ENV, "services: {app: {image: i, environment: [X=$P]}}", "app would lose"},
                 {INPUTS_OF_PERSON, USES ENV, USES, "shop --if-missing --env-file .env\""},
                 {INPUTS_OF_PERSON, OPTIONAL("") "\n== b.env\nX=b", OPTIONAL(""), "--if-missing --env-file b.env\""},
-                {INPUTS_OF_PERSON, OPTIONAL("") "\n== a.env\nX=a\n== b.env\nY=b", OPTIONAL(""), "lacks: X and 1 more."},
+                {INPUTS_OF_PERSON, OPTIONAL("") "\n== a.env\nX=a\n== b.env\nY=b", OPTIONAL(""), "lacks: X."},
+                {INPUTS_OF_PERSON, OPTIONAL("") "\n== a.env\nX=a\n== b.env\nY=b", OPTIONAL(""), "lacks: Y."},
+                {INPUTS_OF_PERSON, OPTIONAL("user: $P, ") ENV "\n== a.env\nX=a" OVERRIDE WEB("hostname: a"),
+                 OPTIONAL("user: $P, "), "these are 3 refusals"},
+                {INPUTS_OF_PERSON, WEB("user: $P, env_file: [{path: .env, required: false}]") ENV,
+                 WEB("user: $P, env_file: [{path: .env, required: false}]"), "lacks: P. Nothing was changed"},
                 {INPUTS_UNKNOWN, WEB("user: a"), USES, NULL},
                 {INPUTS_UNKNOWN, WEB("environment: [X=a]"), WEB("environment: [X=PA$SWORD]"),
                  "lacks: a variable in X."},
@@ -130,14 +146,18 @@ static void test_an_option_for_copies_does_not_end_by_accident(_unused_ void **s
         _cleanup_side_ Side running = {0}, pushed = {0};
         char hourly[] = "1h";
         Application app = {.name = "shop", .head.options.copies[COPY_KEY_EVERY].value = hourly};
+        _cleanup_key_refusals_ KeyRefusals refusals = {0};
         Error error = ERROR_NONE;
 
         assert_int_equal(side_draft(slice_from(TWO("")), &running, &error), 0);
         assert_int_equal(side_draft(slice_from(TWO("x-faering: {copy_every: 1min}")), &pushed, &error), 0);
         app.current = running.draft.version;
-        assert_int_equal(loss_check_version(&(LossCheck){&app, .wanted = app.current}, &error), 0);
-        assert_int_equal(loss_check_version(&(LossCheck){&app, .wanted = pushed.draft.version}, &error), -EPERM);
-        assert_non_null(strstr(error.text, "a would lose the option --copy-every"));
+        assert_int_equal(loss_check_version(&(LossCheck){&app, .wanted = app.current, .refusals = &refusals}), 0);
+        assert_int_equal(refusals.length, 0);
+        assert_int_equal(loss_check_version(&(LossCheck){&app, .wanted = pushed.draft.version, .refusals = &refusals}),
+                         0);
+        assert_int_equal(refusals.length, 1);
+        assert_non_null(strstr(refusals.items[0]->text, "a would lose the option --copy-every"));
 }
 
 int main(void) {

@@ -20,6 +20,7 @@ void confinement_deinit(Confinement *confinement) {
         json_decref(confinement->containers);
         json_decref(confinement->running);
         string_list_deinit(&confinement->images);
+        key_refusals_deinit(&confinement->refusals);
 }
 
 static bool is_by_key(const Version *version) {
@@ -108,10 +109,9 @@ typedef struct Look {
         const Version *version;
         const Project *project;
         const StringList *shared, *staying;
-        KeyRefusals *refusals;
 } Look;
 
-static KeyCheck check_of(App *app, const Confinement *confinement, Look look) {
+static KeyCheck check_of(App *app, Confinement *confinement, Look look) {
         return (KeyCheck){.key = app->key,
                           .app = &app->state,
                           .granted = {confinement->granted, confinement->containers},
@@ -121,10 +121,10 @@ static KeyCheck check_of(App *app, const Confinement *confinement, Look look) {
                           .shared = look.shared,
                           .images = &confinement->images,
                           .staying = look.staying,
-                          .refusals = look.refusals};
+                          .refusals = &confinement->refusals};
 }
 
-static int add_refusals(App *app, const Confinement *confinement, Look look) {
+static int add_refusals(App *app, Confinement *confinement, Look look) {
         KeyCheck check = check_of(app, confinement, look);
         json_auto_t *containers = NULL;
 
@@ -135,8 +135,8 @@ static int add_refusals(App *app, const Confinement *confinement, Look look) {
         return 0;
 }
 
-static int tell_refusals(App *app, const Confinement *confinement, Look look) {
-        const KeyCheck check = check_of(app, confinement, look);
+int confinement_tell(App *app, Confinement *confinement, const Version *version, const Project *project) {
+        const KeyCheck check = check_of(app, confinement, (Look){version, .project = project});
         _cleanup_string_list_ StringList lines = {0};
 
         if (key_word_refusals(&check, &lines) < 0)
@@ -233,16 +233,30 @@ static int check_releases(App *app, const Version *version) {
         return 0;
 }
 
-/* Finishes the draft without a build or a pull, as if each service kept its image. Returns a negative errno. */
+/* The running image, under the name that the draft asks for. NULL without memory. */
+static json_t *assume_image(const App *app, const AppDraft *draft, const Service *service) {
+        const json_t *wanted = json_object_get(json_object_get(draft->work, service->name), "image");
+        const Service *running = version_service(app->state.current, service->name);
+        json_auto_t *image = running ? service_write_image(running) : json_pack("{s:s}", "use", "");
+
+        if (!json_object_get(wanted, "arguments") &&
+            json_object_set(image, "name", json_object_get(wanted, "name")) < 0)
+                return NULL;
+        return take_ptr(image);
+}
+
+/* Finishes the draft without a build or a pull, as if each service that has no image yet kept its own. Returns a negative errno. */
 static int finish_without_images(const App *app, Project *project) {
         AppDraft *draft = &project->draft;
         Error error = ERROR_NONE;
         int r;
 
         version_foreach (draft->version, service) {
-                const Service *running = version_service(app->state.current, service->name);
-                json_auto_t *image = running ? service_write_image(running) : json_pack("{s:s}", "use", "");
+                json_auto_t *image = NULL;
 
+                if (*(service->image.use ?: ""))
+                        continue;
+                image = assume_image(app, draft, service);
                 r = image ? app_draft_set_image(draft, service, image, &error) : -ENOMEM;
                 if (r < 0)
                         return r;
@@ -256,18 +270,6 @@ static int finish_without_images(const App *app, Project *project) {
         return 0;
 }
 
-/* The deploy ends after a refusal of the first look, so this adds what the last one would refuse. The draft is spoilt then. */
-static int look_ahead(App *app, const Confinement *confinement, Project *project, Look look) {
-        _cleanup_string_list_ StringList shared = {0};
-
-        if (finish_without_images(app, project) < 0) /* the next push will name that mistake */
-                return 0;
-        if (list_shared(app, look.version, confinement->granted, &shared) != 0)
-                return UI_FAILED;
-        look.shared = &shared;
-        return add_refusals(app, confinement, look);
-}
-
 static int list_staying(const Project *project, const StringList *only, const Version *current, StringList *staying) {
         const Version *const both[] = {project->draft.version, current};
 
@@ -278,44 +280,50 @@ static int list_staying(const Project *project, const StringList *only, const Ve
         return string_list_add_all(staying, &project->compose.disabled);
 }
 
-int confinement_check_project(App *app, const Confinement *confinement, Project *project) {
+int confinement_look_ahead(App *app, Confinement *confinement, Project *project, StringList *staying,
+                           bool *ret_is_finished) {
+        const Version *version = project->draft.version;
+        _cleanup_string_list_ StringList shared = {0};
+
+        if (list_staying(project, confinement->only, app->state.current, staying) < 0)
+                return app_out_of_memory(app);
+        *ret_is_finished = finish_without_images(app, project) >= 0;
+        if (!*ret_is_finished) /* the next push will name that mistake */
+                return 0;
+        if (list_shared(app, version, confinement->granted, &shared) != 0)
+                return UI_FAILED;
+        return add_refusals(app, confinement, (Look){version, project, &shared, staying});
+}
+
+int confinement_check_project(App *app, Confinement *confinement, Project *project) {
         const AppKnown known = {.renamed = &app->state.head.renamed,
                                 .publish = &app->state.head.options.publish,
                                 .current = app->state.current,
                                 .data = &app->paths.data};
-        _cleanup_key_refusals_ KeyRefusals refusals = {0};
-        _cleanup_string_list_ StringList staying = {0};
-        Look look = {.project = project, .refusals = &refusals};
 
-        key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, app->key, &refusals);
+        key_check_project(&project->compose, DEPLOY_KEY_ARCHIVE, app->key, &confinement->refusals);
+        confinement->may_gather = !key_refusals_exist(&confinement->refusals);
         if (app_note_data_paths(app) != 0 || rename_new_volumes(app, project->draft.version) != 0 ||
             project_redraft(app->ui, project, &known) != 0)
                 return UI_FAILED;
-        look.version = project->draft.version;
-        if (add_refusals(app, confinement, look) != 0)
-                return UI_FAILED;
-        if (!key_refusals_exist(&refusals))
-                return 0;
-        if (list_staying(project, confinement->only, app->state.current, &staying) < 0)
-                return app_out_of_memory(app);
-        look.staying = &staying;
-        if (look_ahead(app, confinement, project, look) != 0)
-                return UI_FAILED;
-        return tell_refusals(app, confinement, look);
+        return add_refusals(app, confinement, (Look){project->draft.version, .project = project});
 }
 
-int confinement_check_version(App *app, const Confinement *confinement, const Version *version,
-                              const Project *project) {
-        _cleanup_key_refusals_ KeyRefusals refusals = {0};
+static int look_last(App *app, Confinement *confinement, const Version *version, const Project *project) {
         _cleanup_string_list_ StringList shared = {0};
-        const Look look = {version, project, &shared, .refusals = &refusals};
 
         if (deploy_key_is_for_previews(app->key) && project && preview_check_host(app) != 0)
                 return UI_FAILED;
         if (app_check_key(app) != 0 || check_releases(app, version) != 0 ||
-            list_shared(app, version, confinement->granted, &shared) != 0 || add_refusals(app, confinement, look) != 0)
+            list_shared(app, version, confinement->granted, &shared) != 0)
                 return UI_FAILED;
-        return tell_refusals(app, confinement, look);
+        return add_refusals(app, confinement, (Look){version, project, .shared = &shared});
+}
+
+int confinement_check_version(App *app, Confinement *confinement, const Version *version, const Project *project) {
+        const int code = look_last(app, confinement, version, project);
+
+        return confinement_tell(app, confinement, version, project) ?: code;
 }
 
 static void note_root(const App *app, const DeployKey *key, const char *why, bool is_known) {

@@ -63,14 +63,18 @@ int confined_images_pull(const ConfinedImages *images, const char *name, const c
 int confined_images_refuse(const ConfinedImages *images, const json_t *service, const char *why) {
         const char *name = json_text(service, "image");
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        Error error = ERROR_NONE;
+        _cleanup_free_ char *advice = NULL;
+        Error placed;
 
         if (ask(images, name, &answer) != 0)
                 return UI_FAILED;
-        (void)compose_refuse(images->wishes->project, service, "image", &error,
-                             "the image %.200s %s. " APPLICATION_IMAGE_ADVICE, name, why,
-                             shell_word(images->app->key->application).text, json_text(answer.json, "Repository"));
-        return ui_fail(images->app->ui, "%s", error.text);
+        advice = str_printf(APPLICATION_IMAGE_ADVICE, shell_word(images->app->key->application).text,
+                            json_text(answer.json, "Repository"));
+        if (!advice)
+                return app_out_of_memory(images->app);
+        (void)compose_refuse(images->wishes->project, service, "image", &placed, "the image %.200s %s", name, why);
+        key_refusals_add(images->wishes->refusals, GRAVITY_REACH, NULL, placed.text, advice);
+        return 0;
 }
 
 int confined_images_add_options(const ImageWishes *wishes, const StringList *aliases, const json_t *variables,

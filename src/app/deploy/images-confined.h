@@ -22,7 +22,7 @@ int confined_images_judge(const ConfinedImages *images, const char *name, Confin
 /* Pulls the image without any log-in, and gives it no name but `tag`. */
 int confined_images_pull(const ConfinedImages *images, const char *name, const char *platform, const char *tag);
 
-/* Says at the line of its "image" that a service (in Compose's model) cannot have it, and how that is allowed. */
+/* Adds to the wishes' refusals that a service (in Compose's model) cannot have its image, and how that is allowed. */
 int confined_images_refuse(const ConfinedImages *images, const json_t *service, const char *why);
 
 /* Appends the options that confine "docker build". `aliases` has names and their tags in turn. -ENOMEM. */

@@ -383,7 +383,14 @@ static int judge(Resolver *resolver, const char *name, ConfinedAccess *ret) {
         return confined_images_judge(&images, name, ret);
 }
 
-/* The image counts as a loaded one, so that no machine asks its registry with a log-in. *ret stays NULL if the pull fails. */
+static bool is_refused(const Resolver *resolver) {
+        return resolver->wishes.confined && key_refusals_exist(resolver->wishes.refusals);
+}
+
+/*
+ * The image counts as a loaded one, so that no machine asks its registry with a log-in. *ret stays NULL if the pull fails.
+ * A refused deploy only tries the pull, and gets an empty object.
+ */
 static int fix_pulled_in_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
         _cleanup_free_ char *own = str_printf(APP_REPOSITORY ":%s.building", resolver->app->name);
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
@@ -392,8 +399,10 @@ static int fix_pulled_in_public(Resolver *resolver, const json_t *wanted, json_t
                 return app_out_of_memory(resolver->app);
         if (!pull_image(resolver, wanted, own))
                 return 0;
-        if (inspect(resolver->engine, own, &found) != 0 ||
-            fix(resolver, resolver->engine, resolver->first, wanted, found.json, NULL, ret) != 0)
+        if (is_refused(resolver))
+                *ret = json_object();
+        else if (inspect(resolver->engine, own, &found) != 0 ||
+                 fix(resolver, resolver->engine, resolver->first, wanted, found.json, NULL, ret) != 0)
                 return UI_FAILED;
         return docker_ask_about(resolver->engine, "DELETE", "images", own, "", NULL, &answer);
 }
@@ -404,11 +413,14 @@ static int fix_public(Resolver *resolver, const json_t *wanted, json_t **ret) {
         if (str_equals(json_text(wanted, "pull"), "never"))
                 return confined_images_refuse(&images, resolver->model,
                                               "is not pulled, since its pull_policy is never");
+        if (resolver->is_dry)
+                return 0;
         if (fix_pulled_in_public(resolver, wanted, ret) != 0)
                 return UI_FAILED;
         return *ret ? 0 : confined_images_refuse(&images, resolver->model, "cannot be pulled");
 }
 
+/* *ret may stay NULL if the deploy is refused, for this image or for something else. */
 static int fix_confined(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
         const char *name = json_text(wanted, "name");
         _cleanup_free_ char *digest = NULL;
@@ -424,6 +436,8 @@ static int fix_confined(Resolver *resolver, const json_t *wanted, bool upgrades,
                                               "is an ID, a tag of another application, or not a valid name");
         if (access == CONFINED_PUBLIC)
                 return fix_public(resolver, wanted, ret);
+        if (is_refused(resolver))
+                return 0;
         /* Machines find a digest whichever repository it is of, so the registry has to confirm it. */
         if (strchr(name, '@') && docker_look_up(resolver->engine, name, &digest, &error) < 0)
                 return ui_fail(resolver->app->ui, "the registry does not confirm %s: %s", name, error.text);
@@ -619,6 +633,8 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
 }
 
 static int obtain(Resolver *resolver, Service *service, const json_t *wanted, bool upgrades, json_t **ret) {
+        if (is_refused(resolver))
+                return json_object_get(wanted, "arguments") ? 0 : fix_confined(resolver, wanted, upgrades, ret);
         if (resolver->is_dry)
                 return guess(resolver, service->name, wanted, upgrades, ret);
         if (json_object_get(wanted, "arguments"))
@@ -673,9 +689,11 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
                 image = find_fixed(resolver->app, service->name, wanted);
         if (!image) {
                 code = obtain(resolver, service, wanted, upgrades, &image);
-                if (code != 0 || json_object_set(resolver->known, key, image) < 0)
+                if (code != 0 || json_object_set(resolver->known, key, image ?: json_null()) < 0)
                         return code ?: app_out_of_memory(resolver->app);
         }
+        if (is_refused(resolver)) /* it goes on only to find the other images that the key may not use */
+                return 0;
         if (is_built && resolver->wishes.confined && note_aliases(resolver, wanted, json_text(image, "tag")) != 0)
                 return UI_FAILED;
         if (app_draft_set_image(draft, service, image, &error) == 0)
@@ -785,7 +803,7 @@ int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes) {
         version_foreach (draft->version, service) {
                 json_t *wanted = json_object_get(json_object_get(draft->work, service->name), "image");
 
-                if (json_flag(wanted, "buildsLast") && json_object_get(wanted, "arguments") &&
+                if (!is_refused(&resolver) && json_flag(wanted, "buildsLast") && json_object_get(wanted, "arguments") &&
                     choose_source(&resolver, service, wanted) != 0)
                         return UI_FAILED;
         }
@@ -799,5 +817,5 @@ int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes) {
                 if (code != 0)
                         return code;
         }
-        return 0;
+        return is_refused(&resolver) ? UI_FAILED : 0;
 }

@@ -1,5 +1,6 @@
 #pragma once
 /* Builds the images of a draft, and fixes what each tag means. Functions return 0 or UI_FAILED. */
+#include "app/deploy-key/refusals.h"
 #include "app/deploy/app.h"
 #include "app/draft/draft.h"
 #include "base/app-labels.h"
@@ -18,10 +19,12 @@ typedef struct ImageWishes {
         /* NULL with full access. For a deploy key, the images whose repositories it may use with the cluster's log-ins, or as the machines have them. */
         const StringList *confined;
         const ComposeProject *project; /* for the lines in refusals; needed with `confined` */
+        /* Needed with `confined`, and gets each image that the key may not use. Once it has any entry, nothing is built or kept. */
+        KeyRefusals *refusals;
 } ImageWishes;
 
 /* Sets the image of each service. A name keeps the meaning that it has in the current version, unless `pull` is set.
- * An image that is neither at hand nor fetched is left without a "use". */
+ * An image that is neither at hand nor fetched is left without a "use". If there are refusals, it fails without saying them. */
 int app_resolve_images(App *app, AppDraft *draft, const ImageWishes *wishes);
 
 /* Pulls the image's tag, and returns what that means now in the form of service_write_image(). The caller releases it. */

@@ -304,6 +304,14 @@ static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
         return containers_run_verb(ui->program, engine, words);
 }
 
+static void complete_image_wishes(Deploy *deploy) {
+        deploy->images.only = deploy->only.named.length > 0 ? &deploy->only.named : NULL;
+        deploy->images.confined = deploy->app.key ? &deploy->confinement.images : NULL;
+        deploy->images.project = &deploy->project.compose;
+        deploy->images.builder = deploy->dry ? NULL : build;
+        deploy->images.refusals = &deploy->confinement.refusals;
+}
+
 static int resolve_images(Deploy *deploy) {
         const AppDraft *draft = &deploy->project.draft;
         const json_t *work;
@@ -316,10 +324,6 @@ static int resolve_images(Deploy *deploy) {
         if (deploy->images.no_cache && !builds)
                 ui_complain(deploy->app.ui, "warning: this deploy builds no image, so --no-cache has no effect");
         deploy->plan.lacks_builds = builds && deploy->dry;
-        deploy->images.only = deploy->only.named.length > 0 ? &deploy->only.named : NULL;
-        deploy->images.confined = deploy->app.key ? &deploy->confinement.images : NULL;
-        deploy->images.project = &deploy->project.compose;
-        deploy->images.builder = deploy->dry ? NULL : build;
         return app_resolve_images(&deploy->app, &deploy->project.draft, &deploy->images);
 }
 
@@ -353,7 +357,7 @@ static int draft_version(Deploy *deploy) {
 }
 
 static Push push_of(Deploy *deploy) {
-        return (Push){&deploy->app, &deploy->project, &deploy->confinement};
+        return (Push){&deploy->app, &deploy->project, &deploy->confinement, &deploy->images};
 }
 
 /* A service keeps the rules of an earlier release unless it changes anyway, which only its finished draft shows. */
@@ -444,8 +448,6 @@ static int open_for_key(Deploy *deploy) {
         deploy->confinement.only = &deploy->only.named;
         if (deploy_key_is_for_previews(app->key))
                 return push_open_preview(push_of(deploy), &deploy->variables.stored);
-        if (confinement_check_project(app, &deploy->confinement, &deploy->project) != 0)
-                return push_explain(push_of(deploy), CLI_FAILED);
         return push_check_draft(push_of(deploy));
 }
 
@@ -467,6 +469,7 @@ static int prepare(Deploy *deploy) {
 
         if (take_turn(deploy) != 0)
                 return CLI_FAILED;
+        complete_image_wishes(deploy);
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
         app_warn_of_missing_ipv4(app);

@@ -223,16 +223,38 @@ def test_a_push_keeps_files_and_data(one):
             app.write(name, content)
         app.deploy()
         ci = Pusher(app)
-        said = ci.refusal(without("app.conf"))
+        said = ci.refusal({**without("app.conf", "www/keys/site.key", "www/theme/style"), "www/theme": submodule})
         assert "lose app.conf," in said and "a deploy would give web an empty folder" in said
-        assert "lose www/keys," in ci.refusal(without("www/keys/site.key"))
-        assert "lose www/theme," in ci.refusal({**without("www/theme/style"), "www/theme": submodule})
+        assert "lose www/keys," in said and "lose www/theme," in said and "these are 3 refusals" in said
         assert "Git LFS" in ci.refusal({**files, "www/page": "version https://git-lfs.github.com/spec/v1\n"})
         assert "faering app env set files" in ci.refusal(without("token"))
         ci.push(without("www/old", "data/seed"))
         assert app.sh("web", "ls /www; cat /data/seed").split() == ["keys", "page", "theme", "a"]
         web["volumes"][-1] = "./new/data:/data"
         assert "take the data at /data away" in ci.refusal(files)
+
+
+def test_one_refusal_lists_grants_images_and_losses(one):
+    web = service("httpd", volumes=["./app.conf:/app.conf:ro"], secrets=["token"], environment=["WORD=${WORD:-none}"])
+    with Application(one, "all", {"web": web, "same": service()}, secrets={"token": {"file": "token"}}) as app:
+        files = {"app.conf": "a", "token": "a", ".env": "WORD=mine"}
+        for name, content in files.items():
+            app.write(name, content)
+        app.deploy()
+        ci = Pusher(app)
+        app.services.update(one=service(image="localhost:1/one"), two=service(image="localhost:1/two"))
+
+        def listed(archived: dict, *parts: str) -> None:
+            said = ci.refusal(archived)
+            places = [said.index(part) for part in parts]
+            assert places == sorted(places) and f"these are {len(parts)} refusals" in said, said
+            assert "Building" not in said and said.count("Nothing was changed") == 1, said
+
+        images = ("--image localhost:1/one", "--image localhost:1/two")
+        listed(files, *images)
+        listed({"token": "a"}, *images, "lacks: WORD.", "lose app.conf,")
+        app.services["built"] = {"build": ".", "volumes": ["/etc:/host"]}
+        listed({"Dockerfile": "FROM bb"}, "path /etc", *images, "token does not exist", "lacks: WORD.", "lose app.conf,")
 
 
 def test_a_large_folder_keeps_what_git_ignores(one):
