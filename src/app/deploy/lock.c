@@ -45,20 +45,51 @@ static void tell_of_holder(const App *app, Slice holder, const char *what) {
                     (int)holder.length, holder.data, what);
 }
 
-/* The user hears again whenever the command has moved up. `told` is SIZE_MAX at first. */
-static void tell_of_queue(const App *app, const QueueView *view, size_t *told) {
+/* A command that waits in the queue. */
+typedef struct Waiting {
+        char *user;
+        QueueWaiter waiter;
+        JsonAnswer answer;
+        QueueView view; /* of the last look; it borrows from `answer` */
+        size_t told;    /* how many commands were before this one when the user last heard of them */
+} Waiting;
+
+static int waiting_init(Waiting *waiting, const App *app) {
+        char *user = app_user(app);
+
+        *waiting = (Waiting){.user = user, .waiter = {.application = app->name, .user = user}, .told = SIZE_MAX};
+        return user ? 0 : app_out_of_memory(app);
+}
+
+static void waiting_deinit(Waiting *waiting) {
+        json_answer_deinit(&waiting->answer);
+        free(waiting->user);
+}
+
+static int look_at_queue(const App *app, const Ticket *ticket, Waiting *waiting) {
+        Error error = ERROR_NONE;
+
+        json_answer_deinit(&waiting->answer);
+        waiting->waiter.place = ticket->place;
+        return ui_check(app->ui, ticket_look(app->fleet, &waiting->waiter, &waiting->answer, &waiting->view, &error),
+                        &error);
+}
+
+/* The user hears again whenever the command has moved up. */
+static void tell_of_queue(const App *app, Waiting *waiting) {
+        const QueueView *view = &waiting->view;
         const size_t before = view->ahead + (view->holder.length > 0);
 
-        if (before >= *told)
+        if (before >= waiting->told)
                 return;
-        if (view->holder.length > 0 && (*told == SIZE_MAX || view->ahead == 0))
+        if (view->holder.length > 0 && (waiting->told == SIZE_MAX || view->ahead == 0))
                 tell_of_holder(app, view->holder, app->name);
         if (view->ahead == 1)
                 ui_complain(app->ui, "a command of %.*s has come earlier, and goes first", (int)view->first.length,
                             view->first.data);
         else if (view->ahead > 1)
                 ui_complain(app->ui, "%zu commands have come earlier, and go first", view->ahead);
-        *told = before;
+        waiting->told = before;
 }
 
 /* `lock` stays zeroed if another command has it. */
@@ -83,49 +114,37 @@ static int try_lock(App *app, const char *name, Lease *lock) {
 }
 
 int app_await_front(App *app) {
-        _cleanup_free_ char *user = app_user(app);
-        QueueWaiter waiter = {.application = app->name, .user = user, .place = app->ticket->place};
-        Error error = ERROR_NONE;
-        size_t told = SIZE_MAX;
+        _cleanup_(waiting_deinit) Waiting waiting = {0};
 
-        if (!user)
-                return app_out_of_memory(app);
+        if (waiting_init(&waiting, app) != 0)
+                return UI_FAILED;
         for (;;) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                QueueView view;
-
-                if (ticket_look(app->fleet, &waiter, &answer, &view, &error) < 0)
-                        return ui_fail(app->ui, "%s", error.text);
-                if (view.ahead == 0 || !view.has_ticket)
+                if (look_at_queue(app, app->ticket, &waiting) != 0)
+                        return UI_FAILED;
+                if (waiting.view.ahead == 0 || !waiting.view.has_ticket)
                         return 0;
-                tell_of_queue(app, &view, &told);
+                tell_of_queue(app, &waiting);
                 (void)poll(NULL, 0, LOOK_MSEC);
         }
 }
 
 static int wait_in_queue(App *app, Ticket *ticket) {
-        _cleanup_free_ char *user = app_user(app);
-        QueueWaiter waiter = {.application = app->name, .user = user};
+        _cleanup_(waiting_deinit) Waiting waiting = {0};
         Error error = ERROR_NONE;
-        size_t told = SIZE_MAX;
 
-        if (!user)
-                return app_out_of_memory(app);
+        if (waiting_init(&waiting, app) != 0)
+                return UI_FAILED;
         for (;;) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                QueueView view;
-
-                waiter.place = ticket->place;
-                if (ticket_look(app->fleet, &waiter, &answer, &view, &error) < 0)
-                        return ui_fail(app->ui, "%s", error.text);
-                if (queue_is_turn(&view) && try_lock(app, app->name, &app->lock) != 0)
+                if (look_at_queue(app, ticket, &waiting) != 0)
+                        return UI_FAILED;
+                if (queue_is_turn(&waiting.view) && try_lock(app, app->name, &app->lock) != 0)
                         return UI_FAILED;
                 if (app->lock.holder)
                         return 0;
-                if (!view.has_ticket && ticket_take(app->fleet, app->name, user, ticket, &error) < 0)
+                if (!waiting.view.has_ticket && ticket_take(app->fleet, app->name, waiting.user, ticket, &error) < 0)
                         return ui_fail(app->ui, "%s", error.text);
-                if (!queue_is_turn(&view))
-                        tell_of_queue(app, &view, &told);
+                if (!queue_is_turn(&waiting.view))
+                        tell_of_queue(app, &waiting);
                 (void)poll(NULL, 0, LOOK_MSEC);
         }
 }
