@@ -31,6 +31,9 @@ enum {
 /* The label of a container with the files that have changed both at the source and in the volume, one on a line. */
 #define APP_CONFLICTS_LABEL "faering.conflicts"
 
+/* The same for the paths that have not taken the owner or mode that they have in another checkout. */
+#define APP_WITHHELD_LABEL "faering.withheld"
+
 /* Followed by a unit's name, it is the network that gives a container that unit's place in the cluster network. */
 #define APP_CLUSTER_NETWORK "cluster:"
 

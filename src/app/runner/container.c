@@ -20,7 +20,7 @@ typedef struct Making {
         char *bundle;        /* its directory */
         char *folder;        /* of the folder volume; NULL: the service has none */
         json_t *networks;    /* their IDs */
-        StringList conflicts;
+        SeedReport report;
         InstanceHost host; /* of the container that is replaced */
 } Making;
 
@@ -29,7 +29,8 @@ static void making_deinit(Making *making) {
         json_decref(making->networks);
         free(making->bundle);
         free(making->folder);
-        string_list_deinit(&making->conflicts);
+        string_list_deinit(&making->report.conflicts);
+        string_list_deinit(&making->report.withheld);
 }
 
 static int out_of_memory(const Making *making) {
@@ -132,7 +133,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         seed.is_upload = *incoming;
         seed.owners = json_text(making->plan, "owners");
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
-        r = from && key && version && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
+        r = from && key && version && making->folder ? seed_merge(&seed, &making->report, &error) : -ENOMEM;
         if (r < 0)
                 return ui_fail(making->engine->ui, "%s", error.text);
         if (r == SEED_NOT_AT_HAND)
@@ -154,10 +155,15 @@ static int provide_files(Making *making) {
                 if (code != 0)
                         return code;
         }
-        for (i = 0; i < making->conflicts.length; i++)
+        for (i = 0; i < making->report.conflicts.length; i++)
                 ui_complain(making->engine->ui,
                             "%s has changed both at the source and in the volume, and stays as it is",
-                            making->conflicts.items[i]);
+                            making->report.conflicts.items[i]);
+        for (i = 0; i < making->report.withheld.length; i++)
+                ui_complain(making->engine->ui,
+                            "%s keeps its owner and mode, since the earlier deploy came from another folder. Use "
+                            "\"faering app run\" to change them here",
+                            making->report.withheld.items[i]);
         return 0;
 }
 
@@ -357,13 +363,22 @@ static int give_second_name(Making *making) {
         return code;
 }
 
+static int label_paths(json_t *labels, const char *label, const StringList *paths) {
+        _cleanup_buffer_ Buffer lines = BUFFER_INIT;
+
+        if (paths->length == 0)
+                return 0;
+        for (size_t i = 0; i < min_of(paths->length, (size_t)APP_CONFLICTS_MAX); i++)
+                (void)buffer_printf(&lines, "%s\n", paths->items[i]);
+        return json_object_set_new(labels, label, json_string(buffer_string(&lines))) < 0 ? -ENOMEM : 0;
+}
+
 static int provide_container(Making *making, char **ret_id) {
         json_t *labels = json_object_get(making->body, "Labels");
         json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
-        _cleanup_buffer_ Buffer action = BUFFER_INIT, conflicts = BUFFER_INIT;
+        _cleanup_buffer_ Buffer action = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         char digest[APP_DIGEST_TEXT];
-        size_t i;
         int code = all && app_digest_json(all, digest) == 0 ? look_at_earlier(making, digest, ret_id)
                                                             : out_of_memory(making);
 
@@ -372,12 +387,11 @@ static int provide_container(Making *making, char **ret_id) {
         code = give_host_name(making);
         if (code != 0)
                 return code;
-        for (i = 0; i < min_of(making->conflicts.length, (size_t)APP_CONFLICTS_MAX); i++)
-                (void)buffer_printf(&conflicts, "%s\n", making->conflicts.items[i]);
         (void)buffer_append_byte(&action, '?');
         docker_add_query(&action, "name", making->name);
         if (!buffer_string(&action) || json_object_set_new(labels, APP_SETTINGS_LABEL, json_string(digest)) < 0 ||
-            (i > 0 && json_object_set_new(labels, APP_CONFLICTS_LABEL, json_string(buffer_string(&conflicts))) < 0))
+            label_paths(labels, APP_CONFLICTS_LABEL, &making->report.conflicts) < 0 ||
+            label_paths(labels, APP_WITHHELD_LABEL, &making->report.withheld) < 0)
                 return out_of_memory(making);
         code = docker_ask_about(making->engine, "POST", "containers", "create", buffer_string(&action), making->body,
                                 &answer);

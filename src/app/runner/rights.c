@@ -75,8 +75,17 @@ static int64_t find_wish(const RightsCase *found, const RightsRecord *record, Ri
         return RIGHT_UNKNOWN;
 }
 
-bool rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret) {
-        bool agrees = true;
+static bool is_withheld(const RightsCase *found, const RightsRecord *record, const Rights *merged) {
+        if (!found->checkout || is_of_last_checkout(found, record))
+                return false;
+        for (Right right = 0; right < RIGHTS; right++)
+                if (found->source.of[right] != merged->of[right] && found->source.of[right] != record->source.of[right])
+                        return true;
+        return false;
+}
+
+RightsOutcome rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret) {
+        RightsOutcome outcome = RIGHTS_MERGED;
 
         learn_given(found, record);
         *ret = found->there;
@@ -88,8 +97,10 @@ bool rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret) {
                 if (found->there.of[right] == record->given.of[right])
                         ret->of[right] = wish;
                 else if (is_of_last_checkout(found, record))
-                        agrees = false;
+                        outcome = RIGHTS_CONFLICT;
         }
+        if (is_withheld(found, record, ret))
+                outcome = RIGHTS_WITHHELD;
         for (Right right = 0; right < RIGHTS; right++)
                 if (ret->of[right] != found->there.of[right])
                         record->given.of[right] = ret->of[right];
@@ -97,5 +108,5 @@ bool rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret) {
                 TEXT_COPY(record->checkout, found->checkout);
                 record->source = found->source;
         }
-        return agrees;
+        return outcome;
 }

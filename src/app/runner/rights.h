@@ -41,5 +41,11 @@ RightsRecord rights_record_read(const json_t *entry);
 /* NULL without memory. */
 json_t *rights_record_write(const RightsRecord *record);
 
-/* Updates the record, and gives what the file is to have. It returns false if the service's change keeps one of the source out. */
-bool rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret);
+typedef enum RightsOutcome {
+        RIGHTS_MERGED,
+        RIGHTS_WITHHELD, /* another checkout differs from the last one and from the file. That may or may not be meant */
+        RIGHTS_CONFLICT, /* the service's change keeps one of the source out */
+} RightsOutcome;
+
+/* Updates the record, and gives what the file is to have. */
+RightsOutcome rights_merge(const RightsCase *found, RightsRecord *record, Rights *ret);

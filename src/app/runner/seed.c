@@ -29,7 +29,7 @@ typedef struct Merge {
         json_t *rights; /* the list's records of owners and modes */
         json_t *seen;   /* its keys that the source still has */
         Buffer path;    /* of the current entry, from the root */
-        StringList *conflicts;
+        SeedReport *report;
         bool only_looks; /* for conflicts */
 } Merge;
 
@@ -128,10 +128,21 @@ static int set_rights(int fd, const Rights *rights) {
         return 0;
 }
 
+/* A directory comes just before its entries. */
+static int note_withheld(Merge *merge, const char *key) {
+        StringList *paths = &merge->report->withheld;
+        const char *last = paths->length > 0 ? paths->items[paths->length - 1] : NULL;
+
+        if (last && str_starts_with(key, last) && key[strlen(last)] == '/')
+                return 0;
+        return string_list_add(paths, key);
+}
+
 /* `fd` is the entry in the volume. `found` has only what has happened to it. */
 static int merge_rights(Merge *merge, const char *key, int fd, const struct stat *source, RightsCase found) {
         RightsRecord record = rights_record_read(json_object_get(merge->rights, key));
         struct stat there;
+        RightsOutcome outcome;
         Rights wanted;
 
         if (fstat(fd, &there) < 0)
@@ -144,8 +155,11 @@ static int merge_rights(Merge *merge, const char *key, int fd, const struct stat
         found.is_file = S_ISREG(there.st_mode);
         if (merge->seed->mirror)
                 return found.checkout && !have_same_rights(source, &there) ? set_rights(fd, &found.source) : 0;
-        if (!rights_merge(&found, &record, &wanted) &&
-            string_list_take(merge->conflicts, str_printf("%s (its owner or mode)", key)) < 0)
+        outcome = rights_merge(&found, &record, &wanted);
+        if (outcome == RIGHTS_WITHHELD && note_withheld(merge, key) < 0)
+                return -ENOMEM;
+        if (outcome == RIGHTS_CONFLICT &&
+            string_list_take(&merge->report->conflicts, str_printf("%s (its owner or mode)", key)) < 0)
                 return -ENOMEM;
         if (json_object_set_new(merge->rights, key, rights_record_write(&record)) < 0)
                 return -ENOMEM;
@@ -229,7 +243,7 @@ static int merge_content(Merge *merge, const char *key, int from, const char *na
         if (found->is_replaced)
                 r = replace(merge, from, name, status, to, to_name);
         else if (!str_equals(there.text, source.text))
-                r = string_list_add(merge->conflicts, key);
+                r = string_list_add(&merge->report->conflicts, key);
         if (r < 0)
                 return r;
         return json_object_set_new(merge->files, key, json_string(source.text)) < 0 ? -ENOMEM : 0;
@@ -302,7 +316,7 @@ static int merge_entry(Merge *merge, int from, const char *name, int to, const c
                 return 0;
         there = depth < DEPTH_MAX ? merge_directory(merge, to, to_name, &status) : -ENAMETOOLONG;
         if (there == -ENOTDIR || there == -ELOOP)
-                return merge->only_looks ? -EEXIST : string_list_take(merge->conflicts, key_of(merge));
+                return merge->only_looks ? -EEXIST : string_list_take(&merge->report->conflicts, key_of(merge));
         if (there < 0)
                 return there;
         fd = openat(from, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -363,7 +377,7 @@ static int remove_lost(Merge *merge) {
                         there = (Print){""};
                 if (*there.text && str_equals(there.text, json_as_text(last)))
                         (void)unlinkat(parent, name, 0);
-                else if (*there.text && merge->seed->cleans && string_list_add(merge->conflicts, key) < 0)
+                else if (*there.text && merge->seed->cleans && string_list_add(&merge->report->conflicts, key) < 0)
                         return -ENOMEM;
                 (void)json_object_del(merge->rights, key);
                 (void)json_object_del(merge->files, key);
@@ -390,7 +404,7 @@ static int merge_top(Merge *merge, int parent, const char *name) {
         merge->only_looks = !seed->mirror && !was_filled(merge);
         r = merge_entry(merge, AT_FDCWD, seed->from, parent, name, 0);
         if (r == -EEXIST && merge->only_looks)
-                return string_list_add(merge->conflicts, seed->to);
+                return string_list_add(&merge->report->conflicts, seed->to);
         if (r < 0 || !merge->only_looks)
                 return r;
         merge->only_looks = false;
@@ -418,11 +432,11 @@ static int merge_all(Merge *merge, json_t *list, const char *list_path, Error *e
         return text ? file_replace(list_path, 0600, slice_from(text), true, error) : -ENOMEM;
 }
 
-int seed_merge(const Seed *seed, StringList *conflicts, Error *error) {
+int seed_merge(const Seed *seed, SeedReport *report, Error *error) {
         _cleanup_close_ int root = open(seed->volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         _cleanup_free_ char *list_path = str_printf("%s/" LIST_NAME, seed->volume);
         json_auto_t *list = NULL, *seen = json_object();
-        Merge merge = {.seed = seed, .root = root, .seen = seen, .conflicts = conflicts};
+        Merge merge = {.seed = seed, .root = root, .seen = seen, .report = report};
         const char *merged;
         int r;
 

@@ -23,10 +23,16 @@ typedef struct Seed {
 
 enum { SEED_NOT_AT_HAND = 1 /* `from` is NULL, and the volume has another version */ };
 
+/* The paths at which the volume stays as it is, although the source differs. Zeroed is empty. */
+typedef struct SeedReport {
+        StringList conflicts; /* they have changed on both sides */
+        StringList withheld;  /* RIGHTS_WITHHELD. A directory stands for all that is in it */
+} SeedReport;
+
 /*
- * Appends to `conflicts` the paths of the files that have changed on both sides. Those stay as they are in the volume.
+ * Appends to `report`.
  * If the folder has never been filled and holds another file of the same name, it is the service's own: `to` is the
  * only conflict then, and nothing is merged.
  * No symbolic link in the volume is followed. -ENOENT: `from` is NULL, and the volume never got these files.
  */
-int seed_merge(const Seed *seed, StringList *conflicts, Error *error);
+int seed_merge(const Seed *seed, SeedReport *report, Error *error);

@@ -20,28 +20,33 @@ static void file_deinit(File *file) {
         json_decref(file->entry);
 }
 
-static bool merge(File *file, RightsCase found) {
+static RightsOutcome merge(File *file, RightsCase found) {
         RightsRecord record = rights_record_read(file->entry);
-        bool agrees;
+        RightsOutcome outcome;
 
         found.there = file->there;
-        agrees = rights_merge(&found, &record, &file->there);
+        outcome = rights_merge(&found, &record, &file->there);
         json_decref(file->entry);
         file->entry = rights_record_write(&record);
-        return agrees;
+        return outcome;
 }
 
 static File make(const char *checkout, Rights source) {
         File file = {.there = source};
 
-        assert_true(
-                merge(&file, (RightsCase){.checkout = checkout, .source = source, .is_file = true, .is_new = true}));
+        assert_int_equal(
+                merge(&file, (RightsCase){.checkout = checkout, .source = source, .is_file = true, .is_new = true}),
+                RIGHTS_MERGED);
         return file;
 }
 
-static void expect(File *file, const char *checkout, Rights source, Rights wanted) {
-        assert_true(merge(file, (RightsCase){.checkout = checkout, .source = source, .is_file = true}));
+static void expect_outcome(File *file, const char *checkout, Rights source, Rights wanted, RightsOutcome outcome) {
+        assert_int_equal(merge(file, (RightsCase){.checkout = checkout, .source = source, .is_file = true}), outcome);
         assert_memory_equal(&file->there, &wanted, sizeof(wanted));
+}
+
+static void expect(File *file, const char *checkout, Rights source, Rights wanted) {
+        expect_outcome(file, checkout, source, wanted, RIGHTS_MERGED);
 }
 
 static void test_chown_and_chmod_arrive(void **state) {
@@ -58,8 +63,9 @@ static void test_what_the_service_has_set_stays(void **state) {
         (void)state;
         file.there.of[RIGHT_USER] = 0;
         expect(&file, "a", RIGHTS_OF(1000, 1000, 0664), RIGHTS_OF(0, 1000, 0664));
-        expect(&file, "b", RIGHTS_OF(1001, 1001, 0664), RIGHTS_OF(0, 1000, 0664));
-        assert_false(merge(&file, (RightsCase){.checkout = "b", .source = RIGHTS_OF(33, 1001, 0664)}));
+        expect_outcome(&file, "b", RIGHTS_OF(1001, 1001, 0664), RIGHTS_OF(0, 1000, 0664), RIGHTS_WITHHELD);
+        assert_int_equal(merge(&file, (RightsCase){.checkout = "b", .source = RIGHTS_OF(33, 1001, 0664)}),
+                         RIGHTS_CONFLICT);
         assert_int_equal(file.there.of[RIGHT_USER], 0);
 
         /* once both sides agree, the source leads again */
@@ -82,8 +88,19 @@ static void test_another_checkout_gives_owners_only_to_files_of_root(void **stat
 
         (void)state;
         expect(&file, "a", RIGHTS_OF(1000, 1000, 0644), RIGHTS_OF(1000, 1000, 0644));
-        expect(&file, "b", RIGHTS_OF(1001, 1001, 0664), RIGHTS_OF(1000, 1000, 0644));
+        expect_outcome(&file, "b", RIGHTS_OF(1001, 1001, 0664), RIGHTS_OF(1000, 1000, 0644), RIGHTS_WITHHELD);
         expect(&file, "b", RIGHTS_OF(33, 1001, 0664), RIGHTS_OF(33, 1000, 0644));
+}
+
+static void test_another_checkout_is_reported_only_if_it_differs_from_both(void **state) {
+        _cleanup_(file_deinit) File file = make("a", RIGHTS_OF(1000, 1000, 0644));
+
+        (void)state;
+        file.there.of[RIGHT_USER] = 999;
+        expect(&file, "b", RIGHTS_OF(1000, 1000, 0644), RIGHTS_OF(999, 1000, 0644));
+        expect(&file, "c", RIGHTS_OF(999, 1000, 0644), RIGHTS_OF(999, 1000, 0644));
+        expect_outcome(&file, "d", RIGHTS_OF(999, 1000, 0666), RIGHTS_OF(999, 1000, 0644), RIGHTS_WITHHELD);
+        expect(&file, "d", RIGHTS_OF(999, 1000, 0666), RIGHTS_OF(999, 1000, 0644));
 }
 
 static void test_a_folder_of_an_earlier_release_has_no_record(void **state) {
@@ -91,8 +108,8 @@ static void test_a_folder_of_an_earlier_release_has_no_record(void **state) {
         _cleanup_(file_deinit) File of_service = {.there = RIGHTS_OF(999, 0, 0644)};
 
         (void)state;
-        expect(&of_root, "a", RIGHTS_OF(1000, 1000, 0755), RIGHTS_OF(1000, 1000, 0600));
-        expect(&of_service, "a", RIGHTS_OF(1000, 1000, 0644), RIGHTS_OF(999, 0, 0644));
+        expect_outcome(&of_root, "a", RIGHTS_OF(1000, 1000, 0755), RIGHTS_OF(1000, 1000, 0600), RIGHTS_WITHHELD);
+        expect_outcome(&of_service, "a", RIGHTS_OF(1000, 1000, 0644), RIGHTS_OF(999, 0, 0644), RIGHTS_WITHHELD);
 }
 
 int main(void) {
@@ -101,6 +118,7 @@ int main(void) {
                 cmocka_unit_test(test_what_the_service_has_set_stays),
                 cmocka_unit_test(test_a_push_changes_only_whether_a_file_runs),
                 cmocka_unit_test(test_another_checkout_gives_owners_only_to_files_of_root),
+                cmocka_unit_test(test_another_checkout_is_reported_only_if_it_differs_from_both),
                 cmocka_unit_test(test_a_folder_of_an_earlier_release_has_no_record),
         };
 

@@ -1,5 +1,6 @@
 """Owners and modes of the files beside a Compose file, on a local machine. src/app/runner/test-rights.c has the rules."""
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -48,8 +49,11 @@ def test_chown_and_chmod_arrive_and_the_services_own_stay(one: Machines, more: s
 
         one.sh("m1", f"cp -r {app.folder} {app.folder}-of-a-colleague")
         app.folder += "-of-a-colleague"
-        change(app, "echo d >storage/settings; chown -R 1001:1001 storage", "--name", app.name)
+        said = change(app, "echo d >storage/settings; chown -R 1001:1001 storage", "--name", app.name)
         assert (app.sh("web", "cat /storage/settings"), rights(app)[:2]) == ("d", ["1000:1000:755", "1000:1000:660"])
+        assert "warning: your owner or mode of storage has not reached" in said, said
+        one.sh("m1", re.search('"(faering app run .*)"', said)[1].replace("USER PATH", "1001 /storage"))
+        assert rights(app)[0] == "1001:1000:755"
 
 
 @pytest.mark.variant
