@@ -38,8 +38,6 @@ def busy_shop(machines: Machines, **others: dict) -> Iterator[Application]:
         release(app, 1).deploy()
         wait_for("a run has begun", lambda: log(app), lambda lines: lines == ["begins 1"])
         yield app
-    # A run that has begun a moment before the removal is stopped only after it, and would write into the next test's log.
-    wait_for("the last run has ended", lambda: not machines.sh("m1", "docker ps -q -f name=shop.job").strip())
 
 
 @contextmanager

@@ -157,6 +157,8 @@ static bool meddle(void *userdata) {
         Story *story = userdata;
 
         check_trials(story->world);
+        if (story->is_calm)
+                schedule_check_is_seen(story->world);
         if (story->deaths + story->faults > 0 && story->world->plan.ttl > 5 * USEC_PER_SEC)
                 silence_doomed_worker(story);
         if (story->faults > 0 && draw(story->world, story->faults) == 0)
@@ -432,6 +434,8 @@ static Ending run_command(Story *story, const Command *command, bool *ret_can_wo
         programs_forbid_gaps(world, false);
         world_tell(world, NULL, "the command %s", endings[ending]);
         world->counts[COUNT_COMMANDS_KILLED] += ending == ENDED_BY_DEATH;
+        if (story->is_calm && ending == ENDED_WELL && !starts && concerns(&checked, "report"))
+                schedule_check_is_over(world);
         check_after(story, &checked, ending, began, starts);
         if (!had_home && programs_first_home(world) != NOBODY &&
             !(story->shop.planned >> programs_first_home(world) & 1) && world->counts[COUNT_SWITCHES] == 0)
@@ -501,6 +505,18 @@ static void run_round(Story *story) {
                 move_there_and_back(story);
 }
 
+/* In the rounds, the other services mostly take longer to stop, and so would hide a run that a command leaves behind. */
+static void stop_report_and_remove(Story *story) {
+        static const Command commands[] = {{.verb = CHANGE_STOP, .named = "report"},
+                                           {.verb = CHANGE_START, .named = "report"},
+                                           {.verb = CHANGE_REMOVE}};
+        bool can_work;
+
+        story->deaths = story->faults = 0;
+        for (size_t i = 0; i < ARRAY_SIZE(commands) && story->is_calm && !story->world->failed; i++)
+                (void)run_command(story, &commands[i], &can_work);
+}
+
 static void ignore(void *userdata, const StoreReply *reply) {
         (void)userdata;
         (void)reply;
@@ -545,6 +561,7 @@ void deploys_run(World *world, uint64_t seed, bool verbose) {
         pass(world, 2 * plan.ttl);
         for (size_t i = 0; i < ROUNDS && !world->failed; i++)
                 run_round(&story);
+        stop_report_and_remove(&story);
         end_calm(&story);
         world_deinit(world);
         visitors_end(world);

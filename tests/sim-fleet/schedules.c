@@ -6,11 +6,11 @@
 #define INTERVAL (40 * USEC_PER_SEC)
 #define LONG_RUN (1000 * USEC_PER_SEC)
 
-static bool is_active(Machine *machine, const char *unit) {
+static bool is_in_state(Machine *machine, const char *unit, const char *active) {
         SupervisorState state;
 
         return machine->fake && supervisor_state(fake_supervisor_base(machine->fake), unit, &state) == 0 &&
-               str_equals(state.active, "active");
+               str_equals(state.active, active);
 }
 
 static void on_tick(World *world, Timer *timer) {
@@ -18,7 +18,7 @@ static void on_tick(World *world, Timer *timer) {
 
         world_schedule(world, timer, world->now + 1 + random_below(&schedule->chance, INTERVAL));
         for (Machine *machine = world->machines; machine < world->machines + world->plan.machines; machine++) {
-                if (!is_active(machine, TIMER))
+                if (!is_in_state(machine, TIMER, "active"))
                         continue;
                 fake_supervisor_fire(machine->fake, TIMER, SERVICE);
                 machine_turn(machine);
@@ -58,4 +58,20 @@ void schedule_run_ends(Schedule *schedule, Machine *machine, bool by_itself) {
         if (!by_itself && (schedule->guarded & bit))
                 world_violate(machine->world, "a run of report is killed");
         schedule->guarded &= ~bit;
+}
+
+void schedule_check_is_over(World *world) {
+        for (Machine *machine = world->machines; machine < world->machines + world->plan.machines; machine++)
+                if (is_in_state(machine, SERVICE, "activating") || is_in_state(machine, SERVICE, "deactivating"))
+                        world_violate(world, "the command has ended with 0, and a run of report has not stopped");
+}
+
+void schedule_check_is_seen(World *world) {
+        const RegistryUnit *unit = registry_unit(world->seen, SERVICE);
+
+        if (unit && unit->hash)
+                return;
+        for (Machine *machine = world->machines; machine < world->machines + world->plan.machines; machine++)
+                if (is_in_state(machine, TIMER, "active"))
+                        world_violate(world, "the unit of report is gone, and its timer is still on");
 }

@@ -21,3 +21,9 @@ Usec schedule_run_begins(Schedule *schedule, Machine *machine);
 
 /* It has ended by itself, or was told to stop. */
 void schedule_run_ends(Schedule *schedule, Machine *machine, bool by_itself);
+
+/* After a stop or a removal has succeeded: no run may be under way, or still be stopping. */
+void schedule_check_is_over(World *world);
+
+/* Once its unit is gone, no command could see a run. So a machine must not be able to begin one then. */
+void schedule_check_is_seen(World *world);

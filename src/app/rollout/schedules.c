@@ -60,8 +60,11 @@ bool schedule_holds_back(Rollout *run, const Instance *instance, const char *rea
         const Instance *timer = timer_of(run, instance);
         const bool has_run = instance_has_run(instance);
 
-        if (run->request.verb >= CHANGE_STOP || !has_schedule(run, instance))
+        if (!has_schedule(run, instance))
                 return false;
+        if (run->request.verb >= CHANGE_STOP) /* it ends a run, but must first know whether there is one */
+                return instance_has_stopped(instance) &&
+                       (timer->desired == UNIT_LAUNCHED || !instance_has_stopped(timer));
         if (has_run)
                 await_run(run, instance, reason);
         if (has_run && instance->state.triggered > 0 && is_first_run(run, instance))

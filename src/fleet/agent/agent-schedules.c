@@ -12,7 +12,7 @@
 #include "fleet/agent/agent-runs.h"
 
 /* The unit with the same name and that suffix, if it is on this machine. */
-static const AgentUnit *find_sibling(const AgentUnit *unit, const char *suffix) {
+static AgentUnit *find_sibling(const AgentUnit *unit, const char *suffix) {
         const int length = (int)(strrchr(unit->name, '.') - unit->name);
         _cleanup_free_ char *name = str_printf("%.*s%s", length, unit->name, suffix);
 
@@ -71,6 +71,17 @@ bool agent_schedule_pauses_timer(const AgentUnit *unit) {
         const AgentUnit *service = agent_schedule_service_of(unit);
 
         return service != unit && has_new_text(service);
+}
+
+/* A command that sees a stopped timer concludes from the service's state whether a last run has begun. */
+bool agent_schedule_delays_state(const AgentUnit *unit) {
+        const AgentUnit *service = agent_schedule_service_of(unit);
+
+        return service != unit && service->state_writing && !can_start_run(unit);
+}
+
+AgentUnit *agent_schedule_timer_of(const AgentUnit *unit) {
+        return str_ends_with(unit->name, ".service") ? find_sibling(unit, ".timer") : NULL;
 }
 
 /*

@@ -11,4 +11,10 @@ bool agent_schedule_pauses_timer(const AgentUnit *unit);
 /* The service that the unit starts, if it is a timer. Otherwise the unit itself. */
 const AgentUnit *agent_schedule_service_of(const AgentUnit *unit);
 
+/* Whether the unit is a stopped timer whose state must wait until the store has that of its service. */
+bool agent_schedule_delays_state(const AgentUnit *unit);
+
+/* The timer whose state may have waited for that of this unit, or NULL. */
+AgentUnit *agent_schedule_timer_of(const AgentUnit *unit);
+
 void agent_schedule_describe(const AgentUnit *unit, StateRecord *record);

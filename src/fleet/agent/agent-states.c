@@ -3,6 +3,7 @@
 #include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-runs.h"
+#include "fleet/agent/agent-schedules.h"
 #include "fleet/agent/agent-stops.h"
 #include "fleet/registry/runs.h"
 
@@ -16,7 +17,7 @@ static void forget_told(AgentUnit *unit) {
 }
 
 static void on_state_written(void *userdata, const StoreReply *reply) {
-        AgentUnit *unit = userdata;
+        AgentUnit *unit = userdata, *timer = agent_schedule_timer_of(unit);
 
         bool taken = reply->r >= 0 || reply->code == STORE_KEY_NOT_FOUND;
 
@@ -33,6 +34,8 @@ static void on_state_written(void *userdata, const StoreReply *reply) {
         touched_add(&unit->agent->touched, unit->name);
         if (taken)
                 agent_write_state(unit);
+        if (taken && timer)
+                agent_write_state(timer);
         if (!unit->state_writing)
                 agent_unit_settle(unit);
 }
@@ -85,6 +88,8 @@ void agent_write_state(AgentUnit *unit) {
         if (unit->loaded && (!*unit->state.active || has_yet_to_begin(unit))) /* the supervisor will tell how it is */
                 return;
         if (!unit->loaded && agent_is_retrying(unit)) /* it is loaded again in a moment */
+                return;
+        if (agent_schedule_delays_state(unit))
                 return;
         unit->state_dirty = false;
         if (!unit->loaded) {

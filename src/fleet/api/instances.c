@@ -67,10 +67,25 @@ static int write_wait(JsonWriter *json, const Registry *registry, const Picture 
         return buffer_failed(&why);
 }
 
+/* An inactive unit loses its machine at once, but that machine still has to stop and unload it. NULL: none has it. */
+static const RegistryState *find_lingering_state(const Registry *registry, const RegistryUnit *unit) {
+        if (unit->desired != UNIT_INACTIVE)
+                return NULL;
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+                const RegistryState *state = registry_live_state(registry, machine->id, unit);
+
+                if (state)
+                        return state;
+        }
+        return NULL;
+}
+
 /* The unit as it is on the machine `id`, which may be NULL. */
 static void write_on_machine(JsonWriter *json, const Registry *registry, const RegistryUnit *unit, const char *id) {
         const RegistryMachine *machine = id ? registry_machine(registry, id) : NULL;
-        const RegistryState *state = registry_live_state(registry, id, unit);
+        const RegistryState *state =
+                id ? registry_live_state(registry, id, unit) : find_lingering_state(registry, unit);
 
         json_field_string(json, "name", unit->name);
         json_field_string(json, "hash", id ? registry_unit_hash_on(registry, unit, id) : unit->hash);

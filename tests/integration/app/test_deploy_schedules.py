@@ -36,6 +36,20 @@ def test_a_run_outlasts_changes_and_the_next_has_the_last_version(one: Machines)
         assert log(app)[3:] == ["killed 2"]
 
 
+@pytest.mark.parametrize("command", [pytest.param("stop", marks=pytest.mark.variant),
+                                     pytest.param("remove --yes", marks=pytest.mark.variant), "remove --yes --volumes"])
+def test_a_stop_and_a_removal_return_when_the_run_has_stopped(one: Machines, command: str) -> None:
+    with busy_shop(one) as app:
+        job = app.services["job"]
+        job["command"][2] = job["command"][2].replace("trap '", "trap 'sleep 2; ")  # the time that it takes to stop
+        job["volumes"].append("rows:/rows")
+        app.app("stop")
+        release(app, 2).deploy()
+        wait_for("the next run has begun", lambda: "begins 2" in log(app))
+        app.app(*command.split())
+        assert log(app)[-1] == "killed 2"
+
+
 def test_the_failure_of_a_run_with_an_earlier_version_is_recorded(one: Machines) -> None:
     with busy_shop(one) as app:
         release(app, 2).deploy()
