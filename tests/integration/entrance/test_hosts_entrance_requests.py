@@ -21,6 +21,7 @@ pytestmark = needs_hosts
 SCRIPT = Path(slow_site.__file__)
 LONG = 4  # seconds of a request. It outlasts the two seconds that any withdrawn instance gets
 BOUND_NOTE = "has not reported the end of its requests"
+STATES = "faering store ls --recursive /_coreos.com/fleet/states | grep orphan-web@1 | xargs -n1 faering store get"
 SOCKET = ["-H", "Connection: upgrade", "-H", "Upgrade: websocket", "-H", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="]
 
 
@@ -202,3 +203,23 @@ def test_an_endless_request_is_cut_at_the_bound(machines: HostMachines) -> None:
         with open_request(app, "m2", "/1000"):
             release(app, 2)
         assert "is stopped after 11 s, although the entrance on machine m2" in fleet_log(app)
+
+
+@pytest.mark.variant
+def test_a_deploy_goes_on_if_an_entrance_dies_during_the_wait(machines: HostMachines) -> None:
+    """m2 does not vote. The bound is so long that only the end of its registration can let the deploy go on in time."""
+    with Application(machines, "orphan", {"web": web(stop_grace_period="10m", **{"x-faering": {"machines": ["m1"]}})}) as app:
+        publish(app)
+        app.services["web"]["environment"]["RELEASE"] = "2"
+        with open_request(app, "m2", "/1000"), subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            try:
+                wait_for("the instance asks the entrances", lambda: machines.sh("m1", STATES), lambda states: '"question"' in states)
+                machines.ok("down", "--plug", "m2")
+                said = deploy.communicate(timeout=300)[0]
+            finally:
+                deploy.kill()
+        machines.up("m2")
+        assert deploy.returncode == 0, said
+        assert BOUND_NOTE not in fleet_log(app)
+        for name in machines.names:
+            wait_for(f"{name} serves", lambda name=name: fetch(app, name, "https://orphan.test/0") == "2")
