@@ -1,6 +1,7 @@
 """The cluster keeps the images that no registry has, brings an image before it stops anything, and removes only its own."""
 import json
 import os
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import pytest
 from applications import BUSYBOX, QUICK_CHECK, Application, built_app, edition, prepare, service
 from fleets import wait_for
 from machines import Machines
+from released_build import LAST_RELEASE, older_programs, upgrade_programs
 from statuses import image_holders, status
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
@@ -141,3 +143,23 @@ def test_what_another_machine_has_built_for_another_application_replaces_no_buil
         said = three.sh("m2", f"cd {live.folder}; faering deploy --yes 2>&1")
         assert "Pulling localhost:1/site on m2" in said and "(its registry does not answer), so web is built" in said
         assert live.sh("web", "cat /origin") == "live"
+
+
+@pytest.mark.full
+def test_no_build_of_another_application_is_taken_through_an_engine_of_the_last_release(tmp_path: Path) -> None:
+    """Only m2 is upgraded. The old engine of m1 does not say whether a deploy has given a name. The command is always the new one."""
+    def deploy(app: Application, machine: str) -> str:
+        two.write(machine, f"{app.folder}/Dockerfile", f"FROM bb\nRUN echo {app.name} >/origin\n")
+        two.write(machine, f"{app.folder}/compose.yaml", json.dumps(app.file))
+        return two.sh(machine, f"cd {app.folder}; /root/faering deploy --yes 2>&1")
+
+    with Machines(tmp_path, 2, programs=older_programs(tmp_path, LAST_RELEASE)) as two:
+        upgrade_programs(prepare(two), ["m2"])
+        for machine in two.status().values():
+            shutil.copy(next(tmp_path.glob("newer/usr/**/bin/faering")), f"/proc/{machine['pid']}/root/root")
+        for builder, taker in (("m1", "m2"), ("m2", "m1"), ("m1", "m1")):
+            model = service(image=f"localhost:1/{builder}{taker}", build=".", pull_policy="missing", healthcheck=QUICK_CHECK)
+            trial, live = (Application(two, name + builder + taker, {"web": model}) for name in ("trial", "live"))
+            assert f"Building web on {builder}" in deploy(trial, builder)
+            assert f"Building web on {taker}" in deploy(live, taker)
+            assert live.sh("web", "cat /origin") == live.name
