@@ -157,7 +157,6 @@ def test_the_plan_names_the_application_that_has_built_a_named_image(site: tuple
         assert origins(real) == {"web": "pulled"}
 
 
-@pytest.mark.variant
 def test_a_build_of_a_key_takes_no_name(site: tuple[HostMachines, PublicRegistry]) -> None:
     image = f"{site[1].host}/guarded:1"
     with named(site, "keyed", image) as app:

@@ -201,7 +201,6 @@ def test_a_value_that_has_lost_its_quotes_is_explained(one):
     assert "quotes" not in key.run("remove word-1 word-2").stderr
 
 
-@pytest.mark.variant
 def test_a_new_preview_gets_no_data_that_a_restore_has_forgotten(tmp_path: Path):
     with keyed_machines(tmp_path) as machines:
         key = allowed(machines, "pr-*")
@@ -222,6 +221,29 @@ def test_a_new_preview_gets_no_data_that_a_restore_has_forgotten(tmp_path: Path)
         key.ok("deploy pr-1", data)
         assert "old" not in machines.sh("m1", "faering app exec pr-1 web -- ls /rows /unnamed /files")
         machines.sh("m1", "docker volume inspect pr-1.mine pr-known.added.rows")
+
+
+@pytest.mark.variant
+def test_forgotten_data_is_found_on_another_machine(tmp_path: Path):
+    with keyed_machines(tmp_path, 2) as machines:
+        key = allowed(machines, "pr-*")
+        data = project({**KEEPS, "x-faering": {"machines": "m2"}})
+        key.ok("deploy pr-known", project({**KEEPS, "x-faering": {"machines": "m1"}}))
+        machines.sh("m1", "echo secret >/root/phrase; faering backup --passphrase-file /root/phrase /root/saved")
+        key.ok("deploy pr-1", data)
+        machines.sh("m1", "faering app exec pr-1 web -- touch /rows/old")
+        machines.sh("m2", "faering cluster leave --force")
+        said = machines.sh("m1", "faering cluster leave --force && faering restore --passphrase-file /root/phrase /root/saved")
+        machines.sh("m2", re.search("faering cluster join .*", said)[0])
+        wait_until("the key works again", lambda: key.run("ps pr-known").returncode == 0)
+        wait_until("the volume is named", lambda: "pr-1.added.rows: m2 has it" in machines.sh("m1", "faering volume list 2>&1"))
+
+        said = refusal(key, "deploy pr-1", data)
+        assert "m2 has data of an earlier pr-1" in said and not listed(machines, "pr-1"), said
+        wait_until("its container is gone", lambda: "pr-1.web" not in machines.sh("m2", "docker ps"))
+        machines.sh("m1", re.search('"(faering volume remove .*)"', said)[1] + " --yes")
+        key.ok("deploy pr-1", data)
+        assert "old" not in machines.sh("m1", "faering app exec pr-1 web -- ls /rows")
 
 
 @pytest.mark.variant
