@@ -19,7 +19,7 @@ bool harmless_path(const char *path) {
         return is_listed("/etc/localtime /usr/share/zoneinfo", slice_from(path));
 }
 
-/* Without a driver, the machine's default may be the journal, where a tag could pose as another program. */
+/* Without a driver, the machine's default may be the journal. A tag, label or variable could pose as another program there. */
 bool harmless_logging(const char *driver, const json_t *options) {
         const json_t *value;
         const char *name;
@@ -30,8 +30,8 @@ bool harmless_logging(const char *driver, const json_t *options) {
         json_object_foreach ((json_t *)options, name, value) {
                 if (str_equals(name, "max-file") && str_parse_u64(json_as_slice(value), LOG_FILES_MAX, &files) < 0)
                         return false;
-                if (!is_listed("compress env labels max-file max-size mode", slice_from(name)) &&
-                    !(*driver && str_equals(name, "tag")))
+                if (!is_listed("compress max-file max-size mode", slice_from(name)) &&
+                    !(*driver && is_listed("env labels tag", slice_from(name))))
                         return false;
         }
         return true;

@@ -115,6 +115,8 @@ static const struct {
         {"logging: {options: {max-size: 9999999t, max-file: 100}}", "web", HARMLESS},
         {"logging: {options: {max-size: 1k, max-file: 101}}", "\"logging\"", HARMLESS},
         {"logging: {options: {tag: sshd}}", "\"logging\"", HARMLESS},
+        {"logging: {options: {env: SYSLOG_IDENTIFIER}}", "\"logging\"", HARMLESS},
+        {"logging: {options: {labels: syslog.identifier}}", "\"logging\"", HARMLESS},
         {"logging: {options: {mode: non-blocking, max-buffer-size: 9g}}", "\"logging\"", HARMLESS},
         {"blkio_config: {weight: 1000}", "\"blkio_config\"", HARMLESS},
         {"dns: 127.0.0.53", "\"dns\"", HARMLESS},
@@ -152,7 +154,7 @@ static void test_harmless_settings_need_no_grant(_unused_ void **state) {
         static const char *const lines[] = {
                 "logging: {driver: json-file, options: {max-size: 100m, max-file: 5, compress: 'true', tag: web}}",
                 "logging: {options: {max-size: 0.25 GB}}",
-                "logging: {driver: local}",
+                "logging: {driver: local, options: {env: STAGE, labels: team}}",
                 "logging: {driver: none}",
                 "volumes: ['/etc/localtime:/etc/localtime:ro', '/usr/share/zoneinfo:/usr/share/zoneinfo:ro']",
                 "ulimits: {nofile: {soft: 65536, hard: 1048576}, nproc: 65535, core: 0}",
