@@ -727,7 +727,7 @@ static int find_ready_made(Resolver *resolver, const char *service, const json_t
 
         if (connect_first(resolver) != 0 || judge(resolver, name, &access) != 0)
                 return UI_FAILED;
-        if (access == CONFINED_REFUSED || strchr(name, '@'))
+        if (access == CONFINED_REFUSED)
                 return 0;
         if (access == CONFINED_PUBLIC)
                 pull = fix_pulled_in_public;
@@ -759,7 +759,9 @@ static int choose_source(Resolver *resolver, const Service *service, json_t *wan
         (void)json_object_del(named, "arguments");
         if (is_left_out(resolver, service->name))
                 return is_same_wish(old, named) ? json_object_del(wanted, "arguments") : 0;
-        if (resolver->wishes.no_cache)
+        if (strchr(name, '@') && !(old && old->image.is_built)) /* no build can give an image that name */
+                return json_object_del(wanted, "arguments");
+        if (resolver->wishes.no_cache || strchr(name, '@'))
                 return 0;
         if (old && old->image.is_built && !(resolver->wishes.pull && may_pull)) {
                 if (str_equals(policy, "always"))

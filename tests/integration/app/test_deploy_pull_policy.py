@@ -117,6 +117,13 @@ def test_a_dockerfile_in_small_letters_is_built(site: tuple[HostMachines, Public
         assert origins(app) == {"web": "built"}
 
 
+@pytest.mark.variant
+def test_an_image_with_a_digest_is_pulled_beside_a_build(site: tuple[HostMachines, PublicRegistry]) -> None:
+    with named(site, "pinned", f"{site[1].host}/pinned@{site[1].tags['1']}", build=".", pull_policy="missing") as app:
+        app.deploy()
+        assert origins(app) == {"web": "pulled"} and "1 service, unchanged" in app.deploy("--no-cache")
+
+
 @pytest.mark.parametrize("policy", ["missing", pytest.param("always", marks=pytest.mark.variant)])
 def test_a_silent_registry_hands_out_no_build_of_another_application(site: tuple[HostMachines, PublicRegistry], policy: str) -> None:
     image = f"127.0.0.1:1/{policy}"  # nothing listens there
