@@ -667,6 +667,23 @@ static bool is_left_out(const Resolver *resolver, const char *service) {
         return resolver->wishes.only && !string_list_contains(resolver->wishes.only, service);
 }
 
+/* An archive easily lacks a submodule. The push would then run whatever a registry has under the build's name. */
+static bool refuse_lost_build(Resolver *resolver, const char *service, const json_t *wanted) {
+        const Service *old = version_service(resolver->app->state.current, service);
+        const bool lacks_sources = json_object_get(resolver->model, "build") && !json_object_get(wanted, "arguments") &&
+                                   !json_flag(wanted, "buildsLast");
+        Error placed;
+
+        if (!resolver->wishes.confined || !lacks_sources || !old || !old->image.is_built)
+                return false;
+        (void)compose_refuse(resolver->wishes.project, resolver->model, "build", &placed,
+                             "%s has been built so far, but this push has nothing to build it from", service);
+        key_refusals_add(resolver->wishes.refusals, GRAVITY_LOSS, NULL, placed.text,
+                         "Put its Dockerfile and sources into the archive. To use the named image instead, delete "
+                         "\"build\"");
+        return true;
+}
+
 static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const json_t *wanted) {
         const bool upgrades = resolver->wishes.pull || str_equals(json_text(wanted, "pull"), "always");
         _cleanup_free_ char *key = key_of(wanted);
@@ -682,6 +699,8 @@ static int resolve(Resolver *resolver, AppDraft *draft, Service *service, const 
                 image = assume(resolver, service->name, wanted, key);
                 if (!image)
                         return app_out_of_memory(resolver->app);
+        } else if (refuse_lost_build(resolver, service->name, wanted)) {
+                return 0;
         }
         if (!image && !is_built)
                 image = json_incref(json_object_get(resolver->known, key));

@@ -124,6 +124,20 @@ def test_an_image_with_a_digest_is_pulled_beside_a_build(site: tuple[HostMachine
         assert origins(app) == {"web": "pulled"} and "1 service, unchanged" in app.deploy("--no-cache")
 
 
+def test_a_push_that_lacks_the_dockerfile_takes_no_image_in_place_of_the_build(site: tuple[HostMachines, PublicRegistry]) -> None:
+    with named(site, "lacking", f"{site[1].host}/lacking:1", build=".") as app:
+        app.deploy()
+        key = Key(site[0], "lacker")
+        key.allow(app.name)
+        done = key.run("deploy lacking", archive({"compose.yaml": json.dumps(app.file)}))
+        assert done.returncode == 1 and "web has been built so far" in done.stderr and origins(app) == {"web": "lacking"}, done
+        del app.services["web"]["build"]
+        for _ in range(2):  # the second time, it is no longer a built service
+            key.ok("deploy lacking", archive({"compose.yaml": json.dumps(app.file)}))
+            app.services["web"]["build"] = "."
+        assert origins(app) == {"web": "pulled"}
+
+
 @pytest.mark.parametrize("policy", ["missing", pytest.param("always", marks=pytest.mark.variant)])
 def test_a_silent_registry_hands_out_no_build_of_another_application(site: tuple[HostMachines, PublicRegistry], policy: str) -> None:
     image = f"127.0.0.1:1/{policy}"  # nothing listens there
