@@ -161,7 +161,8 @@ static int provide_files(Making *making) {
                             making->report.conflicts.items[i]);
         for (i = 0; i < making->report.withheld.length; i++)
                 ui_complain(making->engine->ui,
-                            "%s keeps its owner and mode, since the earlier deploy came from another folder. Use "
+                            "%s keeps its owner and mode, since the earlier deploy came from another folder or "
+                            "release. Use "
                             "\"faering app run\" to change them here",
                             making->report.withheld.items[i]);
         return 0;
