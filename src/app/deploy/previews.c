@@ -71,6 +71,15 @@ int preview_load_variables(FleetClient *fleet, const DeployKey *key, const char 
         return 0;
 }
 
+int preview_read_epoch(const App *app, char **ret) {
+        json_auto_t *all = NULL;
+
+        if (app_get_volumes(app, &all) != 0)
+                return UI_FAILED;
+        *ret = strdup(json_text(all, "epoch"));
+        return *ret ? 0 : app_out_of_memory(app);
+}
+
 /* ---- a push ---- */
 
 /* A preview would read these, and its end would delete them. *ret stays NULL if the cluster has nothing under the name. */
@@ -121,11 +130,15 @@ static int check_room(App *app) {
 static int write_mark(App *app) {
         const DeployKey *key = app->key;
         Head *head = &app->state.head;
+        _cleanup_free_ char *epoch = NULL;
 
+        if (preview_read_epoch(app, &epoch) != 0)
+                return UI_FAILED;
         preview_mark_deinit(&head->preview);
         head->preview =
                 (PreviewMark){.pattern = strdup(key->application),
                               .key = strdup(key->name),
+                              .epoch = take_ptr(epoch),
                               .expires = clock_wall() / (WallUsec)USEC_PER_SEC + (int64_t)key->previews.lifetime};
         if (!head->preview.pattern || !head->preview.key)
                 return app_out_of_memory(app);
@@ -222,9 +235,14 @@ bool preview_take_over(App *app) {
         return true;
 }
 
-void preview_describe_end(const PreviewMark *mark, Buffer *to) {
+void preview_describe_end(const PreviewMark *mark, const char *epoch, Buffer *to) {
         const int64_t left = mark->expires - clock_wall() / (WallUsec)USEC_PER_SEC;
 
+        if (preview_is_held(mark, epoch)) {
+                (void)buffer_append_string(
+                        to, "is from before a restore or recovery, so it stays until it is pushed or removed");
+                return;
+        }
         if (mark->is_ending || left <= 0) {
                 (void)buffer_append_string(to, mark->is_ending ? "is being removed" : "has expired");
                 return;

@@ -24,6 +24,14 @@ int preview_check_owner(const App *app);
 int preview_load_variables(FleetClient *fleet, const DeployKey *key, const char *name, AppVariables *variables,
                            Error *error);
 
+/* The store's epoch, which a restore or a recovery changes. The caller frees it. */
+int preview_read_epoch(const App *app, char **ret);
+
+/* A store that has gone back may have forgotten later pushes, or that an administrator took the preview over. So it does not expire. */
+static inline bool preview_is_held(const PreviewMark *mark, const char *epoch) {
+        return !str_equals(mark->epoch, epoch);
+}
+
 /*
  * For a push, before it builds anything: creates the preview or starts its time anew, and stores `variables` as its own.
  * Without the application's lock, as in a dry run, it only checks that it could.
@@ -36,5 +44,5 @@ int preview_check_host(const App *app);
 /* For an administrator's deploy: returns whether the application is a preview. The next write of its head ends that. */
 bool preview_take_over(App *app);
 
-/* Appends "expires in 6 days", or else that it is being removed. */
-void preview_describe_end(const PreviewMark *mark, Buffer *to);
+/* Appends "expires in 6 days", or else that it is held or being removed. */
+void preview_describe_end(const PreviewMark *mark, const char *epoch, Buffer *to);

@@ -256,6 +256,7 @@ ChangeVerb head_unfinished(const Head *head) {
 void preview_mark_deinit(PreviewMark *mark) {
         free(mark->pattern);
         free(mark->key);
+        free(mark->epoch);
         *mark = (PreviewMark){0};
 }
 
@@ -263,16 +264,18 @@ void preview_mark_deinit(PreviewMark *mark) {
 static int read_preview(const json_t *own, Head *head) {
         if (!*json_text(own, "pattern") || json_count(own, "last") != head->last || head->granted > 0)
                 return 0;
-        head->preview = (PreviewMark){strdup(json_text(own, "pattern")), strdup(json_text(own, "key")),
-                                      json_int(own, "expires"), json_flag(own, "ending")};
-        return head->preview.pattern && head->preview.key ? 0 : -ENOMEM;
+        head->preview =
+                (PreviewMark){strdup(json_text(own, "pattern")), strdup(json_text(own, "key")),
+                              json_int(own, "expires"), json_flag(own, "ending"), strdup(json_text(own, "epoch"))};
+        return head->preview.pattern && head->preview.key && head->preview.epoch ? 0 : -ENOMEM;
 }
 
 static json_t *write_preview(const Head *head) {
         const PreviewMark *mark = &head->preview;
 
-        return json_pack("{s:s, s:s, s:I, s:b, s:I}", "pattern", mark->pattern, "key", mark->key, "expires",
-                         (json_int_t)mark->expires, "ending", mark->is_ending, "last", (json_int_t)head->last);
+        return json_pack("{s:s, s:s, s:s, s:I, s:b, s:I}", "epoch", mark->epoch, "pattern", mark->pattern, "key",
+                         mark->key, "expires", (json_int_t)mark->expires, "ending", mark->is_ending, "last",
+                         (json_int_t)head->last);
 }
 
 /* ---- the head ---- */

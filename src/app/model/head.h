@@ -91,6 +91,7 @@ typedef struct PreviewMark {
         char *pattern, *key; /* of that key's permission, and the key's name */
         int64_t expires;     /* seconds since 1970 */
         bool is_ending;      /* its removal has begun */
+        char *epoch;         /* of the store, at the last push or order to remove it */
 } PreviewMark;
 
 void preview_mark_deinit(PreviewMark *mark);

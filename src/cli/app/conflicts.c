@@ -30,9 +30,8 @@ static void name_withheld(const App *app, const Service *service, const char *ma
         ui_complain(
                 app->ui,
                 "warning: your owner or mode of %s%s has not reached %s, because the earlier deploy came from another "
-                "folder or release, whose user numbers may differ. If %s needs it, run chown or chmod there: \"faering "
-                "app run "
-                "--user 0 --entrypoint chown %s %s -- -R USER PATH\"",
+                "folder or release, whose user numbers may differ. If %s needs it, run chown or chmod there: "
+                "\"faering app run --user 0 --entrypoint chown %s %s -- -R USER PATH\"",
                 text_of(&names), count > WITHHELD_NAMED ? " and others" : "", machine, service->name, app->name,
                 service->name);
 }

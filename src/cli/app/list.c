@@ -283,7 +283,7 @@ static json_t *describe_app(const App *app) {
 }
 
 /* Takes the row, and returns it. NULL without memory. */
-static json_t *add_preview(const Head *head, json_t *row) {
+static json_t *add_preview(const Head *head, const char *epoch, json_t *row) {
         const PreviewMark *mark = &head->preview;
         _cleanup_buffer_ Buffer note = BUFFER_INIT;
         json_auto_t *own = row;
@@ -292,10 +292,11 @@ static json_t *add_preview(const Head *head, json_t *row) {
                 return take_ptr(own);
         (void)buffer_append_string(&note, json_text(row, "why"));
         (void)buffer_printf(&note, "%sa preview of the key %s; it ", separate(&note), mark->key);
-        preview_describe_end(mark, &note);
-        if (json_object_update_new(row, json_pack("{s:s, s:{s:s, s:s, s:I, s:b}}", "why", buffer_string(&note),
+        preview_describe_end(mark, epoch, &note);
+        if (json_object_update_new(row, json_pack("{s:s, s:{s:s, s:s, s:I, s:b, s:b}}", "why", buffer_string(&note),
                                                   "preview", "pattern", mark->pattern, "key", mark->key, "expires",
-                                                  (json_int_t)mark->expires, "ending", mark->is_ending)) < 0)
+                                                  (json_int_t)mark->expires, "ending", mark->is_ending, "held",
+                                                  preview_is_held(mark, epoch))) < 0)
                 return NULL;
         return take_ptr(own);
 }
@@ -317,6 +318,7 @@ int app_verb_list(void *userdata, VerbCall *call) {
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *rows = json_array();
         _cleanup_heads_ Heads heads = {0};
+        _cleanup_free_ char *epoch = NULL;
         int code;
 
         if (!verb_read(call, options))
@@ -330,10 +332,14 @@ int app_verb_list(void *userdata, VerbCall *call) {
 
                 if (heads.items[i].is_removed && !is_preview)
                         continue;
-                if (app_read(&app, !is_preview) != 0)
+                if (app_read(&app, !is_preview) != 0) {
                         code = CLI_FAILED;
-                else if (app.index > 0 &&
-                         json_array_append_new(rows, add_preview(&app.state.head, describe_app(&app))) < 0)
+                        continue;
+                }
+                if (head_is_preview(&app.state.head) && !epoch && preview_read_epoch(&app, &epoch) != 0)
+                        return CLI_FAILED;
+                if (app.index > 0 &&
+                    json_array_append_new(rows, add_preview(&app.state.head, epoch, describe_app(&app))) < 0)
                         return app_out_of_memory(&app);
         }
         return app_print_rows(rows, as_json, columns) ?: code;

@@ -5,6 +5,7 @@
 
 #include "app/deploy/event.h"
 #include "app/deploy/forgotten.h"
+#include "app/deploy/previews.h"
 #include "base/app-keys.h"
 #include "base/json.h"
 #include "cli/app/own-volumes.h"
@@ -20,13 +21,26 @@ static int remove_records(App *app) {
                            (long long)app->index);
 }
 
-int app_end_preview(App *app, const char *reason) {
+/* From then on, any voter goes on with the removal. */
+static int mark_ending(App *app) {
         PreviewMark *mark = &app->state.head.preview;
-        const bool has_begun = mark->is_ending;
+        _cleanup_free_ char *epoch = NULL;
+
+        if (preview_read_epoch(app, &epoch) != 0)
+                return CLI_FAILED;
+        if (mark->is_ending && !preview_is_held(mark, epoch))
+                return 0;
+        mark->is_ending = true;
+        free(mark->epoch);
+        mark->epoch = take_ptr(epoch);
+        return app_write_head(app);
+}
+
+int app_end_preview(App *app, const char *reason) {
+        const bool has_begun = app->state.head.preview.is_ending;
 
         assert(head_is_preview(&app->state.head));
-        mark->is_ending = true;
-        if ((!has_begun && app_write_head(app) != 0) || app_take_down(app, true) != 0)
+        if (mark_ending(app) != 0 || app_take_down(app, true) != 0)
                 return CLI_FAILED;
         if (own_volumes_remove_rest(app) != 0) {
                 if (!has_begun)
@@ -64,6 +78,7 @@ static bool is_due(const Head *head) {
 static int expire(FleetGroup *group, const char *name) {
         _cleanup_app_ App app = app_of_group(group, name);
         _cleanup_json_answer_ JsonAnswer lock = {0};
+        _cleanup_free_ char *epoch = NULL;
 
         if (app_request(&app, "GET", NULL, &lock, "/faering/v1/application-locks/%s", name) != 0)
                 return CLI_FAILED;
@@ -72,6 +87,10 @@ static int expire(FleetGroup *group, const char *name) {
         if (app_lock(&app) != 0 || app_read(&app, false) != 0)
                 return CLI_FAILED;
         if (!is_due(&app.state.head))
+                return CLI_OK;
+        if (preview_read_epoch(&app, &epoch) != 0)
+                return CLI_FAILED;
+        if (preview_is_held(&app.state.head.preview, epoch))
                 return CLI_OK;
         return app_end_preview(&app, app.state.head.preview.is_ending ? NULL : "the preview has expired");
 }

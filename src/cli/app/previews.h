@@ -14,5 +14,5 @@ int app_end_preview(App *app, const char *reason);
 /* For a key's "remove". It also succeeds if there is no such preview, since that may have expired. */
 int app_remove_own_preview(FleetGroup *group, const char *name);
 
-/* Ends each preview that has expired, or whose removal has not finished. */
+/* Ends each preview that has expired, or whose removal has not finished, unless it is held. */
 int app_expire_previews(FleetGroup *group);

@@ -138,7 +138,7 @@ static void tell_of_forgotten(FleetGroup *group, json_t *all) {
         const json_t *volume;
         size_t i;
 
-        if (!json_flag(all, "rewound") || forgotten_find(&everyone, all, &found) != 0)
+        if (!*json_text(all, "epoch") || forgotten_find(&everyone, all, &found) != 0)
                 return;
         json_array_foreach (found, i, volume)
                 (void)fprintf(stderr,

@@ -158,7 +158,7 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
                         return -ENOMEM;
         json_end_array(json);
         json_field_strings(json, "removed", &removed);
-        json_field_bool(json, "rewound", *registry_epoch(registry));
+        json_field_string(json, "epoch", registry_epoch(registry));
         if (fleet_write_lone_copies(json, registry) < 0)
                 return -ENOMEM;
         return write_absent(json, registry);

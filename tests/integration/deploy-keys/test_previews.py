@@ -223,6 +223,24 @@ def test_a_new_preview_gets_no_data_that_a_restore_has_forgotten(tmp_path: Path)
         machines.sh("m1", "docker volume inspect pr-1.mine pr-known.added.rows")
 
 
+def test_a_restored_mark_does_not_let_the_data_of_an_administrator_expire(tmp_path: Path):
+    with keyed_machines(tmp_path) as machines:
+        key = allowed(machines, "pr-*", "--expire-after", "1s")
+        machines.sh("m1", "systemctl mask --runtime faering-previews.service")
+        key.ok("deploy pr-1", project(KEEPS))
+        machines.sh("m1", "echo secret >/root/phrase; faering backup --passphrase-file /root/phrase /root/saved")
+        assert "ordinary application" in Application(machines, "pr-1", KEEPS["services"], volumes=KEEPS["volumes"]).deploy()
+        machines.sh("m1", "faering app exec pr-1 web -- touch /rows/order")
+        machines.sh("m1", "faering cluster leave --force && faering restore --passphrase-file /root/phrase /root/saved")
+        wait_until("the key works again", lambda: key.run("ps pr-1").returncode == 0)
+
+        machines.sh("m1", "systemctl unmask --runtime faering-previews.service; systemctl start faering-previews.service")
+        assert listed(machines, "pr-")["pr-1"]["preview"]["held"] and "before a restore" in machines.sh("m1", "faering app list")
+        machines.sh("m1", "test -e /var/lib/faering/containers/volumes/pr-1.added.rows/_data/order")
+        key.ok("deploy pr-1", project(KEEPS))
+        wait_until("a new push lets it expire", lambda: expire_now(machines) or not listed(machines, "pr-"))
+
+
 @pytest.mark.variant
 def test_forgotten_data_is_found_on_another_machine(tmp_path: Path):
     with keyed_machines(tmp_path, 2) as machines:
