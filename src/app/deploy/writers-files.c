@@ -1,4 +1,4 @@
-/* Sends no request unless a sharing depends on its files. A machine of an older release finds nothing. */
+/* Sends no request unless a sharing or an overlap depends on the files. A machine of an older release finds nothing. */
 #include "app/deploy/writers-files.h"
 
 #include <errno.h>
@@ -31,24 +31,32 @@ static const char *find_home(const json_t *volumes, const char *source) {
         return "";
 }
 
-static int ask(FleetClient *fleet, const char *machine, const char *source, Sharings *sharings, Error *error) {
+/* The member "database" of the answer has the "name" of what was found, or none. */
+static int search(FleetClient *fleet, const char *machine, const char *source, JsonAnswer *answer, Error *error) {
         json_auto_t *question = json_pack("{s:[], s:s}", "paths", "databaseIn", source);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         for (unsigned round = 0; round < ROUNDS; round++) {
-                const int r = fleet_client_call(fleet, "POST", question, &answer, error, "/faering/v1/paths?machine=%s",
+                const int r = fleet_client_call(fleet, "POST", question, answer, error, "/faering/v1/paths?machine=%s",
                                                 machine);
-                const json_t *found = json_object_get(answer.json, "database");
 
                 if (r < 0)
                         return r;
-                if (!json_is_null(found)) {
-                        sharings_note_database(sharings, source, json_text(found, "name"), json_text(found, "files"));
+                if (!json_is_null(json_object_get(answer->json, "database")))
                         return 0;
-                }
                 (void)usleep(PAUSE_USEC);
         }
         return error_set(error, -ETIMEDOUT, "its file system does not answer");
+}
+
+static int ask(FleetClient *fleet, const char *machine, const char *source, Sharings *sharings, Error *error) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const int r = search(fleet, machine, source, &answer, error);
+        const json_t *found = json_object_get(answer.json, "database");
+
+        if (r < 0)
+                return r;
+        sharings_note_database(sharings, source, json_text(found, "name"), json_text(found, "files"));
+        return 0;
 }
 
 /* Data without a home is a shared path, or is new to the cluster, so any machine may have it. */
@@ -103,4 +111,52 @@ int app_find_databases(FleetClient *fleet, Sharings *sharings, Error *error) {
                         return -ENOMEM;
         }
         return 0;
+}
+
+/* ---- starting first ---- */
+
+/* Returns whether two containers must not run on the source, and then sets `why`. */
+static bool bars_overlap(const App *app, const char *machine, const char *source, Error *why) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error = ERROR_NONE;
+        const char *database;
+
+        if (search(app->fleet, machine, source, &answer, &error) < 0)
+                return error_set(why, true, "%s cannot be searched for a database: %s", source, error.text);
+        database = json_text(json_object_get(answer.json, "database"), "name");
+        if (!*database)
+                return false;
+        return error_set(why, true, "%s has the files of %s, which a second server would damage", source, database);
+}
+
+/* Only a running instance gets an additional one beside it, so the machines of the instances are asked. */
+static bool has_database(const App *app, const Service *service, Error *why) {
+        instances_foreach (&app->state.instances, instance) {
+                if (!instance->is_present || instance->is_one_off || !str_equals(instance->service.text, service->name))
+                        continue;
+                for (size_t i = 0; i < service->n_writes; i++)
+                        if (bars_overlap(app, instance->machine, service->writes[i].source, why))
+                                return true;
+        }
+        return false;
+}
+
+static void end_overlaps(const App *app, const Version *version, OverlapNews news) {
+        version_foreach (version, service) {
+                Error why = ERROR_NONE;
+
+                if (!service->may_overlap || !has_database(app, service, &why))
+                        continue;
+                if (news == OVERLAP_WARN && application_order(&app->state, version, service) == ORDER_STARTS_FIRST)
+                        app_warn(app, "%s stops first in spite of several_writers, because %s", service->name,
+                                 why.text);
+                service->may_overlap = false;
+        }
+}
+
+/* The earlier versions count on the way back from a failure. */
+void app_keep_databases_alone(const App *app, const Version *version, OverlapNews news) {
+        end_overlaps(app, version, news);
+        end_overlaps(app, app->state.current, OVERLAP_QUIET);
+        end_overlaps(app, app->state.pending, OVERLAP_QUIET);
 }

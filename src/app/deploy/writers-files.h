@@ -8,3 +8,8 @@ int app_find_new_databases(App *app, Sharings *sharings, const Sharings *before)
 
 /* For what runs: asks only the machines that volumes are on, and passes over one that does not answer. */
 int app_find_databases(FleetClient *fleet, Sharings *sharings, Error *error);
+
+typedef enum OverlapNews { OVERLAP_QUIET, OVERLAP_WARN } OverlapNews;
+
+/* Takes `may_overlap` from each service whose data turns out to be a database's: in `version`, and in those that it would replace. */
+void app_keep_databases_alone(const App *app, const Version *version, OverlapNews news);

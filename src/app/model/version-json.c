@@ -358,13 +358,21 @@ bool service_equals(const Service *a, const Service *b) {
         return json_equal(first, second);
 }
 
+/* By what their files say. `may_overlap` also depends on the data. */
+static bool allow_same_writers(const Service *a, const Service *b) {
+        for (size_t i = 0; i < a->several_writers_at.length; i++)
+                if (!string_list_contains(&b->several_writers_at, a->several_writers_at.items[i]))
+                        return false;
+        return a->has_several_writers == b->has_several_writers &&
+               a->several_writers_at.length == b->several_writers_at.length;
+}
+
 bool version_has_same_services(const Version *a, const Version *b) {
         if (!a || !b || a->n_services != b->n_services)
                 return false;
         version_foreach (a, service)
                 if (!service_equals(service, version_service(b, service->name)) ||
-                    service->has_several_writers != version_service(b, service->name)->has_several_writers ||
-                    service->may_overlap != version_service(b, service->name)->may_overlap)
+                    !allow_same_writers(service, version_service(b, service->name)))
                         return false;
         return true;
 }

@@ -4,6 +4,7 @@
 #include "app/deploy/engine.h"
 #include "app/deploy/neighbours.h"
 #include "app/deploy/web-ports.h"
+#include "app/deploy/writers-files.h"
 #include "app/deploy/writers.h"
 #include "app/draft/diff.h"
 #include "app/model/units.h"
@@ -480,6 +481,7 @@ int app_check_plan(App *app, AppPlan *plan) {
         app_collect_services(app->fleet, app->name, plan->version);
         if (app_check_writers(app, plan->version, &plan->sharing) != 0)
                 return CLI_FAILED;
+        app_keep_databases_alone(app, plan->version, OVERLAP_WARN);
         if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
             app_check_fences(app, plan) != 0 || app_check_published(app, plan->version) != 0 ||
             app_forecast(app, plan->version, &plan->has_changes) != 0)

@@ -92,7 +92,7 @@ static bool has_had_gap(const App *app, const char *service, Order order) {
 
 /* A database must never get this advice. */
 static void advise_on_uploads(const App *app, const Service *service) {
-        if (service->publish.keys.length == 0)
+        if (service->publish.keys.length == 0 || service->has_several_writers || service->several_writers_at.length > 0)
                 return;
         for (size_t i = 0; i < service->n_writes; i++)
                 if (*service->writes[i].database || service->writes[i].scope == WRITE_INSTANCE)

@@ -2,6 +2,7 @@
 #include "app/deploy/confine.h"
 #include "app/deploy/event.h"
 #include "app/deploy/supply.h"
+#include "app/deploy/writers-files.h"
 #include "app/deploy/writers.h"
 #include "app/draft/publish.h"
 #include "base/json.h"
@@ -204,6 +205,7 @@ static int run_switch(App *app, AppChange *change) {
                 change->request.homes = &app->pins;
         if (app_supply_version(app, version, change->request.verb == CHANGE_ROLLBACK) != 0)
                 return CLI_FAILED;
+        app_keep_databases_alone(app, version, OVERLAP_QUIET); /* the plan may be old, or another command's */
         /* Another application may have been deployed while the plan waited for an answer. */
         if (!change->is_resumed && app_claim_writers(app, version) != 0)
                 return CLI_FAILED;

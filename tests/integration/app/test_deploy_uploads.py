@@ -73,6 +73,21 @@ def test_no_upload_is_lost_behind_the_fence_and_beside_copies(three: Machines) -
         assert "web will have a gap" in said and "additional instance" not in said, said
 
 
+def test_the_files_of_a_database_stop_first_whatever_the_file_says(three: Machines) -> None:
+    with site(three, "rows:/uploads", several_writers=["rows"]) as app:
+        app.deploy()
+        app.sh("web", "mkdir /uploads/pg; cd /uploads/pg; touch PG_VERSION postmaster.opts")
+        assert "unchanged" in app.deploy() and len(json.loads(app.app("versions", "--json"))) == 1
+        said = edition(app, "second").deploy()
+        assert said.count("has the files of PostgreSQL") == 1 and "web will have a gap" in said and "additional instance" not in said, said
+        assert "If web writes only files" not in said
+        app.deploy()
+        assert len(json.loads(app.app("versions", "--json"))) == 2
+        assert "additional instance" not in app.app("rollback", "--yes")
+        done = edition(app, "broken").try_deploy()
+        assert done.returncode == 1 and "additional instance" not in done.stdout, done.stdout
+
+
 @pytest.mark.variant
 def test_a_conflict_in_a_relative_folder_is_named_although_the_additional_instance_has_met_it(three: Machines) -> None:
     with site(three, "./uploads:/uploads", several_writers=True) as app:
