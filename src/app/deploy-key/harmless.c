@@ -14,7 +14,7 @@ enum {
         BACKLOG_MAX = 65535,
 };
 
-/* /etc/timezone is not among them. Debian 13 lacks that file, so the engine would make a directory in the machine's /etc. */
+/* /etc/timezone is not among them. Debian 13 lacks that file, and release 0.4.0 would make a directory in the machine's /etc. */
 bool harmless_path(const char *path) {
         return is_listed("/etc/localtime /usr/share/zoneinfo", slice_from(path));
 }

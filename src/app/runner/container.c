@@ -221,6 +221,26 @@ static int take_place(const Making *making, json_t *host, json_t *endpoints) {
         return 0;
 }
 
+/*
+ * A machine without these files has UTC, and so has a container without their mounts. The engine would make a directory of
+ * that name in the machine's /etc, which breaks other programs.
+ */
+static void drop_missing_time_zone(const Making *making, json_t *binds) {
+        static const char *const paths[] = {"/etc/localtime", "/etc/timezone"};
+
+        for (size_t i = json_array_size(binds); i-- > 0;) {
+                const Slice source = {json_item(binds, i), strcspn(json_item(binds, i), ":")};
+
+                for (size_t k = 0; k < ARRAY_SIZE(paths); k++) {
+                        if (!slice_equals(source, slice_from(paths[k])) || access(paths[k], F_OK) == 0)
+                                continue;
+                        ui_complain(making->engine->ui, "this machine has no %s, so that is not mounted", paths[k]);
+                        (void)json_array_remove(binds, i);
+                        break;
+                }
+        }
+}
+
 /* Other containers may use the name that Compose would have given to this one. */
 static int complete_body(Making *making) {
         json_t *host = json_object_get(making->body, "HostConfig"), *value;
@@ -229,6 +249,7 @@ static int complete_body(Making *making) {
         const char *key;
         size_t i;
 
+        drop_missing_time_zone(making, json_object_get(host, "Binds"));
         json_array_foreach (json_object_get(host, "Binds"), i, value)
                 if (fill_in(making, value) < 0)
                         return -ENOMEM;

@@ -399,6 +399,17 @@ def test_times_are_local(site):
         site.host.sh("mv /root/localtime /etc")
 
 
+def test_a_machine_without_a_time_zone_gets_no_directory_in_its_place(site):
+    site.host.sh("mv /etc/localtime /root")
+    try:
+        site.key.ok("deploy site", archive(site.files(volumes=["./www:/www:ro", "/etc/localtime:/etc/localtime:ro"])))
+        assert not site.host.path("/etc/localtime").exists() and "has no /etc/localtime" in site.key.ok("logs site")
+        site.host.sh("mkdir /etc/localtime")  # as Docker leaves it
+        site.key.ok("ps site")
+    finally:
+        site.host.sh("rm -df /etc/localtime; mv /root/localtime /etc")
+
+
 # ---- the archive ----
 
 def entry_of(kind: bytes, **fields: object) -> tarfile.TarInfo:

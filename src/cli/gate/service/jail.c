@@ -70,7 +70,10 @@ static int add_project(Jail *jail, Error *error) {
 
 /* mktime() reads the zone again, as for "logs --since". A project could read it, too, so a deploy does not get it. */
 static int add_time_zone(Error *error) {
-        if (access(TIME_ZONE, R_OK) < 0)
+        struct stat status;
+
+        if (stat(TIME_ZONE, &status) < 0 ||
+            !S_ISREG(status.st_mode)) /* a container's mount may have made a directory */
                 return 0;
         if (mkdir(ROOT "/etc", 0755) < 0 || mknod(ROOT TIME_ZONE, S_IFREG, 0) < 0)
                 return error_set_errno(error, -errno, "cannot give the command the time zone");
