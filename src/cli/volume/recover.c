@@ -27,7 +27,7 @@ static void name_other_data(const FleetGroup *group, const json_t *volume, const
         }
 }
 
-static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *facts) {
+static void name_absent_copy(const json_t *volume, const json_t *chosen, Buffer *facts) {
         const json_t *copy;
         size_t i;
 
@@ -40,6 +40,28 @@ static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *
                 (void)buffer_printf(facts, "\n%s has a newer copy, %s old, but is away.", fleet_place_label(copy).text,
                                     copies_age(copy).text);
                 return;
+        }
+}
+
+/* The volumes of a group mostly have their copies in common, and each copy is named once. */
+static void name_newer_copies(const FleetGroup *group, json_t *all, const json_t *names, const json_t *chosen,
+                              Buffer *to) {
+        _cleanup_string_list_ StringList named = {0};
+
+        for (size_t i = 0; i < json_array_size(names); i++) {
+                const char *name = json_item(names, i);
+                const json_t *newer = copies_find_newer(fleet_find_volume(all, name), json_text(chosen, "id"),
+                                                        json_int(chosen, "at"));
+
+                if (!newer || string_list_contains(&named, json_text(newer, "id")))
+                        continue;
+                (void)string_list_add(&named, json_text(newer, "id"));
+                (void)buffer_printf(to,
+                                    "\nWarning: %s has a newer copy of %s, from %s, which is %s old. \"%s recover %s "
+                                    "--from %s\" starts from that one instead.",
+                                    fleet_place_label(newer).text, name, copies_time(newer).text,
+                                    copies_age(newer).text, group->program, shell_word(name).text,
+                                    json_text(newer, "id"));
         }
 }
 
@@ -57,9 +79,10 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         (void)buffer_append_byte(facts, '.');
         (void)buffer_printf(volume_plan_loss(shown), "\nAll that was written after that %s is lost.",
                             copies_is_of_lost_home(copy) ? "recovery" : "time");
+        name_newer_copies(group, command->all, names, copy, volume_plan_loss(shown));
         volume_name_lost_jobs(plan, copy, volume_plan_loss(shown));
         volume_warn_of_copy(copy, facts);
-        name_newer_copy(volume, copy, facts);
+        name_absent_copy(volume, copy, facts);
         volume_name_lacking(volume, copy, "Units that need it go on waiting, until you recover or abandon that, too.",
                             facts);
         json_array_foreach (names, i, name)

@@ -117,6 +117,21 @@ json_t *copies_spare(const json_t *volume, const StringList *lost) {
         return NULL;
 }
 
+json_t *copies_find_newer(const json_t *volume, const char *id, json_int_t msec) {
+        const json_t *copies = json_object_get(volume, "copies"), *own = copies_find(copies, id);
+        const bool is_ordered = own && copies_is_regular(own);
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (copies, i, copy) {
+                if (is_ordered && str_equals(json_text(copy, "id"), id))
+                        return NULL;
+                if (copies_is_regular(copy) && json_flag(copy, "present"))
+                        return is_ordered || json_int(copy, "at") > msec ? copy : NULL;
+        }
+        return NULL;
+}
+
 bool copies_go_only_to(const json_t *volume, const char *machine) {
         const json_t *named = json_object_get(volume, "copyTo");
 

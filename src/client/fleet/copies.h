@@ -46,6 +46,12 @@ bool copies_is_regular(const json_t *copy);
 /* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */
 json_t *copies_spare(const json_t *volume, const StringList *lost);
 
+/*
+ * The volume's newest regular copy on a machine that is up, if that is newer than the copy `id`. Otherwise NULL. Borrowed.
+ * The time of `id`, in milliseconds since 1970, counts only if it is not among the regular copies, whose order needs no clock.
+ */
+json_t *copies_find_newer(const json_t *volume, const char *id, json_int_t msec);
+
 /* Whether this is the only machine of the cluster that CopyTo= names. As the home, it has all copies beside the data. */
 bool copies_go_only_to(const json_t *volume, const char *machine);
 

@@ -133,12 +133,31 @@ static void test_data_of_a_lost_home_is_dated_by_its_recovery(void **state) {
         assert_false(copies_is_of_lost_home(restored));
 }
 
+static void test_a_newer_copy_is_regular_and_within_reach(void **state) {
+        json_auto_t *volume = json_loads("{\"copies\":[{\"id\":\"away\",\"at\":60},"
+                                         "{\"id\":\"undo\",\"at\":50,\"present\":true,\"reason\":\"replaced\"},"
+                                         "{\"id\":\"best\",\"at\":30,\"present\":true},"
+                                         "{\"id\":\"fast-clock\",\"at\":40,\"present\":true},"
+                                         "{\"id\":\"aside\",\"at\":10,\"present\":true,\"reason\":\"set-aside\"}]}",
+                                         0, NULL);
+
+        (void)state;
+        assert_string_equal(json_text(copies_find_newer(volume, "fast-clock", 40), "id"), "best");
+        assert_string_equal(json_text(copies_find_newer(volume, "aside", 10), "id"), "best");
+        assert_string_equal(json_text(copies_find_newer(volume, "off-site", 29), "id"), "best");
+        assert_null(copies_find_newer(volume, "off-site", 31));
+        assert_null(copies_find_newer(volume, "best", 0));
+        assert_null(copies_find_newer(volume, "away", 60));
+        assert_null(copies_find_newer(volume, "undo", 50));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_times),
                 cmocka_unit_test(test_refused_times),
                 cmocka_unit_test(test_choice),
                 cmocka_unit_test(test_spans),
+                cmocka_unit_test(test_a_newer_copy_is_regular_and_within_reach),
                 cmocka_unit_test(test_a_restored_copy_wins_over_its_original_on_a_dead_machine),
                 cmocka_unit_test(test_data_of_a_lost_home_is_dated_by_its_recovery)};
 

@@ -24,8 +24,9 @@ enum { NOTICE_SEC = 30, LOOK_MSEC = 250 };
 /* What "restore" has done for a copy. */
 typedef enum Outcome {
         OUTCOME_RESTORED,
-        OUTCOME_READ,   /* the cluster has the copy, and the repository's is whole */
-        OUTCOME_UNREAD, /* the cluster has the copy */
+        OUTCOME_READ,     /* the cluster has the copy, and the repository's is whole */
+        OUTCOME_UNREAD,   /* the cluster has the copy */
+        OUTCOME_OUTDATED, /* the cluster has newer ones, and nobody has asked for this */
 } Outcome;
 
 void offsite_reading_deinit(OffsiteReading *reading) {
@@ -139,6 +140,10 @@ static int choose(const OffsiteReading *reading, const char *volume, json_t *cho
         return snapshot && json_object_set(chosen, json_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
 }
 
+static bool is_lost(const json_t *volume) {
+        return volume && !str_equals(json_text(volume, "state"), "ready");
+}
+
 /* Without names, it takes the volumes whose data the cluster lacks. */
 static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
         json_auto_t *volumes = fleet_sort_volumes(all);
@@ -158,7 +163,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                                 reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : volumes, i, volume) {
-                if (str_equals(json_text(volume, "state"), "ready"))
+                if (!is_lost(volume))
                         continue;
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
@@ -192,8 +197,7 @@ static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
 static bool continues_history(json_t *all, const json_t *snapshot) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return volume && !str_equals(json_text(volume, "state"), "ready") &&
-               json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
+        return is_lost(volume) && json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
 }
 
 /* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
@@ -266,18 +270,96 @@ static int wait_until_listed(FleetClient *fleet, const json_t *snapshot, const c
                          id);
 }
 
+/* The cluster's copy from which a lost volume would lose less than from the snapshot, or NULL. Borrowed. */
+static const json_t *find_newer(const json_t *volume, const json_t *snapshot) {
+        if (!is_lost(volume))
+                return NULL;
+        return copies_find_newer(volume, json_text(snapshot, "copy"), json_int(snapshot, "at") * 1000);
+}
+
+/* Whether the user wants this very snapshot, and not just the latest data. */
+static bool has_picked(const OffsiteReading *reading) {
+        return reading->when || reading->writer > 0 || reading->cluster;
+}
+
+static bool is_needed(const OffsiteReading *reading, json_t *all, const json_t *snapshot) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
+                if (is_lost(fleet_find_volume(all, name)) && !find_newer(fleet_find_volume(all, name), snapshot))
+                        return true;
+        return reading->arguments.length > 0 || has_picked(reading);
+}
+
 static int say_command(const Ui *ui, const json_t *volume, const char *name, const char *id) {
-        const bool is_lost = volume && !str_equals(json_text(volume, "state"), "ready");
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
         if (shell_quote_if_needed(name, &word) < 0)
                 return -ENOMEM;
-        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost ? "recover" : "rewind", text_of(&word),
-               is_lost ? "--from" : "--to", id, volume ? "" : " --only");
+        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost(volume) ? "recover" : "rewind", text_of(&word),
+               is_lost(volume) ? "--from" : "--to", id, volume ? "" : " --only");
         return 0;
 }
 
-/* One command takes all volumes that the cluster has. Each that it lacks needs its own, and comes back only if it was named. */
+/* A volume that the cluster lacks comes back only if it was named. */
+static bool is_wanted(const OffsiteReading *reading, const json_t *volume, const char *name) {
+        return reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name) : volume != NULL;
+}
+
+/*
+ * Says how to start from the snapshot's copy `id`. One command takes all volumes that the cluster has, and each that it lacks
+ * needs its own. Unless the user has picked the snapshot, this leaves out the volumes that have a newer copy.
+ */
+static int advise_on_snapshot(const OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id) {
+        const Ui *ui = reading->offsite.ui;
+        bool has_group = false;
+        const json_t *value;
+        const char *name;
+        size_t count = 0;
+
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
+                const json_t *volume = fleet_find_volume(all, name);
+
+                if (!is_wanted(reading, volume, name) || (volume && has_group))
+                        continue;
+                if (find_newer(volume, snapshot) && !has_picked(reading))
+                        continue;
+                has_group |= volume != NULL;
+                if (count++ == 0)
+                        ui_say(ui, " To start from it:\n");
+                if (say_command(ui, volume, name, id) < 0)
+                        return -ENOMEM;
+        }
+        if (count == 0)
+                ui_say(ui, "\n");
+        return 0;
+}
+
+/* Whoever has picked the snapshot gets no second command, which would look like a next step. */
+static int advise_on_newer(const OffsiteReading *reading, json_t *all, const json_t *snapshot) {
+        _cleanup_string_list_ StringList named = {0};
+        const Ui *ui = reading->offsite.ui;
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
+                const json_t *volume = fleet_find_volume(all, name), *newer = find_newer(volume, snapshot);
+                const char *id = json_text(newer, "id");
+
+                if (!newer || !is_wanted(reading, volume, name) || string_list_contains(&named, id))
+                        continue;
+                if (string_list_add(&named, id) < 0)
+                        return -ENOMEM;
+                ui_say(ui, "The cluster has a newer copy of %s from %s, which is %s old.%s\n", name,
+                       copies_time(newer).text, copies_age(newer).text,
+                       has_picked(reading) ? "" : " To start from it:");
+                if (!has_picked(reading) && say_command(ui, volume, name, id) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int announce(const OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id,
                     Outcome outcome) {
         static const struct {
@@ -287,27 +369,16 @@ static int announce(const OffsiteReading *reading, json_t *all, const json_t *sn
                 [OUTCOME_READ] = {"The cluster still has", " The repository's was read, and is whole."},
                 [OUTCOME_UNREAD] = {"The cluster still has",
                                     " The repository's was not read; name the volume for that."},
+                [OUTCOME_OUTDATED] = {"The repository has", " It was not read; name the volume for that."},
         };
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
-        bool has_printed = false;
-        const json_t *value;
-        const char *name;
 
         copies_join(json_object_get(snapshot, "volumes"), &volumes);
-        ui_say(reading->offsite.ui, "%s the copy of %s from %s, which is %s old.%s To start from it:\n",
-               words[outcome].before, text_of(&volumes), offsite_snapshot_time(snapshot).text,
-               offsite_snapshot_age(snapshot).text, words[outcome].after);
-        json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
-                const json_t *volume = fleet_find_volume(all, name);
-                const bool is_wanted = reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name)
-                                                                     : volume != NULL;
-
-                if (!is_wanted || (volume && has_printed))
-                        continue;
-                has_printed |= volume != NULL;
-                if (say_command(reading->offsite.ui, volume, name, id) < 0)
-                        return -ENOMEM;
-        }
+        ui_say(reading->offsite.ui, "%s the copy of %s from %s, which is %s old.%s", words[outcome].before,
+               text_of(&volumes), offsite_snapshot_time(snapshot).text, offsite_snapshot_age(snapshot).text,
+               words[outcome].after);
+        if (advise_on_snapshot(reading, all, snapshot, id) < 0 || advise_on_newer(reading, all, snapshot) < 0)
+                return -ENOMEM;
         reading->offsite.ui->flush();
         return 0;
 }
@@ -323,6 +394,8 @@ static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapsh
 
         if (!id)
                 return -ENOMEM;
+        if (!is_needed(reading, all, snapshot))
+                return announce(reading, all, snapshot, id, OUTCOME_OUTDATED);
         /* Whoever names a volume may be trying the backup. Without names the cluster waits for its data, and time counts. */
         if (!is_listed(all, snapshot, id) && faccessat(copies, id, F_OK, 0) < 0) {
                 outcome = OUTCOME_RESTORED;

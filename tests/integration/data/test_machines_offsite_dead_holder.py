@@ -1,4 +1,4 @@
-"""A restore brings a copy back although the cluster still lists it on a dead machine."""
+"""What a restore advises beside a dead machine: the newest copy, even if the cluster lists its original on that machine."""
 import json
 import re
 from pathlib import Path
@@ -19,24 +19,57 @@ def volume(machines: Machines, asked: str) -> dict:
     return next(iter(json.loads(machines.sh(asked, "faering volume list -o json"))), {})
 
 
+def save_notes(machines: Machines, home: str, holder: str, heir: str) -> None:
+    """The heir serves the repository, which gets a copy with the note "first"."""
+    put(machines, heir, stock_folder() / "restic-rest-server", "/root/server")
+    machines.sh(heir, f"setsid /root/server --path {STORE} --listen :{PORT} --no-auth >/root/server.log 2>&1 </dev/null &")
+    machines.write(heir, "/root/offsite.env", f"RESTIC_REPOSITORY=rest:http://{machines.address(heir)}:{PORT}/shop\nRESTIC_PASSWORD={PASSWORD}\n")
+    machines.write(home, "/root/notes.service", UNIT.format(holder))
+    machines.sh(home, "mkdir -p /srv/notes; echo first >/srv/notes/note; faering fleet start /root/notes.service")
+    wait_for("there is a copy", lambda: volume(machines, heir).get("copies"))
+    wait_for("the server listens", lambda: machines.sh(heir, f"ss -Hltn 'sport = :{PORT}'"))
+    machines.sh(heir, "cd /root; echo open sesame >phrase; faering offsite set offsite.env --passphrase-file phrase; faering offsite run")
+
+
+def lose(machines: Machines, home: str, heir: str) -> None:
+    machines.pull_plug(home)
+    wait_for("the home is away", lambda: machines.run(heir, "faering", "volume", "list", "-o", "json").stdout,
+             lambda said: said and not json.loads(said)[0]["present"])
+
+
 @needs_root
 def test_the_restored_copy_counts_and_not_its_original(tmp_path: Path) -> None:
     with Machines(tmp_path) as machines:
         home, _, heir = wait_for("all are listed", lambda: by_id(machines), lambda names: len(names) == 3)
-        put(machines, heir, stock_folder() / "restic-rest-server", "/root/server")
-        machines.sh(heir, f"setsid /root/server --path {STORE} --listen :{PORT} --no-auth >/root/server.log 2>&1 </dev/null &")
-        machines.write(heir, "/root/offsite.env", f"RESTIC_REPOSITORY=rest:http://{machines.address(heir)}:{PORT}/shop\nRESTIC_PASSWORD={PASSWORD}\n")
-        machines.write(home, "/root/notes.service", UNIT.format(home))
-        machines.sh(home, "mkdir -p /srv/notes; echo first >/srv/notes/note; faering fleet start /root/notes.service")
-        wait_for("there is a copy", lambda: volume(machines, heir).get("copies"))
-        wait_for("the server listens", lambda: machines.sh(heir, f"ss -Hltn 'sport = :{PORT}'"))
-        machines.sh(heir, "cd /root; echo open sesame >phrase; faering offsite set offsite.env --passphrase-file phrase; faering offsite run")
-
-        machines.pull_plug(home)
-        wait_for("the home is away", lambda: machines.run(heir, "faering", "volume", "list", "-o", "json").stdout,
-                 lambda said: said and not json.loads(said)[0]["present"])
+        save_notes(machines, home, home, heir)
+        lose(machines, home, heir)
         unsaved = machines.run(heir, "faering", "offsite", "run")
         assert unsaved.returncode == 1 and "not everything is saved" in unsaved.stderr, unsaved
         command = re.search("faering volume recover .*", machines.sh(heir, "faering offsite restore"))[0]
         assert f"on {home}" not in machines.sh(heir, f"{command} --yes")
         assert machines.sh(heir, "cat /srv/notes/note") == "first\n"
+
+
+@needs_root
+def test_a_newer_copy_in_the_cluster_is_advised_and_not_the_repositorys(tmp_path: Path) -> None:
+    def commands(said: str) -> list[str]:
+        return re.findall("^  (faering volume .*)", said, re.M)
+
+    with Machines(tmp_path) as machines:
+        home, _, heir = wait_for("all are listed", lambda: by_id(machines), lambda names: len(names) == 3)
+        save_notes(machines, home, heir, heir)
+        saved = volume(machines, heir)["copy"]["id"]
+        machines.sh(home, "echo second >/srv/notes/note; faering volume copy /srv/notes")
+        best = f"faering volume recover /srv/notes --from {volume(machines, home)['copy']['id']}"
+        lose(machines, home, heir)
+        for arguments in ("", "/srv/notes"):
+            said = machines.sh(heir, f"faering offsite restore {arguments}")
+            assert commands(said) == [best] and saved not in best, said
+
+        said = machines.sh(heir, "faering offsite restore /srv/notes --at latest")
+        (picked,) = commands(said)
+        assert saved in picked and "The cluster has a newer copy of /srv/notes" in said, said
+        plan = machines.run(heir, "sh", "-c", f"{picked} </dev/null")
+        assert plan.returncode == 1 and f"{heir} has a newer copy of /srv/notes" in plan.stderr and f'"{best}"' in plan.stderr, plan
+        assert "newer" not in machines.sh(heir, f"{best} --yes 2>&1")
+        assert machines.sh(heir, "cat /srv/notes/note") == "second\n"
