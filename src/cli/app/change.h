@@ -144,6 +144,11 @@ int app_show_plan(App *app, AppPlan *plan);
 /* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
 int app_compare(App *app, const Service *from, const Service *to, const json_t *files, json_t *phrases);
 
+/* ---- blocked.c ---- */
+
+/* Fails if the switch to the version needs a machine that is away. Adds the unchanged services that need one to `left_out`. */
+int app_check_blocked(const App *app, const Version *version, StringList *left_out);
+
 /* ---- remarks.c ---- */
 
 void app_print_remarks(App *app, const AppPlan *plan);

@@ -229,6 +229,7 @@ int app_verb_stop(void *group, VerbCall *call) {
 /* `unfinished` is the caller's copy of the head's change, which the rollout writes anew. */
 static int resume(App *app, AppChange *change, const Change *unfinished) {
         const RolloutRequest given = change->request;
+        _cleanup_string_list_ StringList left_out = {0};
 
         if (unfinished->verb == CHANGE_REMOVE)
                 return app_remove(app, change->yes);
@@ -240,6 +241,9 @@ static int resume(App *app, AppChange *change, const Change *unfinished) {
         change->request = rollout_resumption(&app->state, unfinished);
         change->request.wait = given.wait;
         change->request.no_rollback = given.no_rollback;
+        if (change->request.verb < CHANGE_START && !rollout_takes_back(&app->state, &change->request) &&
+            app_check_blocked(app, change->request.version, &left_out) != 0)
+                return CLI_FAILED;
         if (unfinished->is_sending)
                 printf("The deploy had not sent all its files, which only its folder has.\n");
         if (unfinished->goes_back || unfinished->is_sending)

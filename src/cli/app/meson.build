@@ -2,6 +2,7 @@ cli_sources += files(
   'conflicts.c',
   'apply.c',
   'attempt.c',
+  'blocked.c',
   'control.c',
   'copies.c',
   'cp.c',

@@ -349,29 +349,6 @@ static int check_needs(App *app, const Version *version) {
         return 0;
 }
 
-/* A lost machine rules out only the change of a service that needs it. Going back must always be possible. */
-static int check_blocked(App *app, AppPlan *plan) {
-        const bool goes_back = app->state.pending && plan->version->number == app->state.head.current &&
-                               app->state.head.pending != app->state.head.current;
-        _cleanup_string_list_ StringList changing = {0};
-        _cleanup_pairs_ Pairs blocked = {0};
-
-        if (application_find_blocked(&app->state, plan->version, &blocked) < 0)
-                return app_out_of_memory(app);
-        for (size_t i = 0; i < blocked.keys.length; i++) {
-                const Service *service = version_service(plan->version, blocked.keys.items[i]);
-                bool is_same = true;
-
-                for (unsigned number = 1; is_same && number <= app_replicas(app, service); number++)
-                        if (app_has_text(app, plan->version, service,
-                                         application_instance(&app->state, service->name, number), &is_same) != 0)
-                                return CLI_FAILED;
-                if (string_list_add(is_same || goes_back ? &plan->left_out : &changing, service->name) < 0)
-                        return app_out_of_memory(app);
-        }
-        return app_check_present(app, plan->version, &changing);
-}
-
 /* A deploy has read them for its draft. */
 static int read_neighbours(App *app) {
         _cleanup_heads_ Heads heads = {0};
@@ -482,9 +459,9 @@ int app_check_plan(App *app, AppPlan *plan) {
         if (app_check_writers(app, plan->version, &plan->sharing) != 0)
                 return CLI_FAILED;
         app_keep_databases_alone(app, plan->version, OVERLAP_WARN);
-        if (check_blocked(app, plan) != 0 || check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 ||
-            app_check_fences(app, plan) != 0 || app_check_published(app, plan->version) != 0 ||
-            app_forecast(app, plan->version, &plan->has_changes) != 0)
+        if (app_check_blocked(app, plan->version, &plan->left_out) != 0 || check_needs(app, plan->version) != 0 ||
+            read_neighbours(app) != 0 || app_check_fences(app, plan) != 0 ||
+            app_check_published(app, plan->version) != 0 || app_forecast(app, plan->version, &plan->has_changes) != 0)
                 return CLI_FAILED;
         return choose_pins(app, plan) ?: app_check_guarded_data(app, plan);
 }

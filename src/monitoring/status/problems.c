@@ -84,11 +84,27 @@ static void judge_margin(Judge *judge) {
                         strdup("Do not restart another voter until the missing ones are back or replaced."));
 }
 
+static bool waits_for_data(const Judge *judge, const char *application) {
+        const json_t *trouble;
+        size_t i;
+
+        json_array_foreach (json_object_get(judge->fleet, "troubles"), i, trouble)
+                if (str_equals(json_text(trouble, "application"), application) &&
+                    str_equals(json_text(trouble, "condition"), "waiting") && !*json_text(trouble, "machine"))
+                        return true;
+        return false;
+}
+
 static void judge_change(Judge *judge, const json_t *change) {
         const char *name = json_text(change, "application");
         const bool has_failed = json_flag(change, "failed");
         _cleanup_buffer_ Buffer next = BUFFER_INIT;
 
+        if (waits_for_data(judge, name) && !str_equals(json_text(change, "verb"), "remove") &&
+            !str_equals(json_text(change, "verb"), "stop"))
+                (void)buffer_printf(
+                        &next, "First bring back the data that %s waits for: \"faering app ps %s\" says how. Then ",
+                        name, name);
         (void)buffer_printf(&next, "\"faering app resume %s\" %s", name, has_failed ? "tries it again" : "finishes it");
         if (json_flag(change, "canGoBack"))
                 (void)buffer_printf(&next, ", and \"faering app rollback %s\" goes back", name);

@@ -217,6 +217,13 @@ static void test_an_unfinished_change_names_the_command_that_ends_it(void **stat
         assert_string_equal(json_text(item(report, "problems", 0), "next"),
                             "\"faering app resume shop\" finishes it, and \"faering app rollback shop\" goes back.");
         assert_string_equal(json_text(item(report, "problems", 1), "text"), "The removal of blog was interrupted.");
+
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{s:s, s:s, s:s}", "unit", "shop-db@1.service", "application", "shop",
+                                              "condition", "waiting"));
+        json_decref(report);
+        report = expect(facts, "waiting(shop-db@1.service) unfinished(shop) unfinished(blog)");
+        assert_true(str_starts_with(json_text(item(report, "problems", 1), "next"), "First bring back the data"));
 }
 
 static void test_a_machine_that_only_votes_is_a_problem_only_beside_an_older_release(void **state) {

@@ -222,8 +222,12 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
     here = {"x-faering": {"machines": ["m1", "m2"]}}
     services = {"cache": service(volumes=["/rows"], **{"x-faering": {"machines": ["m3"]}}), "strict": service(depends_on=["cache"], **here),
                 "web": service(environment={"COLOUR": "red"}, depends_on={"cache": {"condition": "service_started", "required": False}}, **here)}
-    with Application(three, "lost", services) as app:
+    files = service(volumes=["/files"], **{"x-faering": {"machines": ["m3"]}})
+    with Application(three, "lost", services) as app, Application(three, "halfway", {"files": files}) as halfway:
         app.deploy()
+        halfway.deploy()
+        files["environment"] = {"NEW": "yes"}
+        kill_at(three, halfway.command(), "files replacing", "INT").communicate()
         three.pull_plug("m3")
         try:
             wait_for("the loss is noticed", lambda: "away" in three.sh("m1", "faering volume list"), seconds=90)
@@ -234,5 +238,13 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
             app.app("scale", "web=2")
             services["strict"]["environment"] = {"NEW": "yes"}
             assert "nothing was changed, since strict could not start" in app.try_deploy().stderr
+
+            (advice,) = [one["next"] for one in problems(three) if one["text"] == "The deploy of halfway was interrupted."]
+            assert advice.startswith("First bring back the data that halfway waits for"), advice
+            for done in (three.run("m1", "faering", "app", "resume", "halfway"), halfway.try_deploy()):
+                assert done.returncode == 1 and "nothing was changed, since files could not start" in done.stderr, done.stderr
         finally:
             three.up("m3")
+        wait_for("the machine is back", lambda: "away" not in three.sh("m1", "faering volume list"))
+        halfway.app("resume")
+        assert halfway.sh("files", "echo $NEW") == "yes"
