@@ -65,6 +65,11 @@ int app_read_wait(void *target, const char *text, Error *error);
 /* Runs the rollout to its end. 0 means only that: `result` says how it has ended. */
 int app_drive(App *app, AppChange *change);
 
+/* ---- cut-requests.c ---- */
+
+/* Warns of each instance that was stopped with open requests, within so much time before now. */
+void app_warn_of_cut_requests(const App *app, Usec duration);
+
 /* ---- preview.c ---- */
 
 /* Only says what that would do. The request names its services. */

@@ -285,6 +285,8 @@ int app_drive(App *app, AppChange *change) {
         catch_signals();
         code = drive(&driver);
         release_signals();
+        if (code == 0)
+                app_warn_of_cut_requests(app, clock_monotonic() - driver.began);
         if (code != 0 && buffer_length(&driver.rest) > 0)
                 ui_complain(app->ui, "%s", text_of(&driver.rest));
         return code;

@@ -6,6 +6,7 @@ cli_sources += files(
   'control.c',
   'copies.c',
   'cp.c',
+  'cut-requests.c',
   'drive.c',
   'env.c',
   'exec.c',

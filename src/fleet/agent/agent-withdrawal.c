@@ -5,6 +5,8 @@
  *
  * Nothing waits if another instance may already run in the unit's place, or on its data.
  */
+#include <stdio.h>
+
 #include "base/own-units.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/network/questions.h"
@@ -17,6 +19,8 @@
 
 /* The units of an application lose their places one by one, within this time. */
 #define GATHER (500 * USEC_PER_MSEC)
+
+enum { REASON_BYTES = 256 };
 
 /* ---- may it wait? ---- */
 
@@ -103,6 +107,29 @@ static Usec bound_of(const AgentUnit *unit) {
         return unit->withdrawal.begun + (unit->agent->leaving ? min_of(wait, REQUEST_WAIT_DEFAULT) : wait);
 }
 
+/* Unlike failures, these events are not thinned out: each one has a stop of its own, whose command looks for it. */
+static void tell_of_bound(const AgentUnit *unit, const char *awaited) {
+        const double seconds = (double)(bound_of(unit) - unit->withdrawal.begun) / USEC_PER_SEC;
+        const bool is_service = *recorder_application_of(agent_unit_text(unit)).text;
+        const char *key = is_service ? "stop_grace_period" : "TimeoutStopSec=";
+        const char *cure = unit->agent->leaving ? "In a drain, a longer" : "A longer";
+        Agent *agent = unit->agent;
+        char reason[REASON_BYTES];
+        const Event event = {.type = "unit",
+                             .subject = unit->name,
+                             .action = REQUEST_WAIT_EVENT,
+                             .reason = reason,
+                             .machine = agent->machine};
+
+        (void)snprintf(
+                reason, sizeof(reason),
+                "the entrance on %s has not reported the end of its requests after %g s. %s %s gives them more time",
+                awaited, seconds, cure, key);
+        agent_note(agent, "%s is stopped, although %s", unit->name, reason);
+        recorder_commit(agent->registry, recorder_draft(agent->registry, EVENT_CLASS_FAILURES, &event,
+                                                        "was stopped with open requests on %s", agent->machine));
+}
+
 static void follow_answers(AgentUnit *unit) {
         Agent *agent = unit->agent;
         const char *awaited;
@@ -112,11 +139,7 @@ static void follow_answers(AgentUnit *unit) {
         awaited = question_find_awaited(agent->registry, unit->withdrawal.question);
         unit->withdrawal.awaits_answers = awaited && agent->now < bound_of(unit) && is_in_good_standing(unit);
         if (awaited && agent->now >= bound_of(unit))
-                agent_note(
-                        agent,
-                        "%s is stopped after %g s, although the entrance on machine %s has not reported the end of its "
-                        "requests. A longer stop_grace_period or TimeoutStopSec= gives them more time",
-                        unit->name, (double)(bound_of(unit) - unit->withdrawal.begun) / USEC_PER_SEC, awaited);
+                tell_of_bound(unit, awaited);
 }
 
 /* When an application leaves the machine, the requests of one service may still need the others. All need the entrance. 0: none do. */

@@ -10,5 +10,8 @@
 #define REQUEST_WAIT_DEFAULT (20 * USEC_PER_SEC)
 #define REQUEST_WAIT_MAX (3600 * USEC_PER_SEC)
 
+/* The action of the event that tells of a wait which has reached its bound. */
+#define REQUEST_WAIT_EVENT "requests-cut"
+
 /* The bound of the wait: the unit's TimeoutStopSec=, at most REQUEST_WAIT_MAX. It does not look for Publish=. */
 Usec unit_request_wait(const UnitFile *file);

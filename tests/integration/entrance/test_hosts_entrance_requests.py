@@ -63,9 +63,9 @@ def publish(app: Application, *options: str) -> None:
         wait_for(f"{name} serves", lambda name=name: fetch(app, name, f"https://{app.name}.test/0") == "1")
 
 
-def release(app: Application, number: int, *options: str) -> None:
+def release(app: Application, number: int, *options: str) -> str:
     app.services["web"]["environment"]["RELEASE"] = str(number)
-    app.deploy(*options)
+    return app.deploy(*options)
 
 
 def count_begun(app: Application, path: str) -> int:
@@ -192,7 +192,7 @@ def test_a_stop_waits_for_a_request_in_an_old_worker_but_not_for_a_websocket(mac
             assert slow.poll() is None and socket.poll() is None
             app.app("stop")
             assert slow.communicate()[0] == "1"
-        assert BOUND_NOTE not in fleet_log(app)
+        assert BOUND_NOTE not in fleet_log(app) + machines.sh("m1", "faering events old")
         assert "no instance of its service answers" in fetch(app, other, "https://old.test/0")
 
 
@@ -201,8 +201,13 @@ def test_an_endless_request_is_cut_at_the_bound(machines: HostMachines) -> None:
     with Application(machines, "endless", {"web": web(stop_grace_period="1s")}) as app:
         publish(app)
         with open_request(app, "m2", "/1000"):
-            release(app, 2)
-        assert "is stopped after 11 s, although the entrance on machine m2" in fleet_log(app)
+            said = release(app, 2)
+        reason = f"the entrance on m2 {BOUND_NOTE} after 11 s. A longer stop_grace_period gives them more time"
+        assert said.count(reason) == 1 and "warning: web of endless was stopped with open requests" in said, said
+        assert BOUND_NOTE in fleet_log(app)
+        with open_request(app, "m2", "/1001"):
+            drain(app, app.home())
+        wait_for("the events have both", lambda: machines.sh("m1", "faering events endless"), lambda events: events.count(reason) == 2)
 
 
 @pytest.mark.variant
