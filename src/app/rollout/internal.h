@@ -33,6 +33,7 @@ typedef struct Unit {
         bool was_launched; /* after a failure, without being watched */
         bool has_renewed;  /* the trial that an earlier command has left */
         bool has_more_time, was_refused_time; /* the answer to ROLLOUT_ASK */
+        bool has_recovered;                   /* it is unchanged, has failed, and was seen to work since */
         bool is_spared;                       /* it is a job whose new text has finished before */
         uint16_t closed_port; /* the published port for which its new text waited at the last look, or 0 */
         WatchTerms terms;
@@ -116,10 +117,14 @@ struct Rollout {
         Usec engine_missed; /* since when each step has had an `unconfirmed` instance; 0: the last had none */
         Usec data_missed;   /* likewise, for `without_data` */
         bool has_named_engine;
-        Usec holder_missed;   /* since when only the holder of a role is waited for; 0: it is not */
-        Usec run_awaited;     /* since when each step has had an `awaited_run`; 0: the last had none */
-        Pairs first_runs;     /* scheduled unit → when the first of its runs began that the rollout has met */
-        StringList told_runs; /* the units whose runs it has said that it waits for */
+        Usec holder_missed;    /* since when only the holder of a role is waited for; 0: it is not */
+        Usec run_awaited;      /* since when each step has had an `awaited_run`; 0: the last had none */
+        Pairs first_runs;      /* scheduled unit → when the first of its runs began that the rollout has met */
+        StringList told_runs;  /* the units whose runs it has said that it waits for */
+        Pairs lost_homes;      /* unit → the machine that has its data, and is away */
+        StringList early_jobs; /* those that had run for this change when such a machine went away */
+        StringList recovered;  /* the services whose data has got another machine since */
+        bool has_lost_jobs;
 
         /* Of this step: */
         Usec now, until;
@@ -214,6 +219,14 @@ void global_roll(Rollout *run, const Unit *unit);
 
 /* Once the part has settled, makes that text the one for all machines, also for those that are away or join later. */
 void global_end_roll(Rollout *run, const Part *part);
+
+/* ---- recoveries.c ---- */
+
+/* After each look, notes whose data has gone away, and whose has come back on another machine. */
+void recoveries_follow(Rollout *run);
+
+/* At the end of a change that has worked: says which of its jobs a recovery may have undone. Returns whether there are any. */
+bool recoveries_tell_lost_jobs(Rollout *run);
 
 /* ---- report.c ---- */
 

@@ -2,6 +2,7 @@ app_rollout_sources = files(
   'actions.c',
   'global.c',
   'prepare.c',
+  'recoveries.c',
   'report.c',
   'roles.c',
   'rollout.c',

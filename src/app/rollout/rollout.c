@@ -340,6 +340,8 @@ static int end(Rollout *run, Error *error) {
                 run->outcome = ROLLOUT_UNDONE;
         else
                 run->outcome = ROLLOUT_APPLIED;
+        if (run->outcome == ROLLOUT_APPLIED && run->switches)
+                run->has_lost_jobs = recoveries_tell_lost_jobs(run);
         if (!run->is_marked || run->request.verb == CHANGE_REMOVE) /* the driver also has the versions to forget */
                 return 0;
         (void)rollout_act(run, ROLLOUT_WRITE_HEAD, NULL, NULL);
@@ -467,6 +469,7 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
         rollout->unconfirmed = rollout->without_data = rollout->awaited_run = NULL;
         for (size_t i = 0; i < rollout->n_parts; i++)
                 global_follow_machines(rollout, &rollout->parts[i]);
+        recoveries_follow(rollout);
         r = rollout->lacks_memory ? -ENOMEM : advance(rollout, error);
         if (r < 0)
                 return r;
@@ -483,6 +486,7 @@ int rollout_step(Rollout *rollout, Usec now, WallUsec wall, RolloutStep *ret, Er
                              .n_actions = rollout->n_actions,
                              .outcome = rollout->outcome,
                              .is_well = is_all_well(rollout),
+                             .has_lost_jobs = rollout->has_lost_jobs,
                              .looks_at_once = rollout->has_acted,
                              .until = rollout->until,
                              .touched = rollout->touched};
@@ -506,6 +510,9 @@ Rollout *rollout_free(Rollout *rollout) {
         string_list_deinit(&rollout->leaving);
         string_list_deinit(&rollout->told_runs);
         pairs_deinit(&rollout->first_runs);
+        pairs_deinit(&rollout->lost_homes);
+        string_list_deinit(&rollout->early_jobs);
+        string_list_deinit(&rollout->recovered);
         (void)version_unref(rollout->version);
         free(rollout->actions);
         free(rollout);

@@ -78,6 +78,7 @@ typedef struct RolloutStep {
         size_t n_actions;
         RolloutOutcome outcome;
         bool is_well;       /* at the end: so does every other service that it concerns */
+        bool has_lost_jobs; /* at the end: it has said that a recovery of data may have undone its jobs */
         bool looks_at_once; /* otherwise the driver waits for news of the cluster, */
         Usec until;         /* but not beyond this time; 0: no limit */
         size_t touched;     /* units that the rollout has changed so far */

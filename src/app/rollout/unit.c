@@ -484,9 +484,28 @@ static void follow_start(Rollout *run, Unit *unit) {
         }
 }
 
+/*
+ * The rollout goes on without an unchanged unit that does not work, and that may mend meanwhile, as when its data recovers.
+ * It is watched anew only once, so that units which fail in turns cannot keep the rollout from ending.
+ */
+static void notice_recovery(Rollout *run, Unit *unit) {
+        const UnitVerdict verdict = unit_verdict_now(run, unit);
+
+        if (unit_counts(unit) || unit->has_recovered || run->has_failed || unit_needs_change(run, unit))
+                return;
+        if (!verdict_is_ready(&verdict) || *verdict.crash)
+                return;
+        unit->has_recovered = true;
+        unit->phase = PHASE_WATCHED;
+        unit->watch = (Watch){0};
+        unit_say(run, unit, "works again", "");
+}
+
 void unit_follow(Rollout *run, Unit *unit) {
         const Instance *instance = unit_instance(run, unit);
 
+        if (unit->phase == PHASE_BAD)
+                notice_recovery(run, unit);
         if (unit->phase == PHASE_BAD || unit->began == 0 || (unit->phase == PHASE_TRIAL && !follow_trial(run, unit)))
                 return;
         rollout_await(run, instance);

@@ -158,7 +158,7 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
                 ui_complain(app->ui,
                             "the change is complete, and what has changed works. But not all services of %s do",
                             app->name);
-        if (!result->is_well)
+        if (!result->is_well || result->has_lost_jobs)
                 return CLI_FAILED;
         code = app_await_ports(app, before->version, &unserved);
         if (app_warn_of_obstacles(app, &unserved) != 0)

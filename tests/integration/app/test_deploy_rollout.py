@@ -248,3 +248,31 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
         wait_for("the machine is back", lambda: "away" not in three.sh("m1", "faering volume list"))
         halfway.app("resume")
         assert halfway.sh("files", "echo $NEW") == "yes"
+
+
+@pytest.mark.variant
+def test_a_deploy_that_outlives_a_recovery_names_the_migration_that_is_lost(three: Machines) -> None:
+    data = {"volumes": ["rows:/rows"]}
+    with Application(three, "outlived", {"db": service(healthcheck=QUICK_CHECK, **data)}, volumes={"rows": {}}) as app:
+        app.deploy("--copy-every", "1h")
+        if app.home("db") != "m3":
+            three.sh("m1", "faering volume move outlived_rows m3 --yes")
+        app.services["migrate"] = {"image": "bb", "command": "touch /rows/column", "x-faering": {"once": True}, **data}
+        app.services["slow"] = {"image": "bb", "init": True, "command": "sh -c 'until [ -e /tmp/go ]; do sleep 0.1; done'",
+                                "x-faering": {"once": True, "machines": ["m1"]}}
+        with subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as deploy:
+            try:
+                assert any(line.split() == ["migrate", "done"] for line in deploy.stdout)
+                three.pull_plug("m3")
+                assert any("db of outlived has not changed, and does not work" in line for line in deploy.stdout)
+                three.sh("m1", "faering volume recover outlived_rows --yes")
+                assert any(line.split() == ["db", "works", "again"] for line in deploy.stdout)
+                three.sh("m1", "docker exec outlived.slow.1 touch /tmp/go")
+                said = deploy.stdout.read()
+                assert deploy.wait() == 1 and "not all services" not in said and "a migration may be missing" in said.splitlines()[-1], said
+            finally:
+                deploy.kill()
+                three.up("m3")
+        assert app.sh("db", "ls /rows") == "" and '"faering app restart outlived migrate" repeats' in said, said
+        app.app("restart", "migrate")
+        assert app.sh("db", "ls /rows") == "column"
