@@ -41,6 +41,11 @@ typedef struct AppChange {
         Error failure;
 } AppChange;
 
+/* Whether a service has failed with it. Otherwise it has worked, or has not got that far. */
+static inline bool app_change_has_failed(const AppChange *change) {
+        return change->result.outcome == ROLLOUT_UNDONE || change->result.outcome == ROLLOUT_FAILED;
+}
+
 #define APP_WAIT_OPTION(change)                                                                                        \
         {"wait",                                                                                                       \
          0,                                                                                                            \

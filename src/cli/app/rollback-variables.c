@@ -70,6 +70,18 @@ static bool offer(App *app, KeepWish wish, Version *target) {
         return cli_ask("Keep today's variables?", false, &(Error){0}) == 0;
 }
 
+void app_advise_on_variables(App *app, Version *target) {
+        _cleanup_buffer_ Buffer differences = BUFFER_INIT;
+
+        list_differences(app, (KeepWish){.is_chosen = true}, target, &differences);
+        if (buffer_length(&differences) > 0)
+                ui_complain(app->ui,
+                            "version %u may have failed because it has other variables than are stored today: %s. "
+                            "\"%srollback %s %u --keep-variables\" gives it today's",
+                            target->number, text_of(&differences), app->key ? "" : "faering app ", app->name,
+                            target->number);
+}
+
 /* A service that runs just so today needs no file. */
 static int check_unknown(const App *app, const VariablesRevision *result) {
         for (size_t i = 0; i < result->unknown.length; i++) {

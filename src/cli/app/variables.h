@@ -53,5 +53,8 @@ typedef struct KeepWish {
  */
 int app_keep_variables(App *app, KeepWish wish, Version **target, VariablesRevision *result);
 
+/* After a rollback to `target` has failed with that version's own variables: names those that differ today, if any. */
+void app_advise_on_variables(App *app, Version *target);
+
 /* Once the user has agreed: stores the bundles, and puts the version into the change. Jobs that have run do not run again. */
 int app_seal_rollback(App *app, Revision *revision, AppChange *change);

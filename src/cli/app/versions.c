@@ -221,7 +221,7 @@ static int preview_rollback(App *app, const AppPlan *plan, bool no_copy) {
 
 int app_verb_rollback(void *group, VerbCall *call) {
         AppChange change = {.request.verb = CHANGE_ROLLBACK};
-        bool no_copy = false, dry = false;
+        bool no_copy = false, dry = false, is_earlier;
         KeepWish keep = {0};
         const Option options[] = {{"keep-variables", 0, OPTION_CALL, NULL, NULL,
                                    "give that version today's stored variables; =false gives it its own", &keep.choice,
@@ -278,5 +278,9 @@ int app_verb_rollback(void *group, VerbCall *call) {
                 return CLI_FAILED;
         change.request.copies = &copies;
         change.request.unselected = &plan.left_out;
-        return app_switch(&app, &change);
+        is_earlier = version->number != app.state.head.current && is_kept(&app, version->number);
+        code = app_switch(&app, &change);
+        if (app_change_has_failed(&change) && is_earlier && !kept.revision.version)
+                app_advise_on_variables(&app, version);
+        return code;
 }

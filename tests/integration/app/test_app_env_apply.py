@@ -118,6 +118,21 @@ def test_a_rollback_keeps_a_new_password_and_runs_no_migration_again(pair):
         assert app.sh("web", "echo $PASSWORD") == "old"
 
 
+def test_a_rollback_that_fails_with_an_old_password_ends_with_the_cure(pair):
+    web = service('test "$PASSWORD" = "$(cat /rows/password || echo old)" || exit 1', healthcheck=QUICK_CHECK, volumes=["rows:/rows"],
+                  environment={"PASSWORD": "${PASSWORD}", "N": "${N}"})
+    with Application(pair, "stale", {"web": web}, volumes={"rows": {}}) as app:
+        elsewhere(pair, "env set stale PASSWORD=old")
+        app.deploy("-e", "N=1")
+        app.sh("web", "echo new >/rows/password")
+        elsewhere(pair, "env set stale PASSWORD=new")
+        app.deploy("-e", "N=2")
+        advice = elsewhere(pair, "rollback stale --yes", 1).splitlines()[-1]
+        assert "variable PASSWORD of web" in advice and '"faering app rollback stale 1 --keep-variables"' in advice, advice
+        elsewhere(pair, "rollback stale 1 --keep-variables --yes")
+        assert app.sh("web", "echo $PASSWORD $N") == "new 1"
+
+
 def test_a_variable_that_is_no_longer_stored_never_comes_back_in_silence(pair):
     with edition(Application(pair, "gone", {"web": built(env_file=".env")}), "first") as app:
         app.write(".env", "TOKEN=development\n")
