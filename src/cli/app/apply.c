@@ -73,9 +73,23 @@ static int carry_out(App *app, Revision *revision, const AppPlan *plan, AppApply
         return app_switch(app, &apply->change);
 }
 
+/* Only the version goes back. */
+static void tell_of_stored(const App *app, const VariablesRevision *result) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        if (result->revised.length == 0)
+                return;
+        app_list_some(&result->revised, &names);
+        ui_complain(app->ui,
+                    "the stored variables stay as they are, so the next deploy makes this change again: %s. If one is "
+                    "wrong, correct it with \"faering app env set %s\"",
+                    text_of(&names), app->name);
+}
+
 int app_apply_variables(App *app, AppApply *apply) {
         _cleanup_variables_revision_ VariablesRevision result = {0};
         _cleanup_app_plan_ AppPlan plan = {0};
+        int code;
 
         if (!preview_is_pattern(app->name) && app_open(app, !apply->is_dry) != 0)
                 return CLI_FAILED;
@@ -97,8 +111,12 @@ int app_apply_variables(App *app, AppApply *apply) {
         if (apply->is_dry && !apply->no_copy && app_preview_copy(app, plan.version, APP_COPY_SCHEDULED) != 0)
                 return CLI_FAILED;
         app_end_plan(app);
-        if (!apply->is_dry)
-                return carry_out(app, &result.revision, &plan, apply);
-        printf("This was a dry run, and nothing was changed.\n");
-        return CLI_OK;
+        if (apply->is_dry) {
+                printf("This was a dry run, and nothing was changed.\n");
+                return CLI_OK;
+        }
+        code = carry_out(app, &result.revision, &plan, apply);
+        if (app_change_has_failed(&apply->change))
+                tell_of_stored(app, &result);
+        return code;
 }

@@ -86,7 +86,8 @@ def test_a_wrong_variable_is_rolled_back_or_mends_a_first_deploy(pair):
         elsewhere(pair, "env set wrong WORD=right")
         elsewhere(pair, "env apply wrong --yes")
         elsewhere(pair, "env set wrong WORD=typo")
-        assert "runs version 2 again" in elsewhere(pair, "env apply wrong --yes", 1)
+        said = elsewhere(pair, "env apply wrong --yes", 1)
+        assert "runs version 2 again" in said and "the next deploy makes this change again: variable WORD of web" in said.splitlines()[-1], said
         assert [one["version"] for one in json.loads(app.app("versions", "--failed", "--json"))] == [1, 3]
 
 
