@@ -197,6 +197,7 @@ int version_read(const json_t *record, Version **ret) {
                 return -ENOMEM;
         version->number = json_count(record, "number");
         version->previous = json_count(record, "previous");
+        version->base = json_count(record, "base");
         version->time = json_int(record, "time");
         version->commit = commit_read(record);
         (void)json_object_update(version->networks, json_object_get(record, "networks"));
@@ -338,6 +339,8 @@ json_t *version_write(const Version *version) {
                            (json_int_t)version->previous, "time", (json_int_t)version->time, "by", version->by,
                            "folder", unless_empty(version->folder));
         if (!record || commit_write(&version->commit, record) < 0)
+                return NULL;
+        if (version->base > 0 && json_object_set_new(record, "base", json_integer(version->base)) < 0)
                 return NULL;
         return take_ptr(record);
 }

@@ -145,7 +145,8 @@ typedef struct Version {
         unsigned number, previous; /* 0: none */
         int64_t time;              /* seconds since 1970 */
         const char *by;
-        const char *folder; /* that it was deployed from */
+        const char *folder; /* that it was deployed from, or its base was */
+        unsigned base;      /* the version that it was made from without a source; 0: it has come from a deploy */
         Commit commit;
         const char *bound;  /* why it needs bridges */
         Service **services; /* each comes after those that it depends on */

@@ -99,6 +99,7 @@ int revision_seal(App *app, Revision *revision, Version **ret) {
                         return CLI_FAILED;
         if (revision_write_units(app, revision) != 0)
                 return CLI_FAILED;
+        revision->version->base = revision->base->number;
         *ret = app_choose_version(app, revision->version, revision->base->folder, &revision->base->commit);
         return *ret ? 0 : app_out_of_memory(app);
 }

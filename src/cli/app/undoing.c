@@ -108,13 +108,16 @@ static bool is_rollback(const AppPlan *plan) {
 static void warn(App *app, const AppPlan *plan, const Version *version, const char *verb, Buffer *why) {
         const WallUsec since = clock_wall() - version->time * (WallUsec)USEC_PER_SEC;
         const NoteKind kind = is_rollback(plan) ? NOTE_WARNING : NOTE_LOSS; /* a rollback is meant to undo */
-        _cleanup_buffer_ Buffer age = BUFFER_INIT;
+        _cleanup_buffer_ Buffer age = BUFFER_INIT, how = BUFFER_INIT;
 
+        if (version->base > 0)
+                (void)buffer_printf(&how, "made from version %u", version->base);
+        else
+                (void)buffer_printf(&how, "deployed%s%s", *version->folder ? " from " : "", version->folder);
         human_duration((Usec)max_of(since, (WallUsec)0), &age);
         app_note(app, NOTE(.kind = kind, .script = SCRIPT_WARNING),
-                 "this %s the newer version %u, which %s has deployed%s%s (age: %s)%s%s", verb, version->number,
-                 version->by, *version->folder ? " from " : "", version->folder, text_of(&age),
-                 buffer_length(why) > 0 ? ": " : "", text_of(why));
+                 "this %s the newer version %u, which %s has %s (age: %s)%s%s", verb, version->number, version->by,
+                 text_of(&how), text_of(&age), buffer_length(why) > 0 ? ": " : "", text_of(why));
 }
 
 static bool has_older_files(const AppPlan *plan, const Version *version) {

@@ -114,6 +114,7 @@ def test_a_rollback_keeps_a_new_password_and_runs_no_migration_again(pair):
         assert app.sh("web", "echo $PASSWORD $EARLIER $(cat /edition)") == "new needed first"
         assert versions(app)[-2:] == [(5, 1), (6, 0)] and app.app("logs", "migrate").count("migrated") == runs
         assert "rolled back to version 1 with today's variables, as version 6" in pair.sh("m1", "faering events back")
+        assert "the newer version 6, which root@m2 has made from version 1 (" in pair.sh("m1", "faering app rollback back 2 --dry-run 2>&1")
         assert "migrated first new" in app.app("run", "migrate")
         elsewhere(pair, "rollback back 2 --yes")
         assert app.sh("web", "echo $PASSWORD") == "old"
