@@ -262,6 +262,34 @@ static int compare_with_attempt(App *app, const AppPlan *plan, const Service *se
         return 0;
 }
 
+/* The version of an unfinished change that the plan replaces by another, or NULL. */
+static const Version *abandoned_version(const App *app, const AppPlan *plan) {
+        const Version *pending = app->state.pending;
+
+        return pending && app->state.current && !version_has_same_services(plan->version, pending) ? pending : NULL;
+}
+
+/* A service that is as in the current version still changes if an unfinished change has replaced it. */
+static int compare_with_abandoned(App *app, const AppPlan *plan, const Service *service, json_t *phrases) {
+        const Service *tried = version_service(abandoned_version(app, plan), service->name);
+        bool is_same = true;
+
+        if (!tried || json_array_size(phrases) > 0)
+                return 0;
+        instances_foreach (&app->state.instances, instance) {
+                if (!is_same || !str_equals(instance->service.text, service->name) || instance->is_one_off ||
+                    instance->number > app_replicas(app, service))
+                        continue;
+                if (app_has_text(app, plan->version, service, instance, &is_same) != 0)
+                        return CLI_FAILED;
+        }
+        if (is_same)
+                return 0;
+        if (app_compare(app, tried, service, json_object_get(plan->bundles, service->name), phrases) != 0)
+                return CLI_FAILED;
+        return json_array_size(phrases) == 0 && app_list_add(phrases, "its unit file") < 0 ? app_out_of_memory(app) : 0;
+}
+
 static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *service) {
         const Service *old = version_service(app->state.current, service->name);
         const unsigned replicas = app_replicas(app, service), before = old ? count_instances(app, old) : 0;
@@ -272,7 +300,8 @@ static int add_service(App *app, AppPlan *plan, Rows *rows, const Service *servi
         size_t count;
 
         if (old && (app_compare(app, old, service, json_object_get(plan->bundles, service->name), phrases) != 0 ||
-                    compare_copies(app, plan->version, old, service, phrases) != 0))
+                    compare_copies(app, plan->version, old, service, phrases) != 0 ||
+                    compare_with_abandoned(app, plan, service, phrases) != 0))
                 return CLI_FAILED;
         count = json_array_size(phrases);
         rows->changed += !old || count > 0 || replicas != before;
@@ -309,19 +338,28 @@ static bool has_data(const Version *version) {
         return false;
 }
 
+static int add_removed(App *app, Rows *rows, const Service *service) {
+        _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
+
+        rows->changed++;
+        (void)buffer_printf(&notes, "removed%s", service->volumes.length > 0 ? "; its data is kept" : "");
+        (void)name_places(app, service, count_instances(app, service), &places);
+        return add_row(app, rows, service, &places, &notes);
+}
+
 static int add_rows(App *app, AppPlan *plan, Rows *rows) {
+        const Version *abandoned = abandoned_version(app, plan);
+
         version_foreach (plan->version, service)
                 if (add_service(app, plan, rows, service) != 0)
                         return CLI_FAILED;
-        version_foreach (app->state.current, service) {
-                _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
-
-                if (version_service(plan->version, service->name))
+        version_foreach (app->state.current, service)
+                if (!version_service(plan->version, service->name) && add_removed(app, rows, service) != 0)
+                        return CLI_FAILED;
+        version_foreach (abandoned, service) {
+                if (version_service(plan->version, service->name) || version_service(app->state.current, service->name))
                         continue;
-                rows->changed++;
-                (void)buffer_printf(&notes, "removed%s", service->volumes.length > 0 ? "; its data is kept" : "");
-                (void)name_places(app, service, count_instances(app, service), &places);
-                if (add_row(app, rows, service, &places, &notes) != 0)
+                if (application_instance(&app->state, service->name, 1)->exists && add_removed(app, rows, service) != 0)
                         return CLI_FAILED;
         }
         return 0;
@@ -524,6 +562,7 @@ void app_begin_plan(App *app) {
 int app_show_plan(App *app, AppPlan *plan) {
         const Version *current = app->state.current;
         const size_t count = plan->version->n_services;
+        const bool undoes = abandoned_version(app, plan) && version_has_same_services(plan->version, current);
         Rows rows = {0};
         int code;
 
@@ -550,9 +589,9 @@ int app_show_plan(App *app, AppPlan *plan) {
         app_describe_globals(app, plan);
         app_warn_of_root(app, plan->version, plan->bundles);
         if (current && app->state.pending)
-                app_advise(app, "This continues a change that was interrupted%s.",
+                app_advise(app, "This %s a change that was interrupted%s.", undoes ? "undoes" : "continues",
                            app->lock.holder ? "" : ", or waits for it if it is still under way");
-        if (current && rows.changed > 0 && has_data(plan->version))
+        if (current && rows.changed > 0 && has_data(plan->version) && !undoes)
                 app_note(app, NOTE(.kind = NOTE_ADVICE, .is_known = knows_the_way_back(app, plan)),
                          "If a service fails, version %u comes back. Going back undoes no migration: data stays as it "
                          "is.",

@@ -1,5 +1,6 @@
 """Stored variables reach a version without its source: `faering app env apply` and `faering app rollback --keep-variables`."""
 import json
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -159,10 +160,12 @@ def test_the_version_of_an_interrupted_deploy_does_not_go_live(pair):
     with Application(pair, "aborted", {"migrate": migrate, "web": web}) as app:
         app.deploy()
         migrate["command"] = "sh -c 'echo migrating; exec sleep 1d'"
+        app.services["added"] = service()
         kill_at(pair, app.command(), "to change", "INT", (app, "migrating")).communicate()
         elsewhere(pair, "env set aborted WORD=new")
         assert 'undo it with "faering app rollback aborted"' in elsewhere(pair, "env apply aborted --yes", 1)
-        elsewhere(pair, "rollback aborted --yes")
+        said = " ".join(elsewhere(pair, "rollback aborted --yes").split())
+        assert re.search(r"2 services, 2 to change migrate bb m. changed: setting Cmd web bb m. unchanged added bb m. removed This undoes", said), said
         assert "2 services, 1 to change" in elsewhere(pair, "env apply aborted --yes")
 
 
