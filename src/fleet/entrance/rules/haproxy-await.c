@@ -11,23 +11,28 @@
 
 enum {
         AWAIT_SECONDS = 60, /* for one request, so that none waits for ever if fleet is away */
-        LOOKS_PER_SECOND = 10,
+        LOOK_MSEC = 100,
 };
 
+/*
+ * HAProxy calls the action anew for each look. With core.msleep(), version 2.6 loses the wake-up of a TCP connection if its
+ * thread has been held up. It also takes the last result for that of a call without one, so each return has a value.
+ */
 void haproxy_write_script(Buffer *to) {
         (void)buffer_printf(to,
                             "local function holds(sample) return sample == 1 or sample == true end\n"
                             "core.register_action('await', {'http-req', 'tcp-req'}, function(txn)\n"
-                            "  local backend = txn:get_var('txn.route')\n"
-                            "  for _ = 1, %d do\n"
-                            "    if txn.c:nbsrv(backend) > 0 or holds(txn.f:stopping()) or\n"
-                            "       not holds(txn.f:srv_is_up(backend .. '/" HAPROXY_AWAITED_SERVER "')) then\n"
-                            "      return\n"
-                            "    end\n"
-                            "    core.msleep(%d)\n"
+                            "  local backend, now = txn:get_var('txn.route'), core.now().sec\n"
+                            "  local limit = txn:get_var('txn.await_limit') or now + %d\n"
+                            "  if now >= limit or txn.c:nbsrv(backend) > 0 or holds(txn.f:stopping()) or\n"
+                            "     not holds(txn.f:srv_is_up(backend .. '/" HAPROXY_AWAITED_SERVER "')) then\n"
+                            "    return act.CONTINUE\n"
                             "  end\n"
+                            "  txn:set_var('txn.await_limit', limit)\n"
+                            "  act.wake_time(%d)\n"
+                            "  return act.YIELD\n"
                             "end)\n",
-                            AWAIT_SECONDS * LOOKS_PER_SECOND, 1000 / LOOKS_PER_SECOND);
+                            AWAIT_SECONDS, LOOK_MSEC);
 }
 
 void haproxy_write_script_loading(Writer *writer) {
