@@ -97,6 +97,15 @@ class Application:
         return dict(line.removeprefix(f"/{self.name}.").split() for line in lines.splitlines())
 
 
+def mark_as_preview(app: Application, **mark: object) -> None:
+    """Local machines admit no deploy keys, so this writes the mark into the application's head."""
+    curl = "curl -sSf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1"
+    head = json.loads(json.loads(app.machines.sh("m1", f"{curl}/applications/{app.name}"))["records"][0]["value"])
+    epoch = json.loads(app.machines.sh("m1", f"{curl}/volumes")).get("epoch", "")
+    head["preview"] = {"pattern": "pr-*", "key": "ci", "epoch": epoch, "last": head["last"], **mark}
+    app.machines.sh("m1", f"{curl}/applications/{app.name} -X PUT -H 'Content-Type: application/json' -d '{json.dumps(head)}'")
+
+
 def kill_at(machines: Machines, command: list[str], line: str, signal: str = "KILL", logged: tuple[Application, str] | None = None) -> subprocess.Popen:
     """Sends the signal once the command on m1 has printed `line`, and the application has `logged` that.
     STOP also goes to the process that renews the lock."""

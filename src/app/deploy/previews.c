@@ -80,6 +80,42 @@ int preview_read_epoch(const App *app, char **ret) {
         return *ret ? 0 : app_out_of_memory(app);
 }
 
+static bool is_named_after(const char *volume, const char *application) {
+        return str_starts_with(volume, application) && volume[strlen(application)] == '.';
+}
+
+static bool has_ended(const Head *head, const char *epoch) {
+        if (!head_is_preview(head) || preview_is_held(&head->preview, epoch))
+                return false;
+        return head->preview.is_ending || head->preview.expires <= clock_wall() / (WallUsec)USEC_PER_SEC;
+}
+
+int preview_find_ended_volumes(FleetClient *fleet, const json_t *all, json_t **ret, Error *error) {
+        json_auto_t *unready = json_array(), *ended = json_object();
+        _cleanup_heads_ Heads heads = {0};
+        const json_t *volume;
+        size_t i;
+        int r;
+
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (!str_equals(json_text(volume, "state"), "ready") &&
+                    json_array_append_new(unready, json_string(json_text(volume, "name"))) < 0)
+                        return -ENOMEM;
+        r = json_array_size(unready) > 0 ? app_load_heads(fleet, &heads, error) : 0;
+        if (r < 0)
+                return r;
+        for (i = 0; i < heads.names.length; i++) {
+                if (!has_ended(&heads.items[i], json_text(all, "epoch")))
+                        continue;
+                for (size_t k = 0; k < json_array_size(unready); k++)
+                        if (is_named_after(json_item(unready, k), heads.names.items[i]) &&
+                            json_object_set_new(ended, json_item(unready, k), json_string(heads.names.items[i])) < 0)
+                                return -ENOMEM;
+        }
+        *ret = take_ptr(ended);
+        return *ret ? 0 : -ENOMEM;
+}
+
 /* ---- a push ---- */
 
 /* A preview would read these, and its end would delete them. *ret stays NULL if the cluster has nothing under the name. */
@@ -104,8 +140,7 @@ static int find_leftover(App *app, const char **ret) {
         if (json_find(json_object_get(directories.json, "records"), "name", app->name))
                 *ret = "keys in the store";
         json_array_foreach (json_object_get(all, "volumes"), i, volume)
-                if (str_starts_with(json_text(volume, "name"), app->name) &&
-                    json_text(volume, "name")[strlen(app->name)] == '.')
+                if (is_named_after(json_text(volume, "name"), app->name))
                         *ret = "a volume";
         return 0;
 }

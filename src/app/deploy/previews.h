@@ -33,6 +33,12 @@ static inline bool preview_is_held(const PreviewMark *mark, const char *epoch) {
 }
 
 /*
+ * Finds the volumes of previews that have expired or are being removed, which nobody needs back. `all` is fleet's answer about
+ * volumes. *ret is the caller's object: volume → its preview. Only volumes that are not ready count. It fails with `error`.
+ */
+int preview_find_ended_volumes(FleetClient *fleet, const json_t *all, json_t **ret, Error *error);
+
+/*
  * For a push, before it builds anything: creates the preview or starts its time anew, and stores `variables` as its own.
  * Without the application's lock, as in a dry run, it only checks that it could.
  */

@@ -38,7 +38,8 @@ int offsite_notes_add(json_t *notes, const char *path, const char *value) {
         static const char *const members[][2] = {{OFFSITE_SETTINGS_KEY, "settings"},
                                                  {OFFSITE_REQUEST_KEY, "request"},
                                                  {OFFSITE_CLUSTER_KEY, "cluster"},
-                                                 {OFFSITE_VERIFIED_KEY, "verified"}};
+                                                 {OFFSITE_VERIFIED_KEY, "verified"},
+                                                 {OFFSITE_RESTORED_KEY, "restored"}};
         Slice id;
 
         if (str_equals(path, OFFSITE_TURN_KEY) || str_equals(path, OFFSITE_PRUNING_KEY))
@@ -159,4 +160,34 @@ int64_t offsite_proof_time(const json_t *notes, int64_t now) {
 
 bool offsite_is_paused(const json_t *notes) {
         return json_object_get(notes, "settings") && !json_object_get(notes, "request");
+}
+
+/* ---- what the repository has ---- */
+
+static bool is_listed_or_unknown(const json_t *contents, const char *name) {
+        const json_t *volumes = json_object_get(contents, "volumes");
+
+        return !json_is_array(volumes) || json_has_text(volumes, name);
+}
+
+bool offsite_may_have_saved(const json_t *notes, const json_t *volume) {
+        const json_t *cluster = json_object_get(notes, "cluster"), *contents = json_object_get(cluster, "contents");
+        const char *name = json_text(volume, "name"), *id;
+        const json_t *note;
+
+        if (!json_object_get(notes, "settings"))
+                return false;
+        if (offsite_is_paused(notes))
+                return is_listed_or_unknown(json_object_get(notes, "restored"), name);
+        /* A machine may have saved a first copy since the voter has looked. */
+        if (json_array_size(json_object_get(volume, "copies")) > 0)
+                return true;
+        json_object_foreach (json_object_get(notes, "machines"), id, note)
+                if (json_has_text(json_object_get(note, "volumes"), name))
+                        return true;
+        /* A run that fails early, or one of an earlier release, passes the old list on. */
+        if (!offsite_is_current(json_object_get(notes, "request"), cluster) ||
+            json_int(contents, "began") != json_int(cluster, "began"))
+                return true;
+        return is_listed_or_unknown(contents, name);
 }

@@ -4,7 +4,7 @@
  * object, in which each member may be missing:
  *
  *     settings, request, cluster   the values of those keys
- *     verified                     likewise
+ *     verified, restored           likewise
  *     turn, pruning                true while that key exists
  *     stopped                      "stopped" or "destroyed" if the unit is that; see offsite_notes_add_unit()
  *     unread                       why fleet has not said that
@@ -24,6 +24,7 @@
 #define OFFSITE_REQUEST_KEY OFFSITE_KEYS "/state/request"
 #define OFFSITE_CLUSTER_KEY OFFSITE_KEYS "/state/cluster"
 #define OFFSITE_VERIFIED_KEY OFFSITE_KEYS "/state/verified"
+#define OFFSITE_RESTORED_KEY OFFSITE_KEYS "/state/restored"
 #define OFFSITE_TURN_KEY OFFSITE_KEYS "/state/turn"
 #define OFFSITE_PRUNING_KEY OFFSITE_KEYS "/state/pruning"
 
@@ -66,3 +67,6 @@ int64_t offsite_verified_time(const json_t *notes, int64_t now);
 
 /* Whether saving is paused because the cluster was restored. Its volumes and images may then still be off-site only. */
 bool offsite_is_paused(const json_t *notes);
+
+/* Whether the repository may have a copy of that entry of fleet's volumes. It may, unless the notes say otherwise. */
+bool offsite_may_have_saved(const json_t *notes, const json_t *volume);

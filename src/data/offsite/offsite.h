@@ -75,7 +75,10 @@ int offsite_save_copies(Offsite *offsite, const char *machine, OffsiteHeld *held
 /* Sets "holders", "untrusted", "uncopied" and "away" in the note. */
 int offsite_survey(Offsite *offsite, json_t *note, Error *error);
 
-/* Saves the images and the cluster's backup. The note gets what writers_watch() finds. */
+/* A new array with the names of the volumes that these snapshots have. NULL without memory. */
+json_t *offsite_list_saved(const json_t *snapshots);
+
+/* Saves the images and the cluster's backup. The note gets "contents", and what writers_watch() finds. */
 int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error);
 
 /* ---- images.c ---- */

@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "app/deploy/previews.h"
 #include "app/model/names.h"
 #include "base/encode.h"
 #include "base/json.h"
@@ -144,15 +145,18 @@ static bool is_lost(const json_t *volume) {
         return volume && !str_equals(json_text(volume, "state"), "ready");
 }
 
-/* Without names, it takes the volumes whose data the cluster lacks. */
+/* Without names, it takes the volumes whose data the cluster lacks and still needs. */
 static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
-        json_auto_t *volumes = fleet_sort_volumes(all);
+        json_auto_t *volumes = fleet_sort_volumes(all), *ended = NULL;
+        Error ignored = ERROR_NONE;
         const json_t *volume;
         bool found;
         size_t i;
 
         if (!volumes)
                 return -ENOMEM;
+        /* Without an answer, it only restores more than is needed. */
+        (void)preview_find_ended_volumes(reading->offsite.fleet, all, &ended, &ignored);
         for (i = 0; i < reading->arguments.length; i++) {
                 if (choose(reading, reading->arguments.items[i], chosen, &found) < 0)
                         return -ENOMEM;
@@ -163,7 +167,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                                 reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : volumes, i, volume) {
-                if (!is_lost(volume))
+                if (!is_lost(volume) || json_object_get(ended, json_text(volume, "name")))
                         continue;
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
@@ -450,6 +454,15 @@ static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, 
         return 0;
 }
 
+/* A restored cluster makes no run that would tell the status what the repository lacks. If this fails, its advice stays. */
+static void note_contents(const OffsiteReading *reading) {
+        Error ignored = ERROR_NONE;
+
+        if (offsite_is_paused(reading->offsite.notes) && !reading->env_file && !reading->cluster)
+                (void)service_put(reading->offsite.system, OFFSITE_RESTORED_KEY,
+                                  json_pack("{s:o}", "volumes", offsite_list_saved(reading->snapshots)), 0, &ignored);
+}
+
 int offsite_restore(OffsiteReading *reading, Error *error) {
         json_auto_t *all = NULL, *chosen = json_object();
         _cleanup_close_ int copies = -1, lock = -1;
@@ -477,5 +490,6 @@ int offsite_restore(OffsiteReading *reading, Error *error) {
                                             : error_set_errno(error, -errno, "cannot open " OFFSITE_COPIES);
         r = restore_chosen(reading, all, chosen, copies, error);
         (void)file_remove_tree(STAGE, NULL);
+        note_contents(reading);
         return r;
 }

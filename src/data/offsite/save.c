@@ -262,6 +262,38 @@ int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
         return 0;
 }
 
+json_t *offsite_list_saved(const json_t *snapshots) {
+        json_auto_t *names = json_array();
+        const json_t *snapshot, *value;
+        const char *name;
+        size_t i;
+
+        json_array_foreach (snapshots, i, snapshot)
+                json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
+                        if (app_list_add(names, name) < 0)
+                                return NULL;
+        return take_ptr(names);
+}
+
+/* The other machines save at the same time, so each volume that has a copy counts, too. */
+static int note_contents(Offsite *offsite, const json_t *snapshots, json_t *note, Error *error) {
+        json_auto_t *all = NULL, *names = offsite_list_saved(snapshots);
+        const json_t *volume;
+        size_t i;
+        const int r = names ? fleet_client_get_volumes(offsite->fleet, &all, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (json_array_size(json_object_get(volume, "copies")) > 0 &&
+                    app_list_add(names, json_text(volume, "name")) < 0)
+                        return -ENOMEM;
+        if (json_object_set_new(note, "contents",
+                                json_pack("{s:I, s:O}", "began", json_int(note, "began"), "volumes", names)) < 0)
+                return -ENOMEM;
+        return 0;
+}
+
 /* It goes through a file, since restic would save what a pipe gives it even if the writer fails halfway. */
 static int save_backup(Offsite *offsite, const char *images, Error *error) {
         json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
@@ -298,6 +330,9 @@ int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error) {
         if (r < 0)
                 return r;
         r = writers_watch(snapshots, offsite->restic.writer, offsite_now(), note);
+        if (r < 0)
+                return r;
+        r = note_contents(offsite, snapshots, note, error);
         if (r < 0)
                 return r;
         images = offsite_save_images(offsite, snapshots, WORK, &digest, &trouble);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/deploy/app.h"
+#include "app/deploy/previews.h"
 #include "app/deploy/writers.h"
 #include "base/deploy-keys.h"
 #include "base/json.h"
@@ -384,6 +385,10 @@ static int read_sharing(Gathering *gathering, json_t **ret, Error *error) {
         return app_list_harmful_writers(&gathering->fleet, ret, error);
 }
 
+static int read_ended(Gathering *gathering, json_t **ret, Error *error) {
+        return preview_find_ended_volumes(&gathering->fleet, json_object_get(gathering->facts, "volumes"), ret, error);
+}
+
 static int read_losses(Gathering *gathering, json_t **ret, Error *error) {
         _cleanup_heads_ Heads heads = {0};
         const int r = app_load_heads(&gathering->fleet, &heads, error);
@@ -449,8 +454,10 @@ static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
                         add_ports(gathering);
                 gather(gathering, FACT_IMAGE_HOLDERS, read_image_holders);
                 gather(gathering, FACT_CHANGES, read_changes);
-                if (fact_state(facts, FACT_CHANGES) == FACT_KNOWN) /* both need the heads */
+                if (fact_state(facts, FACT_CHANGES) == FACT_KNOWN) { /* all three need the heads */
                         gather(gathering, FACT_SHARING, read_sharing);
+                        gather(gathering, FACT_ENDED, read_ended);
+                }
                 gather(gathering, FACT_DRILLS, read_drills);
                 if (probes & FACTS_LOSSES)
                         gather(gathering, FACT_LOSSES, read_losses);

@@ -30,7 +30,9 @@ void judge_data(Judge *judge);
 
 /* Adds those about recovery by itself, and the report's "recoveries". `group` names the volume's group for people. */
 void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool is_transferred);
-/* What comes next for a volume whose home is away, and that has a copy. A heap string; NULL without memory. */
+/* Whether the volume is not ready, and belongs to a preview that has expired or is being removed. */
+bool judge_has_ended(const Judge *judge, const json_t *volume);
+/* What comes next for such a volume, or for one whose home is away and that has a copy. A heap string; NULL without memory. */
 char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume);
 
 /* The report's "costs". NULL without memory. */

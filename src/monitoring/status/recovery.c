@@ -10,11 +10,20 @@ static bool has_state(const json_t *volume, const char *state) {
         return str_equals(json_text(json_object_get(volume, "recovery"), "state"), state);
 }
 
+bool judge_has_ended(const Judge *judge, const json_t *volume) {
+        return json_object_get(json_object_get(judge->facts, "ended"), json_text(volume, "name"));
+}
+
 char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume) {
         const json_t *recovery = json_object_get(volume, "recovery");
         const char *why = json_text(recovery, "why"), *name = json_text(volume, "name");
         const MachineLabel home = copies_place(&judge->names, volume);
 
+        if (judge_has_ended(judge, volume))
+                return str_printf("The preview %s has ended, so its data is no longer needed. If %s is gone for good, "
+                                  "\"faering volume abandon %s\" lets its removal finish.",
+                                  json_text(json_object_get(judge->facts, "ended"), name), home.text,
+                                  shell_word(name).text);
         if (!has_state(volume, "waiting") || !judge->has_majority)
                 return str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
                                   home.text, shell_word(name).text);
@@ -63,6 +72,8 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
         json_array_foreach (json_object_get(volume, "recovered"), i, recovered)
                 note_recovered(judge, volume, group, recovered);
         if (!judge->has_majority || is_transferred || !str_equals(json_item(json_object_get(volume, "group"), 0), name))
+                return;
+        if (judge_has_ended(judge, volume))
                 return;
         if (has_state(volume, "held") && !json_flag(volume, "present"))
                 judge_add_problem(

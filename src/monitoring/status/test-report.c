@@ -449,6 +449,75 @@ static void test_only_a_copy_that_was_asked_for_can_need_attention(void **state)
         assert_non_null(strstr(json_text(item(report, "problems", 2), "next"), "\"faering volume recover db\""));
 }
 
+/* The home of "db" is away, its unit waits, and the cluster saves off-site. */
+static json_t *lose_home(json_t *facts, const char *copy_state) {
+        json_t *volume = add_volume(facts, copy_state);
+
+        set(volume, "present", json_false());
+        set(volume, "state", json_string("away"));
+        unplug(facts, 1);
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{s:s, s:s, s:s}", "unit", "db.service", "condition", "waiting", "why",
+                                              "\"faering volume recover db\" starts from a copy"));
+        set(facts, "offsite",
+            json_pack("{s:{s:i, s:i}, s:{s:s}, s:{s:s, s:i, s:i}}", "settings", "format", 1, "every", HOUR, "request",
+                      "settings", "s", "cluster", "settings", "s", "began", NOW, "time", NOW));
+        return volume;
+}
+
+static bool mentions(const json_t *facts, const char *words) {
+        json_auto_t *report = report_make(facts);
+        _cleanup_free_ char *text = json_dumps(json_object_get(report, "problems"), 0);
+
+        return strstr(text, words);
+}
+
+static void test_the_data_of_an_ended_preview_is_not_worth_a_recovery(void **state) {
+        static const char *const copy_states[] = {"none", "fresh"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(copy_states); i++) {
+                json_auto_t *facts = healthy(3);
+
+                set(lose_home(facts, copy_states[i]), "recovery", json_pack("{s:s}", "state", "held"));
+                assert_true(mentions(facts, "volume recover") && mentions(facts, "offsite restore") == (i == 0));
+                set(facts, "ended", json_pack("{s:s}", "db", "pr-1"));
+                assert_false(mentions(facts, "volume recover") || mentions(facts, "offsite restore"));
+                assert_true(mentions(facts, "The preview pr-1 has ended") && mentions(facts, "volume abandon db"));
+        }
+}
+
+static void test_the_repository_is_advised_unless_it_is_known_to_lack_the_volume(void **state) {
+        json_auto_t *facts = healthy(3);
+        json_t *volume = lose_home(facts, "none"), *notes = json_object_get(facts, "offsite");
+        json_t *cluster = json_object_get(notes, "cluster");
+        const char *advice = "may have a copy of db";
+
+        (void)state;
+        assert_true(mentions(facts, advice));
+        set(cluster, "contents", json_pack("{s:i, s:[s]}", "began", NOW, "volumes", "db"));
+        assert_true(mentions(facts, advice));
+        set(cluster, "contents", json_pack("{s:i, s:[]}", "began", NOW - HOUR, "volumes"));
+        assert_true(mentions(facts, advice));
+        set(cluster, "contents", json_pack("{s:i, s:[]}", "began", NOW, "volumes"));
+        assert_false(mentions(facts, "offsite restore"));
+
+        /* A machine may have saved it since. */
+        set(notes, "machines", json_pack("{s:{s:[s]}}", ids[1], "volumes", "db"));
+        assert_true(mentions(facts, advice));
+        set(notes, "machines", json_object());
+        set(volume, "copies", json_pack("[{s:s}]", "machine", ids[1]));
+        assert_true(mentions(facts, advice));
+
+        /* After a restore of the cluster, only "offsite restore" has looked. */
+        assert_int_equal(json_object_del(notes, "request"), 0);
+        assert_true(mentions(facts, advice));
+        set(notes, "restored", json_pack("{s:[s]}", "volumes", "db"));
+        assert_true(mentions(facts, advice));
+        set(notes, "restored", json_pack("{s:[s]}", "volumes", "other"));
+        assert_false(mentions(facts, advice));
+}
+
 static void test_a_transfer_is_a_problem_only_while_it_is_stuck(void **state) {
         json_auto_t *facts = healthy(3);
         json_t *transfer = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:[s]}", "id", "t", "kind", "move", "step",
@@ -579,6 +648,7 @@ static void test_each_fact_that_cannot_be_read_is_named(void **state) {
                 [FACT_EVENTS] = "",
                 [FACT_NAMES] = "",
                 [FACT_LOSSES] = "",
+                [FACT_ENDED] = "",
         };
 
         (void)state;
@@ -699,6 +769,8 @@ int main(void) {
                 cmocka_unit_test(test_advice_on_units_can_be_typed),
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),
+                cmocka_unit_test(test_the_data_of_an_ended_preview_is_not_worth_a_recovery),
+                cmocka_unit_test(test_the_repository_is_advised_unless_it_is_known_to_lack_the_volume),
                 cmocka_unit_test(test_a_transfer_is_a_problem_only_while_it_is_stuck),
                 cmocka_unit_test(test_an_image_is_a_problem_once_a_machine_has_failed_to_fetch_it),
                 cmocka_unit_test(test_another_writer_is_named_and_silence_is_not_taken_for_none),

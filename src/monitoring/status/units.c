@@ -4,6 +4,7 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "client/fleet/volumes.h"
+#include "data/offsite/notes.h"
 #include "fleet/unit/state.h"
 #include "monitoring/status/amounts.h"
 #include "monitoring/status/judge.h"
@@ -40,19 +41,25 @@ static const Words *words_of(const json_t *trouble) {
         return words->kind == PROBLEM_WAITING && *json_text(trouble, "machine") ? &stuck : words;
 }
 
-/* The name of a volume that the unit waits for, and of which an off-site backup may be all that is left. Or NULL. */
-static const char *find_offsite_volume(const Judge *judge, const json_t *trouble) {
+typedef bool VolumeTest(const Judge *judge, const json_t *volume);
+
+/* The first volume that passes the test, among those of a unit that waits for its data. Or NULL. */
+static const json_t *find_awaited(const Judge *judge, const json_t *trouble, VolumeTest *test) {
         const json_t *volume;
         size_t i;
 
-        if (!str_equals(json_text(trouble, "condition"), "waiting") || *json_text(trouble, "machine") ||
-            !json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
+        if (!str_equals(json_text(trouble, "condition"), "waiting") || *json_text(trouble, "machine"))
                 return NULL;
         json_array_foreach (json_object_get(json_object_get(judge->facts, "volumes"), "volumes"), i, volume)
-                if (fleet_volume_lacks_data(volume) &&
-                    json_has_text(json_object_get(volume, "users"), json_text(trouble, "unit")))
-                        return json_text(volume, "name");
+                if (json_has_text(json_object_get(volume, "users"), json_text(trouble, "unit")) && test(judge, volume))
+                        return volume;
         return NULL;
+}
+
+/* Whether an off-site backup may be all that is left of the volume. */
+static bool needs_offsite(const Judge *judge, const json_t *volume) {
+        return fleet_volume_lacks_data(volume) &&
+               offsite_may_have_saved(json_object_get(judge->facts, "offsite"), volume);
 }
 
 static char *describe(const Judge *judge, const json_t *trouble, bool is_current) {
@@ -64,7 +71,9 @@ static char *describe(const Judge *judge, const json_t *trouble, bool is_current
 
         (void)buffer_printf(&text, "%s%s %s", is_current ? "" : "As last known, ", json_text(trouble, "unit"),
                             crashes > 0 ? "keeps crashing" : words->phrase);
-        if (find_offsite_volume(judge, trouble)) /* the cures that fleet names in `why` would give the data up */
+        if (find_awaited(judge, trouble, judge_has_ended)) /* `why` would advise a recovery */
+                why = "";
+        else if (find_awaited(judge, trouble, needs_offsite)) /* the cures in `why` would give the data up */
                 (void)buffer_append_string(&text, ", which \"faering offsite restore\" may bring back");
         if (is_run)
                 (void)buffer_append_string(&text, " in its last run");
@@ -115,13 +124,16 @@ static bool advise_on_service(const json_t *trouble, Buffer *next) {
 }
 
 static char *advise(const Judge *judge, const json_t *trouble) {
-        const char *offsite = find_offsite_volume(judge, trouble);
+        const json_t *ended = find_awaited(judge, trouble, judge_has_ended);
+        const json_t *offsite = find_awaited(judge, trouble, needs_offsite);
         const Words *words = words_of(trouble);
         _cleanup_buffer_ Buffer next = BUFFER_INIT;
 
+        if (ended)
+                return judge_advise_on_lost_home(judge, ended);
         if (offsite)
                 return str_printf(FLEET_OFFSITE_FIRST " If the volume starts empty instead, its data is lost.",
-                                  offsite);
+                                  json_text(offsite, "name"));
         if (!advise_on_service(trouble, &next))
                 (void)buffer_printf(&next, "\"faering fleet %s %s\" %s", words->verb,
                                     shell_word(json_text(trouble, "unit")).text, words->purpose);

@@ -3,7 +3,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from applications import Application, prepare, service
+from applications import Application, mark_as_preview, prepare, service
 from fleets import wait_for
 from machines import Machines
 from receivers import alerts
@@ -282,13 +282,10 @@ def test_the_images_of_earlier_versions_come_back(machines: Machines) -> None:
 
 @pytest.mark.variant
 def test_a_preview_that_has_lost_its_image_fails_no_run(machines: Machines) -> None:
-    """That happens when a preview ends during a run. Local machines admit no keys, so the test writes the mark itself."""
+    """That happens when a preview ends during a run."""
     built = {name: value for name, value in service().items() if name != "image"} | {"build": {"dockerfile_inline": "FROM bb\nENV BRANCH=1"}}
     with saving(machines, "rest", 13) as site, Application(machines, "pr-1", {"web": built}) as preview:
         preview.deploy()
-        curl = "curl -sSf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/applications/pr-1"
-        head = json.loads(json.loads(machines.sh("m1", curl))["records"][0]["value"])
-        head["preview"] = {"pattern": "pr-*", "key": "ci", "expires": 1 << 40, "last": head["last"]}
-        machines.sh("m1", f"{curl} -X PUT -H 'Content-Type: application/json' -d '{json.dumps(head)}'")
+        mark_as_preview(preview, expires=1 << 40)
         site.sh("faering app stop pr-1; docker rmi -f $(docker images --format '{{.Repository}}:{{.Tag}}' | grep :pr-1.)")
         assert "pr-1" not in site.offsite("verify")

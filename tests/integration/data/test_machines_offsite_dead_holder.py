@@ -3,6 +3,8 @@ import json
 import re
 from pathlib import Path
 
+import pytest
+from applications import Application, mark_as_preview, prepare, service
 from fleets import wait_for
 from machines import Machines, needs_root
 from repositories import PASSWORD, PORT, STORE, put, stock_folder
@@ -73,3 +75,24 @@ def test_a_newer_copy_in_the_cluster_is_advised_and_not_the_repositorys(tmp_path
         assert plan.returncode == 1 and f"{heir} has a newer copy of /srv/notes" in plan.stderr and f'"{best}"' in plan.stderr, plan
         assert "newer" not in machines.sh(heir, f"{best} --yes 2>&1")
         assert machines.sh(heir, "cat /srv/notes/note") == "second\n"
+
+
+@needs_root
+@pytest.mark.variant
+def test_the_status_sends_nobody_after_data_that_was_never_saved_or_has_ended(tmp_path: Path) -> None:
+    def waiting() -> str:
+        problems = json.loads(machines.run("m1", "faering", "status", "--json").stdout or "{}").get("problems", [])
+        return json.dumps([one for one in problems if one["subject"].startswith("pr-1")])
+
+    with Machines(tmp_path) as machines:
+        prepare(machines)
+        save_notes(machines, "m1", "m1", "m1")
+        preview = Application(machines, "pr-1", {"db": service(volumes=["/rows"], **{"x-faering": {"machines": ["m3"]}})})
+        preview.deploy()
+        machines.pull_plug("m3")
+        said = wait_for("the service waits", waiting, lambda said: "waits for its data" in said)
+        assert "volume abandon" in said and "offsite" not in said and "has ended" not in said, said
+        assert "no copy of pr-1." in machines.sh("m1", "faering offsite restore 2>&1")
+        mark_as_preview(preview, expires=1)
+        assert "The preview pr-1 has ended" in waiting()
+        assert "no copy of pr-1." not in machines.sh("m1", "faering offsite restore 2>&1")

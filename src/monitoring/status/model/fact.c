@@ -19,6 +19,7 @@ static const FactInfo table[FACT_COUNT] = {
         [FACT_IMAGE_HOLDERS] = {NAMED("image-holders"), .what = "the images"},
         [FACT_CHANGES] = {NAMED("changes"), .what = "the applications"},
         [FACT_SHARING] = {NAMED("sharing"), .what = "the search for second writers"},
+        [FACT_ENDED] = {NAMED("ended"), .what = "the previews that have ended"},
         [FACT_DRILLS] = {NAMED("drills"), .what = "the drills"},
         [FACT_LOSSES] = {NAMED("losses"), .what = "the forecast of outages"},
         [FACT_BACKUP] = {NAMED("backup"), .what = "the regular backups"},

@@ -20,6 +20,7 @@ typedef enum Fact {
         FACT_IMAGE_HOLDERS,
         FACT_CHANGES, /* application, verb, failed and canGoBack of each unfinished change that has no command */
         FACT_SHARING, /* the rows of app_list_harmful_writers() */
+        FACT_ENDED,   /* the volumes of preview_find_ended_volumes() */
         FACT_DRILLS,  /* a row for each drill, with "stopped" if their unit is not launched */
         FACT_LOSSES,  /* the answer of /faering/v1/whatif/any-1 */
         FACT_BACKUP,  /* the value of BACKUP_RECORD_KEY */
