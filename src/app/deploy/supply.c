@@ -98,6 +98,18 @@ static int find_holders(App *app, const Version *version) {
         return 0;
 }
 
+/* The image of an unfinished deploy may have been only on a machine that is lost. */
+static int advise_on_pending(const App *app, const Version *version) {
+        const Head *head = &app->state.head;
+
+        if (version->number == head->pending && head->current > 0 && head->current != head->pending)
+                ui_complain(app->ui,
+                            "if that image is lost, \"faering app rollback %s\" goes back to version %u, and a new "
+                            "deploy builds or pulls it again",
+                            app->name, head->current);
+        return UI_FAILED;
+}
+
 int app_supply_version(App *app, const Version *version, bool checks_all) {
         _cleanup_string_list_ StringList done = {0};
 
@@ -112,11 +124,11 @@ int app_supply_version(App *app, const Version *version, bool checks_all) {
                                 continue;
                         has_machine = true;
                         if (supply(app, service, instance->machine, &done) != 0)
-                                return UI_FAILED;
+                                return advise_on_pending(app, version);
                 }
                 if (checks_all && !has_machine && app_replicas(app, service) > 0 &&
                     supply(app, service, NULL, &done) != 0)
-                        return UI_FAILED;
+                        return advise_on_pending(app, version);
         }
         return find_holders(app, version);
 }

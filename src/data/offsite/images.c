@@ -1,6 +1,7 @@
 /*
  * A restored application must start without any registry. So the images of the current versions are saved as one archive,
- * whenever their set has changed. Those of earlier versions are in it, too, if they were built or loaded.
+ * whenever their set has changed. Those of earlier versions and of an unfinished deploy are in it, too, if they were built or
+ * loaded.
  */
 #include "app/deploy/images.h"
 
@@ -18,7 +19,8 @@
 
 typedef struct Images {
         StringList all;
-        StringList current;           /* those that the applications run; the others are for a rollback */
+        StringList current;           /* those that the applications run */
+        StringList pending;           /* those of unfinished deploys. The rest is for a rollback */
         StringList pinned;            /* those of `current` that came from a registry */
         StringList fetched;           /* those of `pinned` that came to this machine only for the archive */
         char digest[APP_DIGEST_TEXT]; /* of `all` */
@@ -27,11 +29,13 @@ typedef struct Images {
 static void images_deinit(Images *images) {
         string_list_deinit(&images->all);
         string_list_deinit(&images->current);
+        string_list_deinit(&images->pending);
         string_list_deinit(&images->pinned);
         string_list_deinit(&images->fetched);
 }
 
-static int add_images(FleetClient *fleet, const char *name, unsigned number, bool is_current, Images *images,
+/* `part` is the list in `images` that gets them besides `all`, or NULL. */
+static int add_images(FleetClient *fleet, const char *name, unsigned number, Images *images, StringList *part,
                       Error *error) {
         _cleanup_version_ Version *version = NULL;
         const int r = number > 0 ? app_load_version(fleet, name, number, &version, error) : 0;
@@ -40,9 +44,9 @@ static int add_images(FleetClient *fleet, const char *name, unsigned number, boo
                 const char *tag = service->image.tag;
                 const bool is_pinned = service_image_is_pinned(&service->image);
 
-                if (is_pinned && !is_current)
+                if (is_pinned && part != &images->current)
                         continue;
-                if (list_add_once(&images->all, tag) < 0 || (is_current && list_add_once(&images->current, tag) < 0) ||
+                if (list_add_once(&images->all, tag) < 0 || (part && list_add_once(part, tag) < 0) ||
                     (is_pinned && list_add_once(&images->pinned, tag) < 0))
                         return -ENOMEM;
         }
@@ -54,13 +58,17 @@ static const char *kind_of(const Images *images) {
 }
 
 static int add_application(FleetClient *fleet, const char *name, const Head *head, Images *images, Error *error) {
-        for (size_t i = 0; i < head->versions.length; i++) {
-                const int r = add_images(fleet, name, head->versions.items[i], false, images, error);
+        int r = add_images(fleet, name, head->pending, images, &images->pending, error);
 
+        if (r < 0 && r != -ENOENT) /* the deploy has just failed */
+                return r;
+        for (size_t i = 0; i < head->versions.length; i++) {
+                r = add_images(fleet, name, head->versions.items[i], images, NULL, error);
                 if (r < 0 && r != -ENOENT) /* a deploy has just removed the oldest */
                         return r;
         }
-        return add_images(fleet, name, head->current > 0 ? head->current : head->pending, true, images, error);
+        return add_images(fleet, name, head->current > 0 ? head->current : head->pending, images, &images->current,
+                          error);
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
@@ -101,16 +109,18 @@ static int provide(const Restic *restic, const char *image, Error *error) {
 }
 
 /* In the order in which images get room on the disk. */
-typedef enum Rank { RANK_BUILT_CURRENT, RANK_BUILT_EARLIER, RANK_PINNED, RANKS } Rank;
+typedef enum Rank { RANK_BUILT_CURRENT, RANK_BUILT_PENDING, RANK_BUILT_EARLIER, RANK_PINNED, RANKS } Rank;
 
 static Rank rank_of(const Images *images, const char *image) {
         if (string_list_contains(&images->pinned, image))
                 return RANK_PINNED;
-        return string_list_contains(&images->current, image) ? RANK_BUILT_CURRENT : RANK_BUILT_EARLIER;
+        if (string_list_contains(&images->current, image))
+                return RANK_BUILT_CURRENT;
+        return string_list_contains(&images->pending, image) ? RANK_BUILT_PENDING : RANK_BUILT_EARLIER;
 }
 
 /*
- * Brings the images of one rank to this machine. One that a registry has, or that only a rollback needs, is left out if
+ * Brings the images of one rank to this machine. One that a registry has, or that no current version has, is left out if
  * nobody gives it; the next run asks again. `gap` gets the reason for one of the first kind.
  */
 static int gather_rank(const Offsite *offsite, Images *images, Rank rank, StringList *found, Error *gap, Error *error) {
@@ -126,7 +136,8 @@ static int gather_rank(const Offsite *offsite, Images *images, Rank rank, String
                 if (r < 0 && rank == RANK_PINNED)
                         (void)error_set(gap, r, "%s is left out: %s", image, error->text);
                 else if (r < 0)
-                        ui_complain(offsite->ui, "warning: the image %s of an earlier version is not saved: %s", image,
+                        ui_complain(offsite->ui, "warning: the image %s of %s is not saved: %s", image,
+                                    rank == RANK_BUILT_PENDING ? "an unfinished deploy" : "an earlier version",
                                     error->text);
                 else if (string_list_add(found, image) < 0)
                         return -ENOMEM;
@@ -267,6 +278,7 @@ int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *d
 
 static const char *const advice_on_missing[RANKS] = {
         [RANK_BUILT_CURRENT] = "Deploy its application again",
+        [RANK_BUILT_PENDING] = "Its deploy had not finished: roll its application back, or deploy it again",
         [RANK_BUILT_EARLIER] = "Only a rollback needs it",
         [RANK_PINNED] = "It has to come from its registry",
 };

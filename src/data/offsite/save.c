@@ -15,6 +15,7 @@
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"
+#define IMAGES_WORK WORK "/images"
 
 /* Has the ID of a copy while restic saves that. */
 #define UNFINISHED_NAME "unfinished"
@@ -295,22 +296,26 @@ static int note_contents(Offsite *offsite, const json_t *snapshots, json_t *note
 }
 
 /* It goes through a file, since restic would save what a pipe gives it even if the writer fails halfway. */
-static int save_backup(Offsite *offsite, const char *images, Error *error) {
-        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
-                                          "kind", "backup", "at", (json_int_t)offsite_now(), "images", images);
+static int make_backup(Offsite *offsite, Error *error) {
         const char *path = WORK "/" OFFSITE_BACKUP_FILE;
         _cleanup_secret_ Buffer passphrase = BUFFER_INIT;
-        int r = snapshot ? offsite_unseal(offsite->fleet, json_text(offsite->settings, "passphrase"),
-                                          OFFSITE_PASSPHRASE_FILE, &passphrase, error)
-                         : -ENOMEM;
+        const int r = offsite_unseal(offsite->fleet, json_text(offsite->settings, "passphrase"),
+                                     OFFSITE_PASSPHRASE_FILE, &passphrase, error);
 
         if (r < 0)
                 return r;
-        r = restic_run_faering(&offsite->restic,
-                               (const char *const[]){"backup", "--passphrase-file=/dev/stdin", path, NULL},
-                               text_of(&passphrase), error);
-        if (r < 0)
-                return r;
+        return restic_run_faering(&offsite->restic,
+                                  (const char *const[]){"backup", "--passphrase-file=/dev/stdin", path, NULL},
+                                  text_of(&passphrase), error);
+}
+
+static int save_backup(Offsite *offsite, int64_t at, const char *images, Error *error) {
+        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
+                                          "kind", "backup", "at", (json_int_t)at, "images", images);
+        int r;
+
+        if (!snapshot)
+                return -ENOMEM;
         r = restic_save(&offsite->restic, snapshot, WORK, (const char *const[]){"--force", OFFSITE_BACKUP_FILE, NULL},
                         error);
         if (r == 0)
@@ -318,11 +323,32 @@ static int save_backup(Offsite *offsite, const char *images, Error *error) {
         return r;
 }
 
-int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error) {
-        json_auto_t *snapshots = NULL;
+/*
+ * The backup is made first, or it would have the versions that are deployed while the images go out. It is saved last, so
+ * that the repository never has it without its images.
+ */
+static int save_backup_with_images(Offsite *offsite, const json_t *snapshots, Error *error) {
+        const int64_t at = offsite_now();
         _cleanup_free_ char *digest = NULL;
         Error trouble = ERROR_NONE;
-        int images, r = file_remove_tree(WORK, error) ?: file_make_folder(WORK, 0700, error);
+        int images, r = make_backup(offsite, error);
+
+        if (r < 0)
+                return r;
+        r = file_make_folder(IMAGES_WORK, 0700, error);
+        if (r < 0)
+                return r;
+        images = offsite_save_images(offsite, snapshots, IMAGES_WORK, &digest, &trouble);
+        r = save_backup(offsite, at, digest ?: "", error);
+        if (r < 0 || images == 0)
+                return r;
+        return error_set(error, images, "the backup is saved, but not all images%s%s", *trouble.text ? ": " : "",
+                         trouble.text);
+}
+
+int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error) {
+        json_auto_t *snapshots = NULL;
+        int r = file_remove_tree(WORK, error) ?: file_make_folder(WORK, 0700, error);
 
         if (r < 0)
                 return r;
@@ -335,11 +361,7 @@ int offsite_save_cluster(Offsite *offsite, json_t *note, Error *error) {
         r = note_contents(offsite, snapshots, note, error);
         if (r < 0)
                 return r;
-        images = offsite_save_images(offsite, snapshots, WORK, &digest, &trouble);
-        r = save_backup(offsite, digest ?: "", error);
+        r = save_backup_with_images(offsite, snapshots, error);
         (void)file_remove_tree(WORK, NULL);
-        if (r < 0 || images == 0)
-                return r;
-        return error_set(error, images, "the backup is saved, but not all images%s%s", *trouble.text ? ": " : "",
-                         trouble.text);
+        return r;
 }

@@ -3,7 +3,7 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from applications import Application, mark_as_preview, prepare, service
+from applications import Application, edition, kill_at, mark_as_preview, prepare, service
 from fleets import wait_for
 from machines import Machines
 from receivers import alerts
@@ -278,6 +278,31 @@ def test_the_images_of_earlier_versions_come_back(machines: Machines) -> None:
         site.sh(f"faering app stop diary; docker rmi -f {' '.join(kept)}")
         said = site.offsite("restore")
         assert "Restored 2 built images" in said and f"lacks the image {lost}. Only a rollback" in said and tags() == kept
+
+
+def test_the_image_of_an_unfinished_deploy_comes_back(machines: Machines) -> None:
+    def tags() -> set[str]:
+        return {tag for tag in machines.sh("m1", "docker images --format '{{.Repository}}:{{.Tag}}'").split() if ":halfway." in tag}
+
+    gate = {"image": "bb", "init": True, "command": "true"}
+    web = {name: value for name, value in service().items() if name != "image"}
+    web |= {"build": ".", "depends_on": {"gate": {"condition": "service_completed_successfully"}}}
+    with saving(machines, "rest", 13) as site, Application(machines, "halfway", {"gate": gate, "web": web}) as app:
+        edition(app, "first").deploy()
+        before = tags()
+        gate["command"] = "sh -c 'echo waiting; until test -e /tmp/open; do sleep 0.1; done'"
+        kill_at(machines, edition(app, "second").command(), "to change", "INT", (app, "waiting")).communicate()
+        pending = " ".join(tags() - before)
+        # A backup that is made after the images would have versions whose images are not among them.
+        with site.wrapped('case "$*" in *images.tar*) test -s /var/lib/faering/offsite/work/cluster.backup || exit 1;; esac'):
+            site.offsite("run")
+        site.sh(f"docker rmi -f {pending}")
+        failed = machines.run("m1", "faering", "app", "resume", "halfway", "--yes")
+        assert failed.returncode == 1 and '"faering app rollback halfway" goes back to version 1' in failed.stderr, failed
+        assert "Restored 1 built image" in site.offsite("restore")
+        app.sh("gate", "touch /tmp/open")
+        app.app("resume", "--yes")
+        assert app.sh("web", "cat /edition") == "second"
 
 
 @pytest.mark.variant
