@@ -13,11 +13,15 @@ void lost_jobs_deinit(LostJobs *lost) {
         buffer_deinit(&lost->command);
 }
 
-/* A job's time has whole seconds, so one of the copy's own second may have come after it. */
+/*
+ * A job's time has whole seconds, so one of the copy's own second may have come after it. A later version's run after the
+ * loss has made up for it, even if that version was rolled back.
+ */
 static bool has_finished_between(const json_t *job, uint64_t from, uint64_t until) {
         const uint64_t second = json_amount(job, "finishedAt");
 
-        return second >= from / MSEC_PER_SECOND && second <= until / MSEC_PER_SECOND;
+        return second >= from / MSEC_PER_SECOND &&
+               max_of(second, json_amount(job, "lastFinishedAt")) <= until / MSEC_PER_SECOND;
 }
 
 void lost_jobs_find(const json_t *jobs, uint64_t from, uint64_t until, LostJobs *lost) {

@@ -165,7 +165,8 @@ static int spare_job(App *app, const Version *base, const Version *version, cons
                 if (!instance_has_finished(instance, earlier) || instance_has_finished(instance, revised))
                         continue;
                 if (app_check_lock(app) != 0 ||
-                    app_request(app, "PUT", NULL, &answer, "/faering/v1/done/%s?hash=%s", unit.text, revised) != 0)
+                    app_request(app, "PUT", NULL, &answer, "/faering/v1/done/%s?hash=%s&like=%s", unit.text, revised,
+                                earlier) != 0)
                         return CLI_FAILED;
         }
         return 0;

@@ -76,8 +76,10 @@ void fleet_write_jobs(JsonWriter *json, const Registry *registry, const Picture 
 
         json_field_array(json, "jobs");
         map_foreach (registry_all_runs(registry), entry) {
-                const RegistryUnit *unit = registry_unit(registry, ((const RegistryRuns *)entry->value)->unit);
-                const uint64_t end = unit && *application.text ? registry_done_at(registry, unit) : 0;
+                const RegistryRuns *runs = entry->value;
+                const RegistryUnit *unit = registry_unit(registry, runs->unit);
+                const uint64_t end =
+                        unit && unit->hash && *application.text ? done_record_end(&runs->done, unit->hash) : 0;
 
                 if (end == 0 || !str_equals(recorder_application_of(unit->text).text, application.text))
                         continue;
@@ -85,6 +87,7 @@ void fleet_write_jobs(JsonWriter *json, const Registry *registry, const Picture 
                 json_field_string(json, "application", application.text);
                 json_field_string(json, "unit", unit->name);
                 json_field_u64(json, "finishedAt", end);
+                json_field_u64(json, "lastFinishedAt", done_record_last_end(&runs->done));
                 json_end_object(json);
         }
         json_end_array(json);

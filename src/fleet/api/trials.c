@@ -294,7 +294,7 @@ static void begin_round(FleetApi *api, HttpRequest *request, const RegistryUnit 
 
 /* A record that a later release wrote has no hashes here. */
 static void excuse_run(FleetApi *api, HttpRequest *request, const char *name) {
-        _cleanup_buffer_ Buffer given = BUFFER_INIT;
+        _cleanup_buffer_ Buffer given = BUFFER_INIT, like = BUFFER_INIT;
         char text[UNIT_HASH_HEX_SIZE];
         TrialWrite *write;
         UnitHash hash;
@@ -302,6 +302,10 @@ static void excuse_run(FleetApi *api, HttpRequest *request, const char *name) {
         if (url_query_get(http_request_query(request), "hash", &given) <= 0 ||
             unit_hash_from_hex(buffer_text(&given), &hash) < 0) {
                 fleet_fail(request, 400, "hash must be that of a unit file");
+                return;
+        }
+        if (url_query_get(http_request_query(request), "like", &like) < 0) {
+                fleet_fail(request, 400, "like must be the hash of a unit file");
                 return;
         }
         if (!fleet_find_unit(api, name) || registry_done(api->registry, name)->hashes.length == 0) {
@@ -312,7 +316,8 @@ static void excuse_run(FleetApi *api, HttpRequest *request, const char *name) {
         write = write_new(api, request, name);
         if (write)
                 fleet_write_check_sent(&write->base,
-                                       registry_excuse_run(api->registry, name, text, on_done_written, write));
+                                       registry_excuse_run(api->registry, name, text, buffer_string(&like) ?: "",
+                                                           on_done_written, write));
 }
 
 void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {

@@ -24,6 +24,7 @@ static const char *const trial_states[] = {
 
 void done_record_deinit(DoneRecord *record) {
         string_list_deinit(&record->hashes);
+        json_decref(record->ends);
         *record = (DoneRecord){0};
 }
 
@@ -42,7 +43,7 @@ static uint64_t number_of(const json_t *object, const char *key) {
 int done_record_read(const char *json, DoneRecord *ret) {
         json_auto_t *object = json_loads(json, 0, NULL);
         const json_t *hashes = json_object_get(object, "hashes"), *hash;
-        DoneRecord record = {.round = number_of(object, "round"), .last_end = json_amount(object, "finishedAt")};
+        DoneRecord record = {.round = number_of(object, "round"), .ends = json_incref(json_object_get(object, "ends"))};
         size_t i;
 
         record.unreadable = number_of(object, "format") != RUNS_FORMAT || !json_is_array(hashes);
@@ -53,6 +54,18 @@ int done_record_read(const char *json, DoneRecord *ret) {
                 }
         *ret = record;
         return 0;
+}
+
+uint64_t done_record_end(const DoneRecord *record, const char *hash) {
+        return string_list_contains(&record->hashes, hash) ? json_amount(record->ends, hash) : 0;
+}
+
+uint64_t done_record_last_end(const DoneRecord *record) {
+        uint64_t last = 0;
+
+        for (size_t i = 0; i < record->hashes.length; i++)
+                last = max_of(last, json_amount(record->ends, record->hashes.items[i]));
+        return last;
 }
 
 static bool read_hash(const json_t *object, const char *key, char ret[UNIT_HASH_HEX_SIZE]) {
@@ -193,14 +206,6 @@ bool registry_is_done(const Registry *registry, const RegistryUnit *unit) {
         return unit->hash && string_list_contains(&registry_done(registry, unit->name)->hashes, unit->hash);
 }
 
-uint64_t registry_done_at(const Registry *registry, const RegistryUnit *unit) {
-        const DoneRecord *record = registry_done(registry, unit->name);
-
-        if (!unit->hash || record->hashes.length == 0)
-                return 0;
-        return str_equals(record->hashes.items[record->hashes.length - 1], unit->hash) ? record->last_end : 0;
-}
-
 const TrialRecord *registry_trial(const Registry *registry, const char *unit) {
         const RegistryRuns *runs = runs_find(registry, unit);
 
@@ -260,7 +265,7 @@ static int swap(Registry *registry, const char *kind, const char *unit, Buffer *
 typedef struct DoneChange {
         const char *last[2];
         const char *gone; /* this also begins the next round */
-        uint64_t end;
+        uint64_t end;     /* of last[0] */
 } DoneChange;
 
 static bool moves(const DoneChange *change, const char *hash) {
@@ -268,26 +273,42 @@ static bool moves(const DoneChange *change, const char *hash) {
                str_equals(hash, change->gone ?: "");
 }
 
+/* -ENOMEM. */
+static int list_hashes(const DoneRecord *record, const DoneChange *change, StringList *hashes) {
+        const size_t count = record->hashes.length + !change->gone;
+
+        for (size_t i = count - min_of(count, (size_t)DONE_HASHES_MAX); i < record->hashes.length; i++)
+                if (!moves(change, record->hashes.items[i]) && string_list_add(hashes, record->hashes.items[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < ARRAY_SIZE(change->last); i++)
+                if (change->last[i] && string_list_add(hashes, change->last[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 static int put_done(Registry *registry, const char *unit, DoneChange change, RegistryDone done, void *userdata) {
         const RegistryRuns *runs = runs_find(registry, unit);
         const DoneRecord *record = registry_done(registry, unit);
-        const size_t count = record->hashes.length + !change.gone;
+        _cleanup_string_list_ StringList hashes = {0};
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
         JsonWriter json = json_writer(&value);
 
+        if (list_hashes(record, &change, &hashes) < 0)
+                return -ENOMEM;
         json_begin_object(&json);
         json_field_u64(&json, "format", RUNS_FORMAT);
         json_field_u64(&json, "round", record->round + (change.gone != NULL));
-        json_field_array(&json, "hashes");
-        for (size_t i = count - min_of(count, (size_t)DONE_HASHES_MAX); i < record->hashes.length; i++)
-                if (!moves(&change, record->hashes.items[i]))
-                        json_write_string(&json, slice_from(record->hashes.items[i]));
-        for (size_t i = 0; i < ARRAY_SIZE(change.last); i++)
-                if (change.last[i])
-                        json_write_string(&json, slice_from(change.last[i]));
-        json_end_array(&json);
-        if (change.end > 0)
-                json_field_u64(&json, "finishedAt", change.end);
+        json_field_strings(&json, "hashes", &hashes);
+        json_field_object(&json, "ends");
+        for (size_t i = 0; i < hashes.length; i++) {
+                const char *hash = hashes.items[i];
+                const uint64_t end =
+                        str_equals(hash, change.last[0] ?: "") ? change.end : done_record_end(record, hash);
+
+                if (end > 0)
+                        json_field_u64(&json, hash, end);
+        }
+        json_end_object(&json);
         json_end_object(&json);
         return swap(registry, "done", unit, &value, runs ? runs->done_index : 0, done, userdata);
 }
@@ -297,14 +318,15 @@ int registry_add_done(Registry *registry, const char *unit, const StateRecord *f
         return put_done(registry, unit, (DoneChange){.last = {finished->hash}, .end = finished->since}, done, userdata);
 }
 
-int registry_excuse_run(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata) {
+int registry_excuse_run(Registry *registry, const char *unit, const char *hash, const char *like, RegistryDone done,
+                        void *userdata) {
         const DoneRecord *record = registry_done(registry, unit);
+        const uint64_t end = done_record_end(record, hash) ?: done_record_end(record, like);
         const char *last;
 
         assert(record->hashes.length > 0);
         last = record->hashes.items[record->hashes.length - 1];
-        return put_done(registry, unit,
-                        (DoneChange){.last = {str_equals(hash, last) ? NULL : hash, last}, .end = record->last_end},
+        return put_done(registry, unit, (DoneChange){.last = {str_equals(hash, last) ? NULL : hash, last}, .end = end},
                         done, userdata);
 }
 

@@ -14,7 +14,7 @@
 typedef struct DoneRecord {
         StringList hashes; /* the oldest first */
         uint64_t round;    /* how often people have asked for another run */
-        uint64_t last_end; /* when the last of the hashes finished, in seconds since 1970; 0: not known */
+        json_t *ends;      /* hash → when it finished, in seconds since 1970, as far as that is known. May be NULL */
         bool unreadable;   /* a later release wrote it: the unit must not run */
 } DoneRecord;
 
@@ -54,6 +54,9 @@ void done_record_deinit(DoneRecord *record);
 void trial_record_deinit(TrialRecord *record);
 /* What cannot be understood is read as unreadable. -ENOMEM. */
 int done_record_read(const char *json, DoneRecord *ret);
+/* When that text finished, and when the last of all did. 0: not known. */
+uint64_t done_record_end(const DoneRecord *record, const char *hash);
+uint64_t done_record_last_end(const DoneRecord *record);
 int trial_record_read(const char *json, TrialRecord *ret);
 int trial_record_write(const TrialRecord *record, Buffer *to);
 
@@ -70,8 +73,6 @@ uint64_t registry_loads(const Registry *registry);
 const DoneRecord *registry_done(const Registry *registry, const char *unit);
 /* Whether the unit's present text has finished. */
 bool registry_is_done(const Registry *registry, const RegistryUnit *unit);
-/* When the unit's present text finished, if no other has since. Otherwise 0. */
-uint64_t registry_done_at(const Registry *registry, const RegistryUnit *unit);
 /* NULL: it has had none. */
 const TrialRecord *registry_trial(const Registry *registry, const char *unit);
 /* Whether the unit's text has a key of application-keys.h. */
@@ -89,8 +90,10 @@ UnitVerdict registry_verdict(const RegistryUnit *unit, const StateRecord *state)
 /* `finished` is the state of a run that has finished. */
 int registry_add_done(Registry *registry, const char *unit, const StateRecord *finished, RegistryDone done,
                       void *userdata);
-/* Counts a text as finished without a run. The last run stays the last. The record must have a hash. */
-int registry_excuse_run(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
+/* Counts a text as finished without a run, at the time of the text `like`. The last run stays the last. The record must have
+ * a hash. */
+int registry_excuse_run(Registry *registry, const char *unit, const char *hash, const char *like, RegistryDone done,
+                        void *userdata);
 /* Takes the hash out, and begins the next round. */
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
 int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,

@@ -19,6 +19,20 @@ static void test_records_of_a_later_release_are_not_guessed_at(void **state) {
                     trial.state == TRIAL_UNREADABLE);
 }
 
+static void test_each_finished_text_has_its_own_end(void **state) {
+        _cleanup_(done_record_deinit) DoneRecord done = {0};
+
+        (void)state;
+        assert_int_equal(
+                done_record_read("{\"format\":1,\"hashes\":[\"a\",\"b\",\"c\"],\"ends\":{\"b\":7,\"c\":5,\"gone\":9}}",
+                                 &done),
+                0);
+        assert_int_equal(done_record_end(&done, "a"), 0);
+        assert_int_equal(done_record_end(&done, "c"), 5);
+        assert_int_equal(done_record_end(&done, "gone"), 0);
+        assert_int_equal(done_record_last_end(&done), 7);
+}
+
 static void test_a_trial_keeps_that_its_unit_has_failed(void **state) {
         _cleanup_(trial_record_deinit) TrialRecord again = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
@@ -32,6 +46,7 @@ static void test_a_trial_keeps_that_its_unit_has_failed(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_records_of_a_later_release_are_not_guessed_at),
+                cmocka_unit_test(test_each_finished_text_has_its_own_end),
                 cmocka_unit_test(test_a_trial_keeps_that_its_unit_has_failed),
         };
 

@@ -69,6 +69,31 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
 
 
 @needs_root
+def test_a_lost_migration_is_named_after_a_rollback(three: Machines) -> None:
+    def names_the_job(rewind: str) -> bool:
+        plan = three.run("m1", "sh", "-c", f"{rewind} </dev/null").stderr
+        assert "This takes volume" in plan, plan
+        return "older than the last run of the job migrate of back" in plan
+
+    with shop(three, "back") as app:
+        del app.services["web"]
+        app.services["migrate"]["environment"] = ["WORD"]
+        three.sh("m1", "faering app env set back WORD=old")
+        app.deploy("--copy-every", "1h")
+        app.services["migrate"]["command"][2] = "echo 2 >>/rows/log"
+        (before_second,) = re.findall(r"faering volume rewind .*", app.deploy())
+        ended = int(three.sh("m1", "date +%s"))
+        wait_for("the job's second is over", lambda: int(three.sh("m1", "date +%s")) > ended)
+        app.services["migrate"]["command"][2] = "echo 3 >>/rows/log"
+        (before_third,) = re.findall(r"faering volume rewind .*", app.deploy())
+        assert names_the_job(before_third)
+        for word, options in (("old", ()), ("new", ("--keep-variables",))):
+            three.sh("m1", f"faering app env set back WORD={word}")
+            assert "done earlier" in app.app("rollback", "2", "--yes", "--no-copy", *options)
+            assert names_the_job(before_second) and not names_the_job(before_third), options
+
+
+@needs_root
 def test_each_group_has_its_own_copies(three: Machines) -> None:
     with shop(three, "apart") as app:
         app.services["web"]["volumes"] = ["/uploads"]
