@@ -40,10 +40,10 @@ static int is_changing(const App *app, const Version *version, const Service *se
         return 0;
 }
 
-int app_check_blocked(const App *app, const Version *version, StringList *left_out) {
+/* Sorts the services that need a machine which is away into the two empty lists. */
+static int find_blocked(const App *app, const Version *version, StringList *changing, StringList *left_out) {
         const Head *head = &app->state.head;
         const bool goes_back = app->state.pending && version->number == head->current && head->pending != head->current;
-        _cleanup_string_list_ StringList changing = {0};
         _cleanup_pairs_ Pairs blocked = {0};
 
         if (application_find_blocked(&app->state, version, &blocked) < 0)
@@ -54,8 +54,32 @@ int app_check_blocked(const App *app, const Version *version, StringList *left_o
 
                 if (!goes_back && is_changing(app, version, service, &changes) != 0)
                         return CLI_FAILED;
-                if (string_list_add(changes ? &changing : left_out, service->name) < 0)
+                if (string_list_add(changes ? changing : left_out, service->name) < 0)
                         return app_out_of_memory(app);
         }
-        return app_check_present(app, version, &changing);
+        return 0;
+}
+
+/* The change may have been interrupted by a reboot or a power cut, so the command that continues it gives the machine time. */
+int app_check_blocked(App *app, const Version *version, Usec wait, StringList *left_out) {
+        const bool continues = app->lock.holder && version_has_same_services(version, app->state.pending);
+        const Usec patience = wait > 0 ? wait : ROLLOUT_PATIENCE, end = clock_monotonic() + patience;
+
+        for (unsigned looks = 0;; looks++) {
+                _cleanup_string_list_ StringList changing = {0}, unchanged = {0};
+
+                if (find_blocked(app, version, &changing, &unchanged) != 0)
+                        return CLI_FAILED;
+                if (changing.length == 0)
+                        return string_list_add_all(left_out, &unchanged) < 0 ? app_out_of_memory(app) : 0;
+                if (!continues || clock_monotonic() >= end)
+                        return app_check_present(app, version, &changing);
+                if (looks == 0)
+                        ui_complain(app->ui,
+                                    "%s needs data on a machine that is away; waiting for up to %g s. If it does not "
+                                    "come back, nothing is changed",
+                                    changing.items[0], (double)patience / USEC_PER_SEC);
+                if (app_wait(app, end) != 0)
+                        return CLI_FAILED;
+        }
 }

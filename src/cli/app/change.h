@@ -128,6 +128,7 @@ typedef struct AppPlan {
         const json_t *bundles;    /* service → the entries of a bundle that is not stored yet; may be NULL */
         const Checkout *checkout; /* that it comes from; may be NULL */
         const Version *restored;  /* the earlier version to which a rollback goes; NULL for other changes */
+        Usec wait;                /* --wait; 0: not given */
         bool lacks_builds;        /* a dry run has left out builds, so those images may differ */
         bool has_changes;         /* there is anything to confirm */
         StringList left_out;      /* the services that do not change, and cannot start while a machine is away */
@@ -156,8 +157,11 @@ int app_compare(App *app, const Service *from, const Service *to, const json_t *
 
 /* ---- blocked.c ---- */
 
-/* Fails if the switch to the version needs a machine that is away. Adds the unchanged services that need one to `left_out`. */
-int app_check_blocked(const App *app, const Version *version, StringList *left_out);
+/*
+ * Fails if the switch to the version needs a machine that is away. To continue an unfinished change, it first waits for that
+ * machine, for `wait` or with 0 the usual time. `left_out` gets the unchanged services that need one.
+ */
+int app_check_blocked(App *app, const Version *version, Usec wait, StringList *left_out);
 
 /* ---- remarks.c ---- */
 

@@ -242,7 +242,7 @@ static int resume(App *app, AppChange *change, const Change *unfinished) {
         change->request.wait = given.wait;
         change->request.no_rollback = given.no_rollback;
         if (change->request.verb < CHANGE_START && !rollout_takes_back(&app->state, &change->request) &&
-            app_check_blocked(app, change->request.version, &left_out) != 0)
+            app_check_blocked(app, change->request.version, given.wait, &left_out) != 0)
                 return CLI_FAILED;
         if (unfinished->is_sending)
                 printf("The deploy had not sent all its files, which only its folder has.\n");

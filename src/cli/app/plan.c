@@ -497,8 +497,8 @@ int app_check_plan(App *app, AppPlan *plan) {
         if (app_check_writers(app, plan->version, &plan->sharing) != 0)
                 return CLI_FAILED;
         app_keep_databases_alone(app, plan->version, OVERLAP_WARN);
-        if (app_check_blocked(app, plan->version, &plan->left_out) != 0 || check_needs(app, plan->version) != 0 ||
-            read_neighbours(app) != 0 || app_check_fences(app, plan) != 0 ||
+        if (app_check_blocked(app, plan->version, plan->wait, &plan->left_out) != 0 ||
+            check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 || app_check_fences(app, plan) != 0 ||
             app_check_published(app, plan->version) != 0 || app_forecast(app, plan->version, &plan->has_changes) != 0)
                 return CLI_FAILED;
         return choose_pins(app, plan) ?: app_check_guarded_data(app, plan);

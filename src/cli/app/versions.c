@@ -257,6 +257,7 @@ int app_verb_rollback(void *group, VerbCall *call) {
         plan.restored = change.request.version = version;
         plan.version = kept.revision.version ?: version;
         plan.bundles = kept.revision.bundles;
+        plan.wait = change.request.wait;
         if (rollout_takes_back(&app.state, &change.request) &&
             app_options_copy(&app.state.head.options, &app.state.head.before) < 0)
                 return app_out_of_memory(&app);

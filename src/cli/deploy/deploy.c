@@ -470,6 +470,7 @@ static int prepare(Deploy *deploy) {
         if (take_turn(deploy) != 0)
                 return CLI_FAILED;
         complete_image_wishes(deploy);
+        deploy->plan.wait = deploy->change.request.wait;
         if ((app->key ? open_for_key(deploy) : open_for_person(deploy)) != 0 || begin_sealing(app, deploy->dry) != 0)
                 return CLI_FAILED;
         app_warn_of_missing_ipv4(app);

@@ -241,12 +241,15 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
 
             (advice,) = [one["next"] for one in problems(three) if one["text"] == "The deploy of halfway was interrupted."]
             assert advice.startswith("First bring back the data that halfway waits for"), advice
-            for done in (three.run("m1", "faering", "app", "resume", "halfway"), halfway.try_deploy()):
+            for done in (three.run("m1", "faering", "app", "resume", "halfway", "--wait", "1s"), halfway.try_deploy("--wait", "1s")):
                 assert done.returncode == 1 and "nothing was changed, since files could not start" in done.stderr, done.stderr
+            resume = subprocess.Popen(three.command("exec", "m1", "--", "faering", "app", "resume", "halfway"), stdout=subprocess.PIPE,
+                                      stderr=subprocess.STDOUT, text=True)
+            assert any("waiting for up to" in line for line in resume.stdout)
         finally:
             three.up("m3")
-        wait_for("the machine is back", lambda: "away" not in three.sh("m1", "faering volume list"))
-        halfway.app("resume")
+        said = resume.communicate()[0]
+        assert resume.returncode == 0, said
         assert halfway.sh("files", "echo $NEW") == "yes"
 
 
