@@ -88,6 +88,9 @@ class Site(abc.ABC):
             if ".env" not in self.files and service.pop("env_file", None):
                 service["environment"] = {"DB_PASSWORD": "${DB_PASSWORD:?}"}
 
+    def suit_this_release(self) -> None:
+        """Takes back what only the last release needed, as far as that changes no service."""
+
     def set_edition(self, edition: str) -> None:
         self.web["environment"]["EDITION"] = edition
 
@@ -170,6 +173,9 @@ class TeamShop(Shop):
     def suit_last_release(self) -> None:
         super().suit_last_release()
         self.files["deploy.sh"] = self.files["deploy.sh"].replace(' --subject "$subject"', "")
+
+    def suit_this_release(self) -> None:
+        self.files["deploy.sh"] = self.files["deploy.sh"].replace('deploy "$1"', 'deploy "$1" --subject "$subject"')
 
     def trust_seat(self) -> None:
         self.files["deploy.sh"] = re.sub(r"for machine in \w+", f"for machine in {self.person.seat}", self.files["deploy.sh"])

@@ -176,6 +176,7 @@ class Upkeep:
         self.setup(self.cluster.names)
         self.all_served_at_once("the upgrade")
         for site in changed:
+            site.suit_this_release()
             self.person.expect(self.changes.try_deploy(site), f"the deploy of the unchanged {site.name}")
         if ended := before - self.containers():
             self.journal.violate(Promise.UNDISTURBED, f"these containers have ended: {', '.join(sorted(ended))}")
