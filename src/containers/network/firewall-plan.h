@@ -12,6 +12,7 @@
 /* What is to pass for one network. */
 typedef struct FirewallOpening {
         const char *bridge; /* or the beginning of several links' names, and a star */
+        const char *table;  /* of the engine, in the family "ip". It guards what the opening lets through */
         bool ipv6;          /* its containers have such addresses */
         bool store;         /* they reach the machine's store */
         bool tunnel;        /* it is the cluster network, whose machines send each other echo requests */

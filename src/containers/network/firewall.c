@@ -94,9 +94,16 @@ static int open_table(const char *name, const StringList *before, const StringLi
                                   zone_trouble.text[0] ? zone_trouble.text : trouble.text);
 }
 
+static bool is_guarded(const FirewallOpening *opening, const StringList *tables) {
+        _cleanup_free_ char *name = str_printf("ip %s", opening->table);
+
+        return name && string_list_contains(tables, name);
+}
+
 int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error) {
         _cleanup_string_list_ StringList tables = {0}, bridges = {0};
-        int result = nft_list_filtering_tables(&tables);
+        _cleanup_free_ FirewallOpening *guarded = calloc(n_openings + 1, sizeof(*guarded));
+        int result = guarded ? nft_list_filtering_tables(&tables) : -ENOMEM;
 
         if (result == -EINTR)
                 return 0; /* `changed` follows */
@@ -105,12 +112,17 @@ int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t 
         /* Somebody has just flushed the ruleset. Our tables guard the openings, so they come first: `changed` follows. */
         if (n_openings > 0 && !string_list_contains(&tables, "ip " RULES_TABLE))
                 return 0;
-        for (size_t i = 0; i < n_openings; i++)
+        /* A flush during a repair can leave only some of them. */
+        for (size_t i = 0; i < n_openings; i++) {
+                if (!is_guarded(&openings[i], &tables))
+                        continue;
+                guarded[bridges.length] = openings[i];
                 if (string_list_add(&bridges, openings[i].bridge) < 0)
                         return -ENOMEM;
+        }
         for (size_t i = 0; i < tables.length; i++)
                 if (!is_left_alone(tables.items[i]))
-                        result = open_table(tables.items[i], &firewall->bridges, &bridges, openings, error) ?: result;
+                        result = open_table(tables.items[i], &firewall->bridges, &bridges, guarded, error) ?: result;
         string_list_swap(&firewall->bridges, &bridges);
         return result;
 }

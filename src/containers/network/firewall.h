@@ -16,6 +16,6 @@ int firewall_new(uv_loop_t *loop, void (*changed)(void *userdata), void *userdat
 /* The rules stay. The memory goes in a later turn. */
 Firewall *firewall_free(Firewall *firewall);
 
-/* Lets these networks through, and takes away our rules for all others. Blocks for some milliseconds, and longer if
- * firewalld has to be asked. The error is that of the last table that refused. */
+/* Lets those of these networks through whose table exists, and takes away our rules for all others. Blocks for some
+ * milliseconds, and longer if firewalld has to be asked. The error is that of the last table that refused. */
 int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error);

@@ -73,9 +73,13 @@ static bool has_store(const ContainerNetwork *network) {
         return (network->first ?: network)->store_at_gateway && !network->internal && !network->routed;
 }
 
+static const char *guarding_table(const ContainerNetwork *network) {
+        return network->routed ? RULES_CLUSTER_TABLE : network->table;
+}
+
 /* `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes our tables away. */
 static bool has_lost_rules(const ContainerNetwork *network, const StringList *tables) {
-        _cleanup_free_ char *name = str_printf("ip %s", network->routed ? RULES_CLUSTER_TABLE : network->table);
+        _cleanup_free_ char *name = str_printf("ip %s", guarding_table(network));
 
         return name && !string_list_contains(tables, name);
 }
@@ -143,6 +147,7 @@ static void note_trouble(ContainerNetwork *first, const Error *error) {
 
 static FirewallOpening opening_of(const ContainerNetwork *network) {
         return (FirewallOpening){.bridge = network->bridge,
+                                 .table = guarding_table(network),
                                  .ipv6 = network->ipv6.gateway[0] != '\0',
                                  .store = has_store(network),
                                  .tunnel = network->routed};

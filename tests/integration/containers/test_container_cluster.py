@@ -458,6 +458,20 @@ def test_rules_come_back_and_pass_a_firewall(lab: Lab, firewall: str):
         wait_until("the engine's tables are back", lambda: "faering-cluster-published" in nft(engine, "list tables"))
 
 
+def test_a_firewall_stays_closed_until_the_table_that_guards_the_network_is_back(lab: Lab):
+    """While another program owns a table of that name, the engine cannot write its own. A second flush during a repair has the same effect."""
+    engine, firewall = lab.engines[1], FIREWALLS["nftables.conf"].replace("RULES", "")
+    try:
+        with subprocess.Popen(engine.inside("nft", "-i"), stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as owner:
+            print(f"flush ruleset; add table ip faering-cluster-networks {{ flags owner; }}; {firewall}", file=owner.stdin, flush=True)
+            wait_until("the firewall lets the bridge through", lambda: '"faering containers"' in nft(engine, "list ruleset"))
+            assert "faering containers faering-*" not in nft(engine, "list ruleset")
+        wait_until("the firewall lets the cluster through", lambda: "faering containers faering-*" in nft(engine, "list ruleset"))
+        assert ask(lab.pids["front"], WEB) == f"web2 from {FRONT}"
+    finally:
+        nft(engine, "add table inet filter; delete table inet filter")
+
+
 # ---- the document ----
 
 def test_a_bad_document_changes_nothing(lab: Lab):
