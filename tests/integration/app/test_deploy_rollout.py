@@ -253,7 +253,6 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
         assert halfway.sh("files", "echo $NEW") == "yes"
 
 
-@pytest.mark.variant
 def test_a_deploy_that_outlives_a_recovery_names_the_migration_that_is_lost(three: Machines) -> None:
     data = {"volumes": ["rows:/rows"]}
     with Application(three, "outlived", {"db": service(healthcheck=QUICK_CHECK, **data)}, volumes={"rows": {}}) as app:
