@@ -22,6 +22,13 @@ enum {
 /* The "owners" of a container.json whose files come from a source without owners, such as an archive. */
 #define APP_NO_OWNERS "none"
 
+/* The usual umasks differ in the group's right to write. */
+enum { APP_UMASK_BITS = 0020 };
+
+static inline bool app_modes_are_alike(int64_t a, int64_t b) {
+        return ((a ^ b) & ~(int64_t)APP_UMASK_BITS) == 0;
+}
+
 /* A volume that a deploy key has added is called "APP.added.KEY". */
 #define APP_ADDED_VOLUME ".added."
 

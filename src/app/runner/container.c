@@ -132,6 +132,8 @@ static int merge_seed(Making *making, const json_t *entry) {
                                             seed.cleans ? " clean" : "");
         seed.is_upload = *incoming;
         seed.owners = json_text(making->plan, "owners");
+        seed.modes = json_text(making->plan, "modes");
+        seed.folders = json_object_get(making->plan, "folders");
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
         r = from && key && version && making->folder ? seed_merge(&seed, &making->report, &error) : -ENOMEM;
         if (r < 0)
@@ -146,7 +148,8 @@ static int merge_seed(Making *making, const json_t *entry) {
 }
 
 static int provide_files(Making *making) {
-        json_t *seed;
+        json_t *folders = json_object_get(making->plan, "folders"), *seed;
+        Error error = ERROR_NONE;
         size_t i;
 
         json_array_foreach (json_object_get(making->plan, "seeds"), i, seed) {
@@ -155,6 +158,8 @@ static int provide_files(Making *making) {
                 if (code != 0)
                         return code;
         }
+        if (folders && making->folder && seed_make_folders(making->folder, folders, &error) < 0)
+                return ui_fail(making->engine->ui, "%s", error.text);
         for (i = 0; i < making->report.conflicts.length; i++)
                 ui_complain(making->engine->ui,
                             "%s has changed both at the source and in the volume, and stays as it is",

@@ -6,6 +6,8 @@
 #include "base/json.h"
 #include "base/text.h"
 
+enum { MODES_AT = 1 + 2 * RIGHTS }; /* in a record's array */
+
 static int64_t read_number(const json_t *entry, size_t index) {
         const json_t *number = json_array_get(entry, index);
 
@@ -20,6 +22,8 @@ RightsRecord rights_record_read(const json_t *entry) {
                 record.source.of[right] = read_number(entry, 1 + right);
                 record.given.of[right] = read_number(entry, 1 + RIGHTS + right);
         }
+        TEXT_COPY(record.modes, json_item(entry, MODES_AT));
+        record.mode = read_number(entry, MODES_AT + 1);
         return record;
 }
 
@@ -32,11 +36,23 @@ json_t *rights_record_write(const RightsRecord *record) {
                 if (json_array_append_new(entry, json_integer(rights->of[i % RIGHTS])) < 0)
                         return NULL;
         }
+        if (*record->modes && (json_array_append_new(entry, json_string(record->modes)) < 0 ||
+                               json_array_append_new(entry, json_integer(record->mode)) < 0))
+                return NULL;
         return take_ptr(entry);
 }
 
 static bool is_of_last_checkout(const RightsCase *found, const RightsRecord *record) {
         return found->checkout && str_equals(found->checkout, record->checkout);
+}
+
+static bool has_last_modes(const RightsCase *found, const RightsRecord *record) {
+        return found->modes && str_equals(found->modes, record->modes);
+}
+
+/* Whether somebody has run chmod in a checkout without owners. */
+static bool has_new_mode(const RightsCase *found, const RightsRecord *record) {
+        return has_last_modes(found, record) && !app_modes_are_alike(found->source.of[RIGHT_MODE], record->mode);
 }
 
 /* Releases before 0.5.0 kept no record. Services give files to their own users, so root's count as untouched. */
@@ -52,6 +68,8 @@ static void learn_given(const RightsCase *found, RightsRecord *record) {
                     (given->of[right] == RIGHT_UNKNOWN && (there == found->source.of[right] || seems_untouched)))
                         given->of[right] = there;
         }
+        if (has_last_modes(found, record) && found->there.of[RIGHT_MODE] == record->mode)
+                given->of[RIGHT_MODE] = record->mode;
 }
 
 /* As in git, only the owner's right to run a file says something about the file itself. Whoever may read it may then run it. */
@@ -67,6 +85,8 @@ static int64_t find_wish(const RightsCase *found, const RightsRecord *record, Ri
 
         if (is_of_last_checkout(found, record))
                 return source == record->source.of[right] ? RIGHT_UNKNOWN : source;
+        if (right == RIGHT_MODE && has_new_mode(found, record))
+                return source;
         if (right == RIGHT_MODE)
                 return found->is_file ? with_execution(found->there.of[right], source) : RIGHT_UNKNOWN;
         if (found->checkout && found->there.of[RIGHT_USER] == 0 && record->given.of[RIGHT_USER] == 0 &&
@@ -76,6 +96,12 @@ static int64_t find_wish(const RightsCase *found, const RightsRecord *record, Ri
 }
 
 static bool is_withheld(const RightsCase *found, const RightsRecord *record, const Rights *merged) {
+        const int64_t mode = found->source.of[RIGHT_MODE];
+
+        if (found->modes)
+                return !app_modes_are_alike(mode, merged->of[RIGHT_MODE]) && !has_last_modes(found, record) &&
+                       !app_modes_are_alike(mode, record->mode) &&
+                       !app_modes_are_alike(mode, record->source.of[RIGHT_MODE]);
         if (!found->checkout || is_of_last_checkout(found, record))
                 return false;
         for (Right right = 0; right < RIGHTS; right++)
@@ -96,7 +122,7 @@ RightsOutcome rights_merge(const RightsCase *found, RightsRecord *record, Rights
                         continue;
                 if (found->there.of[right] == record->given.of[right])
                         ret->of[right] = wish;
-                else if (is_of_last_checkout(found, record))
+                else if (is_of_last_checkout(found, record) || has_new_mode(found, record))
                         outcome = RIGHTS_CONFLICT;
         }
         if (is_withheld(found, record, ret))
@@ -107,6 +133,10 @@ RightsOutcome rights_merge(const RightsCase *found, RightsRecord *record, Rights
         if (found->checkout) {
                 TEXT_COPY(record->checkout, found->checkout);
                 record->source = found->source;
+        }
+        if (found->modes) {
+                TEXT_COPY(record->modes, found->modes);
+                record->mode = found->source.of[RIGHT_MODE];
         }
         return outcome;
 }

@@ -4,7 +4,7 @@
  * change at the source arrives unless the service has made one of its own.
  *
  * User numbers differ from one checkout to the next. So only a change within one checkout counts as a change, and another
- * checkout can only give an owner to what has belonged to root so far. Pure.
+ * checkout can only give an owner to what has belonged to root so far. The script's checkout has only modes. Pure.
  */
 #include <jansson.h>
 #include <stdbool.h>
@@ -25,10 +25,13 @@ typedef struct RightsRecord {
         char checkout[APP_DIGEST_TEXT]; /* the last that had owners; "": there was none */
         Rights source;                  /* in that checkout */
         Rights given;                   /* by a deploy. The service has set what differs from this */
+        char modes[APP_DIGEST_TEXT];    /* the last checkout that had only modes, or "" */
+        int64_t mode;                   /* in that checkout */
 } RightsRecord;
 
 typedef struct RightsCase {
         const char *checkout; /* NULL: the source has no owners */
+        const char *modes;    /* in place of that, a checkout that has only modes; may be NULL */
         Rights source, there;
         bool is_file;
         bool is_new;      /* this merge has made it */

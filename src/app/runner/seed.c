@@ -96,6 +96,21 @@ static const char *checkout_of(const Seed *seed) {
         return *seed->owners && !str_equals(seed->owners, APP_NO_OWNERS) ? seed->owners : NULL;
 }
 
+static bool lacks_owners(const Seed *seed) {
+        return str_equals(seed->owners, APP_NO_OWNERS);
+}
+
+/* Gives `status` the owner that `folders` has for the path, if any. */
+static bool take_listed_owner(const json_t *folders, Slice path, struct stat *status) {
+        const json_t *owner = json_object_getn(folders, path.data, path.length);
+
+        if (!owner)
+                return false;
+        status->st_uid = (uid_t)json_integer_value(json_array_get(owner, 0));
+        status->st_gid = (gid_t)json_integer_value(json_array_get(owner, 1));
+        return true;
+}
+
 static Rights rights_of(const struct stat *status) {
         return (Rights){{status->st_uid, status->st_gid, status->st_mode & 07777}};
 }
@@ -104,20 +119,30 @@ static bool have_same_rights(const struct stat *a, const struct stat *b) {
         return a->st_uid == b->st_uid && a->st_gid == b->st_gid && (a->st_mode & 07777) == (b->st_mode & 07777);
 }
 
-/* Changes the source's `status` into what a new entry begins with. A file that it replaces passes its owner and mode on. Otherwise,
- * what has no owner belongs to the owner of its directory. */
+/* Changes the source's `status` into what a new entry begins with. A file that it replaces passes its owner on, and its mode unless
+ * that follows the source. Otherwise, what has no owner belongs to the owner of its directory. */
 static void inherit_rights(const Seed *seed, int to, const char *to_name, struct stat *status) {
         struct stat there;
 
-        if (seed->mirror)
+        if (seed->mirror && !lacks_owners(seed))
                 return;
         if (S_ISREG(status->st_mode) && fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) == 0 &&
-            S_ISREG(there.st_mode))
-                status->st_mode = checkout_of(seed) ? there.st_mode : there.st_mode & ~(mode_t)(S_ISUID | S_ISGID);
-        else if (!str_equals(seed->owners, APP_NO_OWNERS) || fstat(to, &there) < 0)
+            S_ISREG(there.st_mode)) {
+                if (!seed->mirror)
+                        status->st_mode =
+                                checkout_of(seed) ? there.st_mode : there.st_mode & ~(mode_t)(S_ISUID | S_ISGID);
+        } else if (!lacks_owners(seed) || fstat(to, &there) < 0) {
                 return;
+        }
         status->st_uid = there.st_uid;
         status->st_gid = there.st_gid;
+}
+
+/* For what nobody writes to: whether the source asks for another owner or mode. */
+static bool differs_in_rights(const Seed *seed, const struct stat *source, const struct stat *there) {
+        if (lacks_owners(seed))
+                return !app_modes_are_alike(source->st_mode, there->st_mode);
+        return checkout_of(seed) && !have_same_rights(source, there);
 }
 
 /* A change of the owner clears the setuid bit, so the mode comes last. */
@@ -153,8 +178,12 @@ static int merge_rights(Merge *merge, const char *key, int fd, const struct stat
         found.source = rights_of(source);
         found.there = rights_of(&there);
         found.is_file = S_ISREG(there.st_mode);
-        if (merge->seed->mirror)
-                return found.checkout && !have_same_rights(source, &there) ? set_rights(fd, &found.source) : 0;
+        found.modes = *merge->seed->modes ? merge->seed->modes : NULL;
+        if (merge->seed->mirror) {
+                wanted = found.checkout ? found.source : found.there;
+                wanted.of[RIGHT_MODE] = found.source.of[RIGHT_MODE];
+                return differs_in_rights(merge->seed, source, &there) ? set_rights(fd, &wanted) : 0;
+        }
         outcome = rights_merge(&found, &record, &wanted);
         if (outcome == RIGHTS_WITHHELD && note_withheld(merge, key) < 0)
                 return -ENOMEM;
@@ -218,8 +247,8 @@ static char *key_of(const Merge *merge) {
 static bool has_other_rights(const Merge *merge, const struct stat *source, int to, const char *to_name) {
         struct stat there;
 
-        return merge->seed->mirror && checkout_of(merge->seed) &&
-               fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) == 0 && !have_same_rights(source, &there);
+        return merge->seed->mirror && fstatat(to, to_name, &there, AT_SYMLINK_NOFOLLOW) == 0 &&
+               differs_in_rights(merge->seed, source, &there);
 }
 
 /* Notes in `found` what it has done. */
@@ -286,7 +315,8 @@ static int merge_directory(Merge *merge, int to, const char *to_name, const stru
 
         if (!key)
                 return -ENOMEM;
-        inherit_rights(merge->seed, to, to_name, &given);
+        if (!take_listed_owner(merge->seed->folders, slice_from(key), &given))
+                inherit_rights(merge->seed, to, to_name, &given);
         r = open_directory(to, to_name, &given);
         if (r < 0 || merge->only_looks)
                 return r;
@@ -341,14 +371,17 @@ static int merge_entry(Merge *merge, int from, const char *name, int to, const c
 }
 
 /* Opens the directory that holds `path`, and makes it if it is missing. *ret_name is the last part of the path. */
-static int open_parent(int root, const char *path, const char **ret_name) {
+static int open_parent(int root, const char *path, const json_t *folders, const char **ret_name) {
         _cleanup_close_ int parent = fcntl(root, F_DUPFD_CLOEXEC, 3);
+        const char *whole = path;
 
         for (const char *slash; parent >= 0 && (slash = strchr(path, '/')); path = slash + 1) {
                 _cleanup_free_ char *part = slice_dup((Slice){path, (size_t)(slash - path)});
+                struct stat like = {.st_mode = 0755};
+                const bool is_listed = take_listed_owner(folders, (Slice){whole, (size_t)(slash - whole)}, &like);
                 const int next = !part                    ? -ENOMEM
                                  : str_equals(part, "..") ? -EINVAL
-                                                          : open_directory(parent, part, NULL);
+                                                          : open_directory(parent, part, is_listed ? &like : NULL);
 
                 if (next < 0)
                         return next;
@@ -372,7 +405,7 @@ static int remove_lost(Merge *merge) {
                 if (strncmp(key, merge->seed->to, length) != 0 || key[length] != '/' ||
                     json_object_get(merge->seen, key))
                         continue;
-                parent = open_parent(merge->root, key, &name);
+                parent = open_parent(merge->root, key, NULL, &name);
                 if (parent < 0 || take_print(parent, name, &there) < 0)
                         there = (Print){""};
                 if (*there.text && str_equals(there.text, json_as_text(last)))
@@ -414,7 +447,7 @@ static int merge_top(Merge *merge, int parent, const char *name) {
 static int merge_all(Merge *merge, json_t *list, const char *list_path, Error *error) {
         const Seed *seed = merge->seed;
         const char *name = NULL;
-        _cleanup_close_ int parent = open_parent(merge->root, seed->to, &name);
+        _cleanup_close_ int parent = open_parent(merge->root, seed->to, seed->folders, &name);
         _cleanup_free_ char *text = NULL;
         int r = parent < 0 ? parent : buffer_append_string(&merge->path, seed->to);
 
@@ -464,4 +497,21 @@ int seed_merge(const Seed *seed, SeedReport *report, Error *error) {
         r = merge_all(&merge, list, list_path, error);
         buffer_deinit(&merge.path);
         return r;
+}
+
+int seed_make_folders(const char *volume, json_t *folders, Error *error) {
+        _cleanup_close_ int root = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        const json_t *owner;
+        const char *path, *name;
+
+        if (root < 0 || flock(root, LOCK_EX) < 0)
+                return error_set_errno(error, -errno, "cannot open %s", volume);
+        json_object_foreach (folders, path, owner) {
+                _cleanup_free_ char *inside = str_printf("%s/", path);
+                _cleanup_close_ int fd = inside ? open_parent(root, inside, folders, &name) : -ENOMEM;
+
+                if (fd < 0 && fd != -ENOTDIR && fd != -ELOOP) /* a service may have put something else there */
+                        return error_set_errno(error, fd, "cannot make %s in the volume", path);
+        }
+        return 0;
 }

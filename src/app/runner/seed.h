@@ -16,6 +16,8 @@ typedef struct Seed {
         const char *key;    /* the list remembers `version` under it, and that is not merged again */
         const char *version;
         const char *owners; /* as in container.json: the checkout that they are from, APP_NO_OWNERS, or "" */
+        const char *modes;  /* as there: the checkout of a source without owners, or "" */
+        json_t *folders;    /* as there: the owners of the directories that do not exist yet; may be NULL */
         bool is_upload;     /* `from` lies on the volume's disk, so its files may be linked */
         bool mirror;        /* containers only read the files, so those that the source has lost are removed */
         bool cleans;        /* those are removed, too, unless a container has changed them */
@@ -36,3 +38,6 @@ typedef struct SeedReport {
  * No symbolic link in the volume is followed. -ENOENT: `from` is NULL, and the volume never got these files.
  */
 int seed_merge(const Seed *seed, SeedReport *report, Error *error);
+
+/* Makes those of `folders` that are still missing after all merges. The engine would give them to root. */
+int seed_make_folders(const char *volume, json_t *folders, Error *error);

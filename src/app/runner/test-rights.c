@@ -112,6 +112,28 @@ static void test_a_folder_of_an_earlier_release_has_no_record(void **state) {
         expect_outcome(&of_service, "a", RIGHTS_OF(1000, 1000, 0644), RIGHTS_OF(999, 0, 0644), RIGHTS_WITHHELD);
 }
 
+static void expect_script(File *file, const char *modes, int64_t source, int64_t wanted, RightsOutcome outcome) {
+        assert_int_equal(merge(file, (RightsCase){.modes = modes, .source = RIGHTS_OF(0, 0, source), .is_file = true}),
+                         outcome);
+        assert_memory_equal(&file->there, &RIGHTS_OF(1000, 1000, wanted), sizeof(Rights));
+}
+
+static void test_chmod_in_a_checkout_without_owners_arrives(void **state) {
+        _cleanup_(file_deinit) File file = make("a", RIGHTS_OF(1000, 1000, 0664));
+
+        (void)state;
+        expect_script(&file, "mac", 0644, 0664, RIGHTS_MERGED);
+        expect_script(&file, "mac", 0600, 0600, RIGHTS_MERGED);
+        expect_script(&file, "other", 0666, 0600, RIGHTS_WITHHELD);
+        expect_script(&file, "other", 0640, 0640, RIGHTS_MERGED);
+        file.there.of[RIGHT_MODE] = 0400;
+        expect_script(&file, "other", 0660, 0400, RIGHTS_MERGED);
+        expect_script(&file, "other", 0666, 0400, RIGHTS_CONFLICT);
+
+        /* the checkout with owners is still known */
+        expect(&file, "a", RIGHTS_OF(33, 1000, 0664), RIGHTS_OF(33, 1000, 0400));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_chown_and_chmod_arrive),
@@ -120,6 +142,7 @@ int main(void) {
                 cmocka_unit_test(test_another_checkout_gives_owners_only_to_files_of_root),
                 cmocka_unit_test(test_another_checkout_is_reported_only_if_it_differs_from_both),
                 cmocka_unit_test(test_a_folder_of_an_earlier_release_has_no_record),
+                cmocka_unit_test(test_chmod_in_a_checkout_without_owners_arrives),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
