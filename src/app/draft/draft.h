@@ -60,6 +60,8 @@ typedef struct AppDraft {
          *   "container"  container.json
          *   "files"      [{"path" in the bundle, and "source" or "text"; optional "mode", "uid", "gid", "keepsOwner"}]
          *   "uploads"    [{"source", "to" in the folder volume, "mirror"}], which are too large for the bundle
+         *   "folders"    {place in the folder volume: whether the service writes to it}, for those that are directories
+         *   "user"       [UID, GID], once the caller has looked that up
          *   "closed"     {source: its place in the folder volume} for writable folders that the user may not read
          *   "external"   the names of the volumes that must exist already
          *   "binds"      its absolute paths, but for those of the system

@@ -14,6 +14,7 @@ app_sources = files(
   'mounts.c',
   'networks.c',
   'own-proxy.c',
+  'owners.c',
   'partial.c',
   'placement.c',
   'publish.c',
@@ -31,5 +32,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'partial', 'placement', 'records', 'revise-variables', 'sharing']}]
+unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'owners', 'partial', 'placement', 'records', 'revise-variables', 'sharing']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}, {'name': 'own-proxy', 'dependencies': [app_dep]}]

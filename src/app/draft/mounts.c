@@ -290,6 +290,13 @@ static bool fits(Drafting *service, const json_t *source) {
         return true;
 }
 
+static int note_folder(Drafting *service, const json_t *mount, const char *place) {
+        const bool writes = !is_read_only(mount) || json_flag(json_object_get(service->work, "folders"), place);
+        json_auto_t *folder = json_pack("{s:{s:b}}", "folders", place, writes);
+
+        return json_object_update_recursive(service->work, folder) < 0 ? -ENOMEM : 0;
+}
+
 static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, const json_t *source, const char *bundled,
                          Error *error) {
         const bool is_data = json_object_get(source, "data") || json_object_get(source, "holdsData") ||
@@ -302,6 +309,9 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
 
         shown = place ? str_printf("%s/%s", volume.text, place) : NULL;
         if (!shown || json_object_set_new(service->container, "folder", json_string(volume.text)) < 0)
+                return -ENOMEM;
+        if ((json_int(source, "kind") == APP_SOURCE_MISSING || json_int(source, "kind") == APP_SOURCE_FOLDER) &&
+            note_folder(service, mount, place) < 0)
                 return -ENOMEM;
         if (json_int(source, "kind") == APP_SOURCE_MISSING) {
                 if (looks_like_file(path) && looks_like_file(json_text(mount, "target")))
