@@ -148,16 +148,17 @@ static int read_earlier(App *app, Project *project) {
 
         json_decref(project->earlier);
         project->earlier = json_object();
+        project->app = app;
         json_object_foreach (project->draft.work, name, work) {
                 const Service *old = application_service(&app->state, name);
-                json_auto_t *files = NULL, *container = NULL;
+                json_auto_t *files = NULL;
 
-                if (!old || !json_object_get(json_object_get(work, "container"), "folder"))
+                if (!old || (!json_object_get(json_object_get(work, "container"), "folder") &&
+                             json_array_size(json_object_get(work, "files")) == 0))
                         continue;
                 if (app_read_bundle(app, old->bundle, &files) != 0)
                         return UI_FAILED;
-                container = app_container_of(files);
-                if (container && json_object_set(project->earlier, name, container) < 0)
+                if (files && json_object_set(project->earlier, name, files) < 0)
                         return app_out_of_memory(app);
         }
         return 0;

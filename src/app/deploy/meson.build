@@ -24,6 +24,7 @@ app_deploy_sources = files(
   'records.c',
   'running.c',
   'sealed.c',
+  'service-user.c',
   'sources.c',
   'supply.c',
   'takeover-files.c',
@@ -38,6 +39,6 @@ app_deploy_sources = files(
   'writers-files.c',
   'writers.c',
 )
-app_deploy_dependencies = [app_dep, app_deploy_key_dep, app_report_dep, dockerclient_dep]
+app_deploy_dependencies = [app_dep, app_deploy_key_dep, app_report_dep, container_runtime_dep, dockerclient_dep]
 libapp_deploy = static_library('app-deploy', app_deploy_sources, include_directories: source_root, dependencies: app_deploy_dependencies)
 app_deploy_dep = declare_dependency(link_with: libapp_deploy, dependencies: app_deploy_dependencies)

@@ -13,8 +13,9 @@ typedef struct Project {
         bool deletes_files;       /* --delete-files */
         StringList old_placement; /* of AppKnown */
         bool has_owners;          /* those of its files mean something in a container. An archive has none */
-        json_t *earlier; /* service → its container.json so far, for those with files in the folder volume; may be NULL */
-        size_t printed; /* of its warnings */
+        json_t *earlier;          /* service → the entries of its bundle so far, for those with files; may be NULL */
+        App *app;                 /* borrowed; NULL before app_settle_claims(), as for a push that is refused early */
+        size_t printed;           /* of its warnings */
 } Project;
 
 void project_deinit(Project *project);

@@ -40,29 +40,53 @@ static int hash_entry(EVP_MD_CTX *hash, const FTSENT *entry, size_t root, uint64
         return length < 0 ? -errno : 0;
 }
 
+/* A digest of only those entries that are not as usual. */
+typedef struct Exceptions {
+        EVP_MD_CTX *hash;
+        bool has_any;
+} Exceptions;
+
 typedef struct Hashes {
-        EVP_MD_CTX *content, *rights;
+        EVP_MD_CTX *content;
+        Exceptions rights, modes, chosen;
         bool is_mirror;
-        bool has_rights; /* some entry has counted for the second */
+        Owner checkout;
 } Hashes;
 
 static void hashes_deinit(Hashes *hashes) {
         EVP_MD_CTX_free(hashes->content);
-        EVP_MD_CTX_free(hashes->rights);
+        EVP_MD_CTX_free(hashes->rights.hash);
+        EVP_MD_CTX_free(hashes->modes.hash);
+        EVP_MD_CTX_free(hashes->chosen.hash);
+}
+
+static bool begin_hash(EVP_MD_CTX **ret) {
+        *ret = EVP_MD_CTX_new();
+        return *ret && EVP_DigestInit(*ret, EVP_sha256()) == 1;
+}
+
+static void add_exception(Exceptions *exceptions, Slice path, uint64_t uid, uint64_t gid, uint64_t mode) {
+        const uint64_t facts[] = {uid, gid, mode};
+
+        exceptions->has_any = true;
+        (void)EVP_DigestUpdate(exceptions->hash, path.data, path.length + 1);
+        (void)EVP_DigestUpdate(exceptions->hash, facts, sizeof(facts));
 }
 
 /* A plain file of root is what a push brings, and so does not count. Nor does what every user may read and nobody writes to. */
 static void hash_rights(Hashes *hashes, const FTSENT *entry, size_t root) {
         const struct stat *status = entry->fts_statp;
-        const mode_t plain = S_ISDIR(status->st_mode) || (status->st_mode & S_IXUSR) ? 0755 : 0644;
-        const uint64_t facts[] = {status->st_uid, status->st_gid, status->st_mode & 07777};
+        const mode_t mode = status->st_mode & 07777, plain = S_ISDIR(status->st_mode) || (mode & S_IXUSR) ? 0755 : 0644;
+        const Slice path = {entry->fts_path + root, entry->fts_pathlen - root};
 
-        if (S_ISLNK(status->st_mode) || (hashes->is_mirror && (status->st_mode & plain) == plain) ||
-            (status->st_uid == 0 && status->st_gid == 0 && (status->st_mode & 07777) == plain))
+        if (S_ISLNK(status->st_mode) || (hashes->is_mirror && (mode & plain) == plain))
                 return;
-        hashes->has_rights = true;
-        (void)EVP_DigestUpdate(hashes->rights, entry->fts_path + root, entry->fts_pathlen - root + 1);
-        (void)EVP_DigestUpdate(hashes->rights, facts, sizeof(facts));
+        if (status->st_uid != 0 || status->st_gid != 0 || mode != plain)
+                add_exception(&hashes->rights, path, status->st_uid, status->st_gid, mode);
+        if (!app_modes_are_alike(mode, plain))
+                add_exception(&hashes->modes, path, 0, 0, mode & ~(mode_t)APP_UMASK_BITS);
+        if (status->st_uid != hashes->checkout.uid || status->st_gid != hashes->checkout.gid)
+                add_exception(&hashes->chosen, path, status->st_uid, status->st_gid, 0);
 }
 
 static int hash_tree(Hashes *hashes, const char *path, Error *error) {
@@ -89,37 +113,49 @@ static int hash_tree(Hashes *hashes, const char *path, Error *error) {
         return r;
 }
 
-static int put_name(json_t *upload, const char *key, const char *app,
-                    const unsigned char bytes[static EVP_MAX_MD_SIZE]) {
+/* Without exceptions, this is the digest of `base` alone. */
+static int end_hash(const Exceptions *exceptions, const unsigned char base[static EVP_MAX_MD_SIZE],
+                    char ret[static APP_DIGEST_TEXT]) {
+        unsigned char bytes[EVP_MAX_MD_SIZE];
+
+        memcpy(bytes, base, sizeof(bytes));
+        if (exceptions->has_any) {
+                (void)EVP_DigestUpdate(exceptions->hash, bytes, sizeof(bytes));
+                (void)EVP_DigestFinal(exceptions->hash, bytes, NULL);
+        }
+        return app_digest((Slice){(const char *)bytes, sizeof(bytes)}, ret);
+}
+
+static int put_name(json_t *upload, const char *key, const char *app, const Exceptions *exceptions,
+                    const unsigned char content[static EVP_MAX_MD_SIZE]) {
         char digest[APP_DIGEST_TEXT];
 
-        if (app_digest((Slice){(const char *)bytes, EVP_MAX_MD_SIZE}, digest) < 0)
+        if (end_hash(exceptions, content, digest) < 0)
                 return -ENOMEM;
         return json_object_set_new(upload, key, json_sprintf("%s.incoming.%s", app, digest)) < 0 ? -ENOMEM : 0;
 }
 
-int app_name_upload(const char *app, json_t *upload, Error *error) {
-        _cleanup_(hashes_deinit) Hashes hashes = {
-                .content = EVP_MD_CTX_new(), .rights = EVP_MD_CTX_new(), .is_mirror = json_flag(upload, "mirror")};
+int app_name_upload(const char *app, json_t *upload, Owner checkout, Error *error) {
+        _cleanup_(hashes_deinit) Hashes hashes = {.is_mirror = json_flag(upload, "mirror"), .checkout = checkout};
         const char *to = json_text(upload, "to");
         unsigned char bytes[EVP_MAX_MD_SIZE] = {0};
+        char chosen[APP_DIGEST_TEXT] = "";
         int r;
 
-        if (!hashes.content || !hashes.rights || EVP_DigestInit(hashes.content, EVP_sha256()) != 1 ||
-            EVP_DigestInit(hashes.rights, EVP_sha256()) != 1)
+        if (!begin_hash(&hashes.content) || !begin_hash(&hashes.rights.hash) || !begin_hash(&hashes.modes.hash) ||
+            !begin_hash(&hashes.chosen.hash))
                 return -ENOMEM;
         (void)EVP_DigestUpdate(hashes.content, to, strlen(to) + 1);
         r = hash_tree(&hashes, json_text(upload, "source"), error);
         if (r < 0)
                 return r;
-        (void)EVP_DigestFinal(hashes.content, bytes, NULL);
-        if (put_name(upload, "byContent", app, bytes) < 0)
+        if ((hashes.chosen.has_any && end_hash(&hashes.chosen, bytes, chosen) < 0) ||
+            json_object_set_new(upload, "chosen", json_string(chosen)) < 0)
                 return -ENOMEM;
-        if (hashes.has_rights) {
-                (void)EVP_DigestUpdate(hashes.rights, bytes, sizeof(bytes));
-                (void)EVP_DigestFinal(hashes.rights, bytes, NULL);
-        }
-        return put_name(upload, "byRights", app, bytes);
+        (void)EVP_DigestFinal(hashes.content, bytes, NULL);
+        return put_name(upload, "byContent", app, &(Exceptions){0}, bytes)
+                       ?: put_name(upload, "byModes", app, &hashes.modes, bytes)
+                       ?: put_name(upload, "byRights", app, &hashes.rights, bytes);
 }
 
 /* A child packs into a pipe while this process sends. */
@@ -184,6 +220,15 @@ static int send_one(App *app, DockerClient *engine, const ServiceImage *image, c
         return code;
 }
 
+/* A read-only upload stays for a rollback, and must keep the owners with which another source has sent it. */
+static bool is_kept(DockerClient *engine, const json_t *upload) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        return json_flag(upload, "isRunning") && json_flag(upload, "mirror") &&
+               docker_ask_about(engine, "GET", "volumes", json_text(upload, "incoming"), "", NULL, &answer) == 0 &&
+               answer.status == 200;
+}
+
 int app_upload(App *app, const char *machine, const Service *service, const json_t *work, json_t *sent) {
         _cleanup_docker_ DockerClient *engine = NULL;
         json_t *upload;
@@ -197,6 +242,8 @@ int app_upload(App *app, const char *machine, const Service *service, const json
                 code = engine ? 0 : app_engine_open(app, machine, &engine);
                 if (code != 0)
                         return code;
+                if (is_kept(engine, upload))
+                        continue;
                 ui_say(app->ui, "  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
                 code = send_one(app, engine, &service->image, upload);
                 if (code != 0 || app_list_add(sent, json_text(upload, "incoming")) < 0)
