@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <termios.h>
 
+#include "os/caller.h"
 #include "os/file.h"
 
 static const int signals[] = {SIGINT, SIGTERM, SIGQUIT};
@@ -32,6 +33,7 @@ void hidden_input_begin(int fd) {
         saved.is_terminal = tcgetattr(fd, &saved.settings) == 0;
         if (!saved.is_terminal)
                 return;
+        caller_set_echo(false);
         quiet = saved.settings;
         quiet.c_lflag &= ~(tcflag_t)ECHO;
         (void)tcsetattr(fd, TCSAFLUSH, &quiet);
@@ -56,8 +58,10 @@ int hidden_input_read(Buffer *line) {
 }
 
 void hidden_input_end(void) {
-        if (saved.is_terminal)
+        if (saved.is_terminal) {
                 (void)tcsetattr(saved.fd, TCSAFLUSH, &saved.settings);
+                caller_set_echo(true);
+        }
         for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
                 (void)sigaction(signals[i], &saved.actions[i], NULL);
         if (interrupted)

@@ -9,6 +9,8 @@ libdl = compiler.find_library('dl', required: false)
 libmnl = dependency('libmnl')
 
 os_sources = files(
+  'caller-link.c',
+  'caller.c',
   'cgroup-place.c',
   'cgroup.c',
   'confined.c',
