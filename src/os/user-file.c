@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "os/caller-files.h"
+#include "os/caller.h"
 #include "os/confined.h"
 
 typedef struct KeptStream {
@@ -26,7 +28,59 @@ static bool is_stream(const char *path, struct stat *status) {
                (S_ISFIFO(status->st_mode) || S_ISSOCK(status->st_mode) || S_ISCHR(status->st_mode));
 }
 
+/* The command's own session may carry standard input. */
+static bool is_callers(const char *path) {
+        const Caller *caller = caller_get();
+
+        if (!caller || caller_is_staged(path) || str_equals(path, "/dev/null"))
+                return false;
+        return caller->session == CALLER_OUTPUT || !str_equals(path, "/dev/stdin");
+}
+
+int user_file_look(const char *path, UserFile *ret) {
+        UserFile unwanted;
+        struct stat status;
+        const char *real;
+
+        ret = ret ?: &unwanted;
+        if (is_callers(path))
+                return caller_look(path, ret, &real);
+        if (stat(path, &status) < 0)
+                return -errno;
+        ret->kind = S_ISDIR(status.st_mode)   ? USER_FILE_FOLDER
+                    : S_ISREG(status.st_mode) ? USER_FILE_REGULAR
+                                              : USER_FILE_SPECIAL;
+        ret->is_link = lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
+        return 0;
+}
+
+char *user_file_resolve(const char *path) {
+        const char *real;
+        int r;
+
+        if (!is_callers(path))
+                return realpath(path, NULL);
+        r = caller_look(path, &(UserFile){0}, &real);
+        errno = -r;
+        return r < 0 ? NULL : strdup(real);
+}
+
+char *user_file_folder(void) {
+        return caller_get() ? strdup(caller_get()->folder) : get_current_dir_name();
+}
+
+int user_file_fetch(const char *path, const UserFileFilter *filter, char **ret, Error *error) {
+        if (is_callers(path))
+                return caller_fetch(path, filter, ret, error);
+        *ret = strdup(path);
+        return *ret ? 0 : error_set(error, -ENOMEM, "out of memory");
+}
+
 bool user_file_is_stream(const char *path) {
+        UserFile file;
+
+        if (is_callers(path))
+                return user_file_look(path, &file) == 0 && file.kind == USER_FILE_SPECIAL;
         return is_stream(path, &(struct stat){0});
 }
 
@@ -50,6 +104,12 @@ static int find_descriptor(const char *path) {
 int user_file_open(const char *path) {
         const int own = find_descriptor(path);
 
+        if (is_callers(path)) {
+                const int fd = caller_open_stream(path);
+
+                errno = fd < 0 ? -fd : 0;
+                return max_of(fd, -1);
+        }
         if (own >= 0 && user_file_is_stream(path))
                 return fcntl(own, F_DUPFD_CLOEXEC, 3);
         return open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
@@ -92,8 +152,11 @@ static int read_opened(int fd, const char *path, size_t max, Buffer *to, Error *
 }
 
 int user_file_read(const char *path, size_t max, Buffer *to, Error *error) {
-        _cleanup_close_ int fd = user_file_open(path);
+        _cleanup_close_ int fd = -1;
 
+        if (is_callers(path))
+                return caller_read(path, max, to, error);
+        fd = user_file_open(path);
         if (fd < 0)
                 return error_set_errno(error, -errno, "cannot open %s", path);
         return read_opened(fd, path, max, to, error);
@@ -132,7 +195,7 @@ int user_file_read_repeatably(const char *path, size_t max, Buffer *to, Error *e
         struct stat status;
         int copy;
 
-        if (!is_stream(path, &status))
+        if (is_callers(path) || !is_stream(path, &status))
                 return user_file_read(path, max, to, error);
         copy = keep_stream(path, &status, max, error);
         if (copy < 0)

@@ -1,9 +1,37 @@
 #pragma once
 /*
  * Reads the files that a user names to a command. Each may be a pipe, as with /dev/stdin or <(…), so these functions wait
- * for its writer. Daemons must not wait, and use file_read() instead.
+ * for its writer. Daemons must not wait, and use file_read() instead. If the command has a caller (caller.h), the files are
+ * those of that computer.
  */
 #include "os/file.h"
+
+typedef enum UserFileKind { USER_FILE_REGULAR, USER_FILE_FOLDER, USER_FILE_SPECIAL } UserFileKind;
+
+typedef struct UserFile {
+        UserFileKind kind; /* of what a link leads to */
+        bool is_link;
+} UserFile;
+
+/* Returns a negative errno, such as -ENOENT. `ret` may be NULL. */
+int user_file_look(const char *path, UserFile *ret);
+
+/* As realpath() and get_current_dir_name(): the result must be freed, and NULL comes with errno. */
+char *user_file_resolve(const char *path);
+char *user_file_folder(void);
+
+/* Which entries of a folder are needed. Their names are relative, as in "a/b". */
+typedef struct UserFileFilter {
+        const StringList *rules; /* borrowed */
+        bool (*wants)(const StringList *rules, const char *name);
+        StringList skips; /* what need not even be listed: "PATTERN TAB EXCEPTION", both as for find's -path */
+} UserFileFilter;
+
+/*
+ * For code that walks a tree: a path of this machine that has the file or folder, which the caller frees. That is the path
+ * itself, or a copy of the caller's files, which belong to root there. `filter` may be NULL, and only spares the transfer.
+ */
+int user_file_fetch(const char *path, const UserFileFilter *filter, char **ret, Error *error);
 
 /* Whether the path leads to a pipe, a socket or a terminal, which can be read only once. */
 bool user_file_is_stream(const char *path);
