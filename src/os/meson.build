@@ -11,6 +11,8 @@ libmnl = dependency('libmnl')
 os_sources = files(
   'caller-files.c',
   'caller-link.c',
+  'caller-output.c',
+  'caller-stage.c',
   'caller.c',
   'cgroup-place.c',
   'cgroup.c',
