@@ -23,6 +23,9 @@
 /* Where it finds the archive's commit, in the form of commit_write_listing(). */
 #define DEPLOY_KEY_COMMIT "/tmp/commit"
 
+/* This file exists if the script has sent files that differ from that commit. */
+#define DEPLOY_KEY_DIRTY "/tmp/dirty"
+
 enum { DEPLOY_KEY_NAME_MAX = 48 };
 
 static inline bool deploy_key_is_name(Slice name) {

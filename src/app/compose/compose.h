@@ -31,6 +31,8 @@ typedef struct ComposeRequest {
         /* Gives the value of a variable that is interpolated and set nowhere, or NULL. It is borrowed. May be NULL. */
         const char *(*supply)(void *userdata, Slice name);
         void *userdata;
+        /* Hears of each variable that is looked up, set or not. May be NULL. */
+        void (*note_lookup)(const struct ComposeRequest *request, Slice name);
         /* Changes the model at the end of compose_load(), and gets `adaptation`. -ENOMEM. May be NULL. */
         int (*adapt)(struct ComposeProject *project, const void *adaptation);
         const void *adaptation;

@@ -129,6 +129,8 @@ typedef struct Lookup {
         Slice key; /* in a file like .env: the variable whose value is being read */
 } Lookup;
 
+/* The value of a variable that the project uses by its name, or NULL. */
+json_t *variables_use(const Loader *l, const char *name);
 json_t *variables_substitute(Loader *l, json_t *text, const Lookup *lookup);
 /* Sets the variables of a file like .env in `into`, which is searched after `first` and `second`. */
 void variables_read(Loader *l, const json_t *path, bool optional, bool raw, const json_t *first, const json_t *second,

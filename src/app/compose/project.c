@@ -27,7 +27,7 @@ static void settle_service(Loader *l, json_t *service) {
                 model_put(l, build, "context", form_path(l, model_printf(l, build, ".")));
         if (model_place(l, environment)->listed)
                 json_object_foreach (environment, key, item) {
-                        if (!model_is_null(l, item) || !json_object_get(l->variables, key))
+                        if (!model_is_null(l, item) || !variables_use(l, key))
                                 continue;
                         item = model_text(l, item, slice_from(json_text(l->variables, key)));
                         inputs_note_inherited(l, item, key);
@@ -66,7 +66,7 @@ static void settle_file(Loader *l, const char *name, const json_t *file, const c
 
         if (n > 1 || (n == 0 && !json_object_get(file, "external") && !json_object_get(file, "driver")))
                 loader_fail(l, file, "%s needs exactly one of %s", name, sources);
-        if (json_object_get(l->variables, variable))
+        if (variables_use(l, variable))
                 model_put(l, l->borrowed, variable, json_object_get(l->variables, variable));
 }
 
@@ -164,7 +164,7 @@ static void inherit(Loader *l, json_t *pairs, bool drop_unset) {
         json_object_foreach_safe(pairs, next, key, value) {
                 if (!json_is_null(value))
                         continue;
-                if (json_object_get(l->variables, key))
+                if (variables_use(l, key))
                         model_put(l, pairs, key,
                                   model_text(l, model_of_key(l->project, pairs, key),
                                              slice_from(json_text(l->variables, key))));

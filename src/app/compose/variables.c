@@ -16,7 +16,18 @@ typedef struct Substitution {
         Buffer result;
 } Substitution;
 
-static const json_t *look_up(const Lookup *lookup, Slice name) {
+static void note_lookup(const Loader *l, Slice name) {
+        if (l->request && l->request->note_lookup)
+                l->request->note_lookup(l->request, name);
+}
+
+json_t *variables_use(const Loader *l, const char *name) {
+        note_lookup(l, slice_from(name));
+        return json_object_get(l->variables, name);
+}
+
+static const json_t *look_up(const Loader *l, const Lookup *lookup, Slice name) {
+        note_lookup(l, name);
         for (size_t i = 0; i < ARRAY_SIZE(lookup->layers); i++) {
                 const json_t *value = json_object_getn(lookup->layers[i], name.data, name.length);
 
@@ -29,7 +40,7 @@ static const json_t *look_up(const Lookup *lookup, Slice name) {
 /* `fallback` is what stands for the variable if it is not set. An empty value counts as none, since nothing is lost with it. */
 static const char *find_value(const Substitution *s, Slice name, Slice fallback, bool braced) {
         const ComposeRequest *request = s->loader->request;
-        const json_t *value = look_up(s->lookup, name);
+        const json_t *value = look_up(s->loader, s->lookup, name);
         const char *supplied = value || !request->supply ? NULL : request->supply(request->userdata, name);
         const bool is_default = !*json_as_text(value) || slice_equals(json_as_slice(value), fallback);
 
@@ -240,7 +251,7 @@ static const char *read_statement(Loader *l, const json_t *where, const char *at
                                     "this line is not NAME=VALUE: a name has only letters, digits and \"_.-\"");
         }
         if (*end == '\n' || !*end) {
-                const json_t *inherited = look_up(lookup, name);
+                const json_t *inherited = look_up(l, lookup, name);
 
                 value = inherited ? model_text(l, where, json_as_slice(inherited)) : NULL;
                 if (value)

@@ -8,36 +8,21 @@
 #include <unistd.h>
 
 #include "app/deploy/engine.h"
+#include "app/deploy/git.h"
 #include "app/model/databases.h"
 #include "base/deploy-keys.h"
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/path.h"
 #include "base/text.h"
+#include "os/caller-link.h"
+#include "os/caller.h"
 #include "os/file.h"
-#include "os/run-program.h"
 
 enum { OUTPUT_MAX = 1 << 16 };
 
 void checkout_deinit(Checkout *checkout) {
         origin_deinit(&checkout->origin);
-}
-
-/*
- * The output without its last line break, which the caller frees. NULL: git is missing, or has failed. The repository may
- * be another user's, as under sudo. That is safe, since none of our questions runs a hook or a filter.
- */
-static char *ask_git(const Checkout *checkout, const char *const words[static 4]) {
-        const char *const argv[] = {"git",    "-c",     "safe.directory=*", "-C",     checkout->directory,
-                                    words[0], words[1], words[2],           words[3], NULL};
-        _cleanup_buffer_ Buffer output = BUFFER_INIT;
-        Error error = ERROR_NONE;
-
-        if (run_program_output(argv, slice_from(""), OUTPUT_MAX, &output, &error) < 0)
-                return NULL;
-        if (str_ends_with(text_of(&output), "\n"))
-                buffer_truncate(&output, buffer_length(&output) - 1);
-        return strdup(text_of(&output));
 }
 
 /* JSON takes only UTF-8, and a control character must not reach another user's terminal. */
@@ -53,38 +38,25 @@ char *checkout_name_folder(const char *directory) {
         char host[HOST_NAME_MAX + 1] = "", *folder;
 
         (void)gethostname(host, sizeof(host) - 1);
-        folder = str_printf("%s:%s", host, directory);
+        folder = str_printf("%s:%s", caller_get() ? caller_get()->host : host, directory);
         if (folder)
                 make_printable(folder);
         return folder;
 }
 
-/*
- * As for "git describe --dirty", files that git does not know do not count. This question can run the repository's filters,
- * so it keeps git's own rule: the repository must belong to the user, or to the one who has called sudo.
- */
-static bool is_dirty(const Checkout *checkout) {
-        _cleanup_free_ char *caller = getenv("SUDO_UID") ? str_printf("SUDO_UID=%s", getenv("SUDO_UID")) : NULL;
-        const char *const environment[] = {SCRIPT_PATH_VARIABLE, caller, NULL};
-        const char *const argv[] = {"git",
-                                    "--no-optional-locks",
-                                    "-c",
-                                    "core.fsmonitor=false",
-                                    "status",
-                                    "--porcelain",
-                                    "--untracked-files=no",
-                                    "--",
-                                    ".",
-                                    NULL};
-        const RunProgram status = {.argv = argv,
-                                   .environment = environment,
-                                   .directory = checkout->directory,
-                                   .out = -1,
-                                   .seconds = RUN_PROGRAM_SECONDS};
-        _cleanup_buffer_ Buffer changes = BUFFER_INIT_LIMIT(OUTPUT_MAX);
-        const int r = run_program_with(&status, &changes, &(Error){0});
+/* The script gives the newest few as "TIME NAME". */
+static int64_t find_newest_of_caller(const ComposeProject *project) {
+        Slice rest = buffer_text(&caller_link_ask(OUTPUT_MAX, "newest %s", project->directory)->body), line, time;
+        uint64_t newest = 0, seconds;
 
-        return r == -EMSGSIZE || (r >= 0 && buffer_length(&changes) > 0);
+        while (slice_split(&rest, '\n', &line)) {
+                _cleanup_free_ char *name = slice_split(&line, ' ', &time) && line.data ? slice_dup(line) : NULL;
+
+                if (name && name[0] != '.' && !string_list_contains(&project->files, name) &&
+                    str_parse_u64(time, INT64_MAX, &seconds) == 0)
+                        newest = max_of(newest, seconds);
+        }
+        return (int64_t)newest;
 }
 
 /*
@@ -118,15 +90,16 @@ int checkout_read(const App *app, const Project *project, Checkout *checkout) {
         origin->folder = checkout_name_folder(checkout->directory);
         if (!origin->folder)
                 return app_out_of_memory(app);
-        checkout->newest = find_newest(&project->compose);
-        origin->path = ask_git(checkout, (const char *[4]){"rev-parse", "--show-prefix"});
+        git_ask_ahead(checkout->directory);
+        checkout->newest = (caller_get() ? find_newest_of_caller : find_newest)(&project->compose);
+        origin->path = git_ask(checkout->directory, GIT_PREFIX, NULL, NULL);
         if (!origin->path)
                 return 0;
         make_printable(origin->path);
-        listing = ask_git(checkout, (const char *[4]){"rev-list", "-1", "--format=%ct%n%s", "HEAD^{commit}"});
+        listing = git_ask(checkout->directory, GIT_COMMIT, NULL, NULL);
         checkout->commit = commit_from_listing(slice_from(listing ?: ""));
-        checkout->commit.is_dirty = *checkout->commit.id && is_dirty(checkout);
-        remotes = ask_git(checkout, (const char *[4]){"config", "--get-regexp", "^remote\\..*\\.url$"});
+        checkout->commit.is_dirty = *checkout->commit.id && git_has_changes(checkout->directory);
+        remotes = git_ask(checkout->directory, GIT_REMOTES, NULL, NULL);
         for (rest = slice_from(remotes ?: ""); slice_split(&rest, '\n', &line);)
                 if (slice_split(&line, ' ', &key) && line.data && origin_add_remote(origin, line) < 0)
                         return app_out_of_memory(app);
@@ -138,13 +111,13 @@ int checkout_read_archive(const App *app, Checkout *checkout) {
 
         if (file_read(DEPLOY_KEY_COMMIT, OUTPUT_MAX, &listing, &(Error){0}) >= 0)
                 checkout->commit = commit_from_listing(buffer_text(&listing));
+        checkout->commit.is_dirty = *checkout->commit.id && access(DEPLOY_KEY_DIRTY, F_OK) == 0;
         checkout->origin.folder = strdup("");
         return checkout->origin.folder ? 0 : app_out_of_memory(app);
 }
 
 static bool descends(const Checkout *checkout, const char *commit, const char *ancestor) {
-        _cleanup_free_ char *found =
-                ask_git(checkout, (const char *[4]){"merge-base", "--is-ancestor", ancestor, commit});
+        _cleanup_free_ char *found = git_ask(checkout->directory, GIT_ANCESTOR, ancestor, commit);
 
         return found;
 }
@@ -165,7 +138,7 @@ Kinship checkout_compare(const Checkout *checkout, const Commit *commit) {
                 return KINSHIP_CONTAINS;
         if (is_older || descends(checkout, commit->id, own->id))
                 return KINSHIP_OLDER;
-        is_shallow = ask_git(checkout, (const char *[4]){"rev-parse", "--is-shallow-repository"});
+        is_shallow = git_ask(checkout->directory, GIT_SHALLOW, NULL, NULL);
         return str_equals(is_shallow ?: "", "false") ? KINSHIP_LACKS : KINSHIP_UNKNOWN;
 }
 
@@ -226,7 +199,7 @@ static int check_stranger(App *app, const Project *project, const Origin *own, b
 static bool has_object(const Checkout *checkout, const char *prefix, const char *name) {
         _cleanup_free_ char *object = str_printf("%s%s", prefix, name);
         _cleanup_free_ char *found =
-                object && *checkout->commit.id ? ask_git(checkout, (const char *[4]){"cat-file", "-e", object}) : NULL;
+                object && *checkout->commit.id ? git_ask(checkout->directory, GIT_OBJECT, object, NULL) : NULL;
 
         return found;
 }

@@ -16,6 +16,8 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "client/fleet/names.h"
+#include "os/caller-files.h"
+#include "os/caller.h"
 #include "os/file.h"
 
 #define RULES_VARIABLE "DOCKER_BUILDKIT"
@@ -500,8 +502,9 @@ static int list_arguments(const Resolver *resolver, const json_t *wanted, const 
 
 static int run_build(Resolver *resolver, const json_t *wanted, const char *name) {
         const char *text = json_string_value(json_object_get(wanted, "text")), *variable;
-        char dockerfile[] = "/tmp/faering-XXXXXX";
-        _cleanup_close_ int fd = text ? mkstemp(dockerfile) : -1;
+        _cleanup_free_ char *dockerfile =
+                str_printf("%s/faering-XXXXXX", (text && caller_get() ? caller_stage_root(NULL) : NULL) ?: "/tmp");
+        _cleanup_close_ int fd = text && dockerfile ? mkstemp(dockerfile) : -1;
         _cleanup_string_list_ StringList words = {0};
         json_t *value;
         int r = text && fd < 0 ? -errno : text ? file_write_all(fd, slice_from(text)) : 0, code;

@@ -10,6 +10,7 @@
 #include "base/deploy-keys.h"
 #include "base/json.h"
 #include "base/random.h"
+#include "os/caller.h"
 
 #define WRITERS_LOCK "@writers" /* no application can have this name */
 
@@ -21,6 +22,8 @@ char *app_user(const App *app) {
 
         if (app->key)
                 return str_printf(DEPLOY_KEY_BY "%s", app->key->name);
+        if (caller_get())
+                return str_printf("%s@%s", caller_get()->user, caller_get()->host);
         user = getpwuid(getuid());
         (void)gethostname(host, sizeof(host) - 1);
         return str_printf("%s@%s", getenv("SUDO_USER") ?: user ? user->pw_name : "?", host);

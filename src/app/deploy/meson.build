@@ -12,6 +12,8 @@ app_deploy_sources = files(
   'images.c',
   'keys.c',
   'lease.c',
+  'git.c',
+  'loading.c',
   'lock.c',
   'namesakes.c',
   'neighbours.c',

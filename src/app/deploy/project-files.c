@@ -16,6 +16,7 @@
 #include "base/json.h"
 #include "client/fleet/gather.h"
 #include "fleet/unit/volume-name.h"
+#include "os/caller.h"
 
 typedef struct Gathering {
         const Ui *ui;
@@ -287,7 +288,7 @@ static json_t *name_checkout(const Project *project) {
         _cleanup_free_ char *place = NULL;
 
         (void)gethostname(host, sizeof(host) - 1);
-        place = str_printf("%s:%s", host, project->compose.directory);
+        place = str_printf("%s:%s", caller_get() ? caller_get()->host : host, project->compose.directory);
         return place && app_digest(slice_from(place), digest) == 0 ? json_string(digest) : NULL;
 }
 

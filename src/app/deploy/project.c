@@ -7,11 +7,13 @@
 #include <unistd.h>
 
 #include "app/deploy/app.h"
+#include "app/deploy/loading.h"
 #include "app/draft/copying.h"
 #include "app/draft/guard.h"
 #include "app/draft/publish.h"
 #include "app/draft/recording.h"
 #include "base/json.h"
+#include "os/caller.h"
 #include "os/confined.h"
 #include "os/user-file.h"
 
@@ -45,18 +47,32 @@ static int measure_folder(const char *path, AppSource *source, Error *error) {
         return r == -EACCES ? 0 : r;
 }
 
-static int look(void *userdata, const char *path, AppSource *ret, Error *error) {
-        struct stat status;
+static const AppSourceKind kinds[] = {[USER_FILE_REGULAR] = APP_SOURCE_FILE,
+                                      [USER_FILE_FOLDER] = APP_SOURCE_FOLDER,
+                                      [USER_FILE_SPECIAL] = APP_SOURCE_SPECIAL};
 
-        (void)userdata;
-        *ret = (AppSource){.kind = APP_SOURCE_MISSING};
-        if (stat(path, &status) < 0)
-                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
-        ret->kind = S_ISDIR(status.st_mode)   ? APP_SOURCE_FOLDER
-                    : S_ISREG(status.st_mode) ? APP_SOURCE_FILE
-                                              : APP_SOURCE_SPECIAL;
-        ret->bytes = ret->kind == APP_SOURCE_FILE ? (size_t)status.st_size : 0;
-        return ret->kind == APP_SOURCE_FOLDER ? measure_folder(path, ret, error) : 0;
+static int look(const char *path, AppSource *ret, Error *error) {
+        _cleanup_free_ char *local = NULL;
+        struct stat status;
+        UserFile file;
+        int r = user_file_look(path, &file);
+
+        *ret = (AppSource){.kind = r < 0 ? APP_SOURCE_MISSING : kinds[file.kind]};
+        if (r < 0)
+                return r == -ENOENT ? 0 : error_set_errno(error, r, "cannot read %s", path);
+        if (file.kind == USER_FILE_SPECIAL)
+                return 0;
+        r = user_file_fetch(path, NULL, &local, error);
+        if (r == -EACCES && file.kind == USER_FILE_FOLDER) {
+                ret->kind = APP_SOURCE_CLOSED;
+                return 0;
+        }
+        if (r < 0)
+                return r;
+        if (file.kind == USER_FILE_FOLDER)
+                return measure_folder(local, ret, error);
+        ret->bytes = stat(local, &status) == 0 ? (size_t)status.st_size : 0;
+        return 0;
 }
 
 /* These two also answer after project_read(), and then note nothing. */
@@ -71,9 +87,19 @@ static int read_and_note(void *userdata, const char *path, Buffer *content) {
 
 static int look_and_note(void *userdata, const char *path, AppSource *ret, Error *error) {
         const Project *project = userdata;
-        const int r = look(NULL, path, ret, error);
+        const int r = look(path, ret, error);
 
         return r == 0 && project->is_recording ? recording_note_look(project->recording, path, ret) : r;
+}
+
+static bool is_missing(void *userdata, const char *path) {
+        const Project *project = userdata;
+        UserFile file;
+        const int r = user_file_look(path, &file);
+
+        if (r == 0 && project->is_recording && !json_object_get(json_object_get(project->recording, "paths"), path))
+                (void)recording_note_look(project->recording, path, &(AppSource){.kind = kinds[file.kind]});
+        return r == -ENOENT;
 }
 
 void project_deinit(Project *project) {
@@ -89,7 +115,8 @@ AppInput project_input(Project *project) {
         return (AppInput){.project = &project->compose,
                           .disk = &project->disk,
                           .look = look_and_note,
-                          .home = getenv("HOME"),
+                          .is_missing = is_missing,
+                          .home = caller_variable("HOME"),
                           .now = clock_wall()};
 }
 
@@ -161,18 +188,20 @@ static int draft_first(const Ui *ui, Project *project) {
 }
 
 int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
+        _cleanup_loading_ Loading loading = {0};
         Error error = ERROR_NONE;
         int r, code;
 
         if (!directory)
                 return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
-        project->has_owners = !process_is_confined;
+        project->has_owners = !process_is_confined && !caller_get();
         request->directory = directory;
         project->recording = json_object();
         project->is_recording = true;
-        r = compose_load(request, &(ComposeDisk){read_and_note, project}, &project->compose, &error);
-        if (r >= 0 && recording_note_request(project->recording, request, getenv("HOME")) < 0)
+        r = loading_run(&loading, compose_load, request, &(ComposeDisk){read_and_note, project}, &project->compose,
+                        &error);
+        if (r >= 0 && recording_note_request(project->recording, &loading.request, caller_variable("HOME")) < 0)
                 r = error_set(&error, -ENOMEM, "out of memory");
         request->directory = NULL;
         code = r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);
@@ -181,20 +210,21 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
 }
 
 char *project_peek_name(const ComposeRequest *request) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
         _cleanup_compose_project_ ComposeProject found = {0};
+        _cleanup_loading_ Loading loading = {0};
         ComposeRequest own = *request;
 
         if (request->name && *request->name)
                 return strdup(request->name);
         own.directory = directory;
-        if (!directory || compose_find_name(&own, &disk, &found, &(Error){0}) < 0)
+        if (!directory || loading_run(&loading, compose_find_name, &own, &disk, &found, &(Error){0}) < 0)
                 return NULL;
         return take_ptr(found.name);
 }
 
 int project_read_variables(const Ui *ui, const char *path, json_t *stored, IfStored if_stored, json_t **ret) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
         _cleanup_compose_project_ ComposeProject found = {0};
         _cleanup_string_list_ StringList paths = {0};
         Error error = {.text = "out of memory"};
@@ -217,26 +247,29 @@ static int read_regular_file(void *userdata, const char *path, Buffer *content) 
 }
 
 json_t *project_peek_services(const ComposeRequest *request, json_t *stored) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
         _cleanup_compose_project_ ComposeProject found = {0};
+        _cleanup_loading_ Loading loading = {0};
         ComposeRequest own = *request;
         ComposeDisk regular = disk;
 
         own.directory = directory;
         own.stored = stored;
         regular.read = read_regular_file;
-        if (!directory || compose_load(&own, &regular, &found, &(Error){0}) < 0)
+        if (!directory || loading_run(&loading, compose_load, &own, &regular, &found, &(Error){0}) < 0)
                 return NULL;
         return json_incref(json_object_get(found.model, "services"));
 }
 
 int project_find_name(Project *project, Error *error) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
+        _cleanup_loading_ Loading loading = {0};
 
         if (!directory)
                 return error_set_errno(error, -errno, "cannot find the current directory");
-        return compose_find_name(&(ComposeRequest){.directory = directory, .environment = environ},
-                                 &(ComposeDisk){.read = read_regular_file}, &project->compose, error);
+        return loading_run(&loading, compose_find_name,
+                           &(ComposeRequest){.directory = directory, .environment = caller_get() ? NULL : environ},
+                           &(ComposeDisk){.read = read_regular_file}, &project->compose, error);
 }
 
 int project_remember_published(const Ui *ui, Project *project, const json_t *given, AppOptions *options) {

@@ -14,6 +14,7 @@
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "client/fleet/names.h"
+#include "os/user-file.h"
 
 /* So many bytes are told apart by their content. For the rest, size and time must do. */
 #define CONTENT_MAX ((uint64_t)256 << 20)
@@ -140,13 +141,14 @@ int app_name_upload(const char *app, json_t *upload, Owner checkout, Error *erro
         const char *to = json_text(upload, "to");
         unsigned char bytes[EVP_MAX_MD_SIZE] = {0};
         char chosen[APP_DIGEST_TEXT] = "";
+        _cleanup_free_ char *source = NULL;
         int r;
 
         if (!begin_hash(&hashes.content) || !begin_hash(&hashes.rights.hash) || !begin_hash(&hashes.modes.hash) ||
             !begin_hash(&hashes.chosen.hash))
                 return -ENOMEM;
         (void)EVP_DigestUpdate(hashes.content, to, strlen(to) + 1);
-        r = hash_tree(&hashes, json_text(upload, "source"), error);
+        r = user_file_fetch(json_text(upload, "source"), NULL, &source, error) ?: hash_tree(&hashes, source, error);
         if (r < 0)
                 return r;
         if ((hashes.chosen.has_any && end_hash(&hashes.chosen, bytes, chosen) < 0) ||
@@ -208,8 +210,13 @@ static int send_one(App *app, DockerClient *engine, const ServiceImage *image, c
         const char *volume = json_text(upload, "incoming");
         char mark[] = "/tmp/faering-XXXXXX";
         _cleanup_close_ int empty = -1;
-        int code = app_copy_to_volume(app, engine, image, volume, json_text(upload, "source"), "files");
+        _cleanup_free_ char *source = NULL;
+        Error error = ERROR_NONE;
+        int code;
 
+        if (user_file_fetch(json_text(upload, "source"), NULL, &source, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
+        code = app_copy_to_volume(app, engine, image, volume, source, "files");
         if (code != 0)
                 return code;
         empty = mkostemp(mark, O_CLOEXEC);

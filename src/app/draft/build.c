@@ -125,6 +125,8 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
 static bool is_missing(const Drafting *service, const char *path) {
         AppSource source = {0};
 
+        if (service->input->is_missing)
+                return service->input->is_missing(service->input->disk->userdata, path);
         return service->input->look(service->input->disk->userdata, path, &source, &(Error){0}) >= 0 &&
                source.kind == APP_SOURCE_MISSING;
 }

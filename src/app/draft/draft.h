@@ -46,8 +46,9 @@ typedef struct AppInput {
         ComposeProject *project; /* gets the warnings */
         const ComposeDisk *disk;
         int (*look)(void *userdata, const char *path, AppSource *ret, Error *error); /* with disk->userdata */
-        const char *home; /* the user's home directory; may be NULL */
-        WallUsec now;     /* only for warnings; may be 0 */
+        bool (*is_missing)(void *userdata, const char *path); /* the same, without reading a folder; may be NULL */
+        const char *home;                                     /* the user's home directory; may be NULL */
+        WallUsec now;                                         /* only for warnings; may be 0 */
         AppKnown known;
         StringList *tied; /* only within app_draft(): the services that ask to be global, and cannot */
 } AppInput;

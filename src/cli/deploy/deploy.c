@@ -1,6 +1,5 @@
 /* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
 #include <errno.h>
-#include <sys/stat.h>
 
 #include "app/deploy-key/preview.h"
 #include "app/deploy/claims.h"
@@ -30,6 +29,7 @@
 #include "cli/deploy/push.h"
 #include "cli/deploy/variables.h"
 #include "cli/fleet/dry-run.h"
+#include "os/user-file.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 
@@ -666,9 +666,9 @@ static int take_key(FleetGroup *group, VerbCall *call, Deploy *deploy) {
 /* Compose's "up" takes services where this command takes a file, and a service often has a folder of its name. */
 static void advise_on_argument(FleetGroup *group, const char *argument) {
         const bool is_word = !strpbrk(argument, "./") && !str_equals(argument, "-");
-        struct stat about;
-        const bool exists = stat(argument, &about) == 0;
-        const bool is_folder = exists && S_ISDIR(about.st_mode);
+        UserFile file;
+        const bool exists = user_file_look(argument, &file) == 0;
+        const bool is_folder = exists && file.kind == USER_FILE_FOLDER;
 
         if (is_folder)
                 fleet_complain(group, "the argument must be a Compose file. To deploy a folder's project, run the "

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/shell-word.h"
 #include "base/text.h"
+#include "os/user-file.h"
 
 enum { UPLOADED_MAX = 200 }; /* of one folder */
 
@@ -25,11 +26,14 @@ static LossCheck check_of(Push push) {
 
 /* Adds the entries of a folder of the container, while the list is shorter than `most`. A file has none. */
 static int list_entries(const json_t *mount, const char *inside, size_t most, StringList *paths) {
-        _cleanup_free_ char *source =
-                str_printf("%s%s", json_text(mount, "source"), inside + strlen(json_text(mount, "target")));
-        DIR *folder = source ? opendir(source) : NULL;
-        int r = 0;
+        _cleanup_free_ char *top = NULL, *source = NULL;
+        int r = user_file_fetch(json_text(mount, "source"), NULL, &top, NULL);
+        DIR *folder;
 
+        if (r < 0)
+                return r;
+        source = str_printf("%s%s", top, inside + strlen(json_text(mount, "target")));
+        folder = source ? opendir(source) : NULL;
         if (!folder)
                 return source ? 0 : -ENOMEM;
         for (const struct dirent *entry = readdir(folder); entry && r == 0 && paths->length < most;
@@ -130,7 +134,7 @@ static void drop_missing_files(json_t *work) {
         for (size_t i = json_array_size(files); i-- > 0;) {
                 const char *source = json_text(json_array_get(files, i), "source");
 
-                if (*source && access(source, F_OK) < 0)
+                if (*source && user_file_look(source, NULL) < 0)
                         (void)json_array_remove(files, i);
         }
 }

@@ -7,10 +7,11 @@
 #include "app/deploy/previews.h"
 #include "base/json.h"
 #include "base/shell-word.h"
+#include "os/caller.h"
 
 /* Of two entries with the same name, the later one counts. */
 static int list_own(const FleetGroup *group, const StringList *given, StringList *entries) {
-        for (char *const *entry = environ; !group->key && entry && *entry; entry++)
+        for (char *const *entry = environ; !group->key && !caller_get() && entry && *entry; entry++)
                 if (string_list_add(entries, *entry) < 0)
                         return -ENOMEM;
         return string_list_add_all(entries, given);
@@ -56,8 +57,7 @@ static void advise_name(FleetGroup *group, const ComposeRequest *request, const 
                                 heads.names.items[i], shell_word(heads.names.items[i]).text);
 }
 
-/* A preview never reads what is stored under its own name, which may be another application's. */
-static int load_stored(FleetClient *fleet, const DeployKey *key, const char *name, AppVariables *stored, Error *error) {
+int deploy_load_stored(FleetClient *fleet, const DeployKey *key, const char *name, AppVariables *stored, Error *error) {
         if (deploy_key_is_for_previews(key))
                 return preview_load_variables(fleet, key, name, stored, error);
         return app_variables_load(fleet, name, stored, error);
@@ -80,7 +80,7 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         request->stored = NULL; /* they depend on the name, also when the project is read again */
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
-                r = load_stored(&group->client, group->key, name, &variables->stored, &problem);
+                r = deploy_load_stored(&group->client, group->key, name, &variables->stored, &problem);
         if (name && group->key)
                 advice = str_printf(
                         "Variables that are not in git belong in the cluster, where they stand in for .env. An "
@@ -113,7 +113,7 @@ int deploy_variables_look_again(DeployVariables *variables, const App *app, bool
         const json_t *before = variables->stored.values;
         Error error = ERROR_NONE;
 
-        if (load_stored(app->fleet, app->key, app->name, &now, &error) < 0)
+        if (deploy_load_stored(app->fleet, app->key, app->name, &now, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         *ret_have_changed = now.serial != variables->stored.serial || (before && !json_equal(now.values, before));
         if (!*ret_have_changed)

@@ -36,3 +36,6 @@ int deploy_variables_release(DeployVariables *variables, const App *app, Project
 
 /* variables-plan.c: prints the plan's lines about the stored variables. */
 int deploy_variables_describe(const DeployVariables *variables, App *app, const Project *project);
+
+/* `key` may be NULL. A preview never reads what is stored under its own name, which may be another application's. */
+int deploy_load_stored(FleetClient *fleet, const DeployKey *key, const char *name, AppVariables *stored, Error *error);

@@ -8,6 +8,7 @@
 
 #include "base/encode.h"
 #include "fleet/secrets/bundle-limits.h"
+#include "os/caller-files.h"
 #include "os/confined.h"
 #include "os/user-file.h"
 
@@ -127,10 +128,12 @@ static int add_tree(FilesGathered *gathered, const char *source, const char *pat
 
 int files_gather(FilesGathered *gathered, const char *source, const char *path, Error *error) {
         const size_t count = json_array_size(gathered->files), bytes = gathered->bytes;
-        const int r = add_tree(gathered, source, path, error);
+        _cleanup_free_ char *local = NULL;
+        const int r = user_file_fetch(source, NULL, &local, error) ?: add_tree(gathered, local, path, error);
 
         if (r >= 0)
                 return 0;
+        caller_name_paths(error);
         while (json_array_size(gathered->files) > count)
                 (void)json_array_remove(gathered->files, json_array_size(gathered->files) - 1);
         gathered->bytes = bytes;
