@@ -2,6 +2,7 @@
 #include "cli/refuse-context.h"
 
 #include "client/context/context-internal.h"
+#include "os/caller.h"
 
 bool context_asks_for_help(int argc, char *const *argv) {
         for (int i = 1; i < argc && !str_equals(argv[i], "--"); i++)
@@ -21,6 +22,8 @@ int context_refuse(const char *command, int argc, char *const *argv) {
 
         if (only_asks_for_help(argc, argv))
                 return CLI_OK;
+        if (caller_get())
+                return verb_refuse_script(command, NULL);
         if (context_selected_name(name, &error) < 0)
                 return cli_fail(command, "%s", error.text);
         if (str_equals(name, CONTEXT_DEFAULT))

@@ -9,6 +9,7 @@
 #include "base/suggest.h"
 #include "cli/confirm.h"
 #include "cli/hints.h"
+#include "os/caller.h"
 
 enum { VERBS_MAX = 64 };
 
@@ -46,8 +47,28 @@ VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv)
         return (VerbCall){.verb = verb, .program = program, .argc = argc, .argv = argv};
 }
 
+int verb_refuse_script(const char *program, const char *verb) {
+        return cli_fail(program,
+                        "%s%sthis command is about the machine that it runs on, so it does not work through the script. "
+                        "Log in to the machine that you mean with ssh, and run it there",
+                        verb ?: "", verb ? ": " : "");
+}
+
+int verb_check_script(const char *program, const char *verb) {
+        static const char *const refused[][2] = {{"faering fleet", "ssh fd-forward"},
+                                                 {"faering store", "exec-watch backup import"},
+                                                 {"faering cluster", "keep"},
+                                                 {"faering notify", "serve"}};
+
+        for (size_t i = 0; caller_get() && i < ARRAY_SIZE(refused); i++)
+                if (str_equals(program, refused[i][0]) &&
+                    slice_find_word(slice_from(refused[i][1]), ' ', slice_from(verb)) >= 0)
+                        return verb_refuse_script(program, verb);
+        return CLI_OK;
+}
+
 int verb_run(VerbCall call, void *group) {
-        const int code = call.verb->run(group, &call);
+        const int code = verb_check_script(call.program, call.verb->name) ?: call.verb->run(group, &call);
 
         string_list_deinit(&call.arguments);
         return code;

@@ -58,6 +58,12 @@ VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv)
 /* Runs the verb, and returns its exit code. */
 int verb_run(VerbCall call, void *group);
 
+/* Refuses a command that is about the machine it runs on, and has come from the script. `verb` may be NULL. Returns the exit code. */
+int verb_refuse_script(const char *program, const char *verb);
+
+/* The same for the verbs that work with a context, and yet would use this machine's files, programs or keys. Otherwise 0. */
+int verb_check_script(const char *program, const char *verb);
+
 /* Says "program: verb: text" on stderr, and returns CLI_FAILED. */
 int verb_fail(const VerbCall *call, const Error *error);
 

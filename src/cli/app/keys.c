@@ -401,7 +401,7 @@ int app_verb_disallow(void *group, VerbCall *call) {
         key = find_key(&keys, app.name, word);
         if (!key && read_key_file(word, &in_file, &error) == 0 && deploy_key_fingerprint(&in_file, fingerprint) == 0)
                 key = find_key(&keys, app.name, fingerprint);
-        if (!key && *error.text && access(word, F_OK) == 0)
+        if (!key && *error.text && user_file_look(word, NULL) == 0)
                 return ui_fail(app.ui, "%s has no key of that name, and the file cannot be used: %s", app.name,
                                error.text);
         if (!key)

@@ -12,6 +12,8 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "cli/confirm.h"
+#include "os/caller.h"
+#include "os/user-file.h"
 
 #define OPTIONAL_NAME "[APP]"
 #define NAME_VARIABLE "COMPOSE_PROJECT_NAME"
@@ -82,7 +84,7 @@ static int list_services(const Naming *naming, const char *name, StringList *ser
 }
 
 static int look_at_folder(Naming *naming) {
-        _cleanup_free_ char *directory = get_current_dir_name();
+        _cleanup_free_ char *directory = user_file_folder();
 
         if (!naming->project.compose.directory)
                 return 0;
@@ -196,8 +198,10 @@ static int complete(Naming *naming) {
 }
 
 bool app_complete_arguments(FleetGroup *group, VerbCall *call, AppUse use) {
-        _cleanup_(naming_deinit) Naming naming = {
-                .app = app_of_group(group, ""), .call = call, .use = use, .given = getenv(NAME_VARIABLE) ?: ""};
+        _cleanup_(naming_deinit) Naming naming = {.app = app_of_group(group, ""),
+                                                  .call = call,
+                                                  .use = use,
+                                                  .given = caller_variable(NAME_VARIABLE) ?: ""};
         _cleanup_free_ char *synopsis = NULL;
         Verb with_name = *call->verb;
         VerbCall counted;

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/caller-output.h"
+#include "os/caller.h"
 #include "os/file.h"
 
 /* mkostemps() fills it in; the suffix tells people and tools that it is nothing. */
@@ -49,6 +51,10 @@ int backup_target_open(BackupTarget *target, const char *path, Error *error) {
                 target->fd = STDOUT_FILENO;
                 return isatty(target->fd) ? error_set(error, -EINVAL, "standard output is a terminal: redirect it") : 0;
         }
+        if (caller_get()) {
+                target->path = path;
+                return caller_output_begin(path, error);
+        }
         r = check_place(path, error);
         if (r < 0)
                 return r;
@@ -72,8 +78,8 @@ static const char *name_of(const BackupTarget *target) {
 }
 
 int backup_target_write(BackupTarget *target, Slice bytes, Error *error) {
-        int r = target->path ? file_write_all(target->fd, bytes)
-                             : buffer_append(&target->held, bytes.data, bytes.length);
+        int r = target->beside ? file_write_all(target->fd, bytes)
+                               : buffer_append(&target->held, bytes.data, bytes.length);
 
         target->written += bytes.length;
         return r < 0 ? error_set_errno(error, r, "cannot write %s", name_of(target)) : 0;
@@ -84,6 +90,10 @@ int backup_target_finish(BackupTarget *target, Error *error) {
                 const int r = file_write_all(target->fd, buffer_text(&target->held));
 
                 return r < 0 ? error_set_errno(error, r, "cannot write %s", name_of(target)) : 0;
+        }
+        if (caller_get()) {
+                (void)caller_output_write(buffer_text(&target->held));
+                return caller_output_keep(error);
         }
         if (fsync(target->fd) < 0 || rename(target->beside, target->path) < 0)
                 return error_set_errno(error, -errno, "cannot write %s", target->path);
@@ -99,7 +109,7 @@ void backup_target_close(BackupTarget *target) {
                 (void)unlink(target->beside);
                 free(target->beside);
         }
-        if (target->path)
+        if (target->path && target->fd >= 0)
                 (void)close(target->fd);
         buffer_deinit(&target->held);
         *target = BACKUP_TARGET_INIT;

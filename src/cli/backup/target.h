@@ -7,7 +7,7 @@
 typedef struct BackupTarget {
         const char *path; /* borrowed; NULL: standard output */
         char *beside;     /* what the file is called until it is whole */
-        Buffer held;      /* for standard output, until it is whole: the store does not wait long for a slow pipe */
+        Buffer held; /* for standard output or a caller, until it is whole: the store does not wait long for a slow pipe */
         int fd;
         uint64_t written;
 } BackupTarget;

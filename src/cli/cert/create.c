@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 #include "base/json.h"
@@ -12,7 +13,11 @@
 #include "cli/cluster/cluster.h"
 #include "cli/listing.h"
 #include "cluster/clients.h"
+#include "os/caller-files.h"
+#include "os/caller-output.h"
+#include "os/caller.h"
 #include "os/file.h"
+#include "os/run-program.h"
 
 enum { INPUT_MAX = 16384 };
 
@@ -94,7 +99,8 @@ static int write_one(const char *folder, const char *name, mode_t mode, const ch
         return path ? file_replace(path, mode, slice_from(text), false, error) : -ENOMEM;
 }
 
-static int fill_folder(const ClusterGroup *group, const Client *wish, json_t **ret_answer, Error *error) {
+static int fill_folder(const ClusterGroup *group, const char *folder, const Client *wish, json_t **ret_answer,
+                       Error *error) {
         _cleanup_buffer_ Buffer request = BUFFER_INIT;
         _cleanup_secret_ Buffer key = BUFFER_INIT;
         Context *context;
@@ -106,26 +112,54 @@ static int fill_folder(const ClusterGroup *group, const Client *wish, json_t **r
                     : sign_here(group, wish, buffer_slice(&request), ret_answer, error);
         if (r < 0)
                 return r;
-        r = write_one(wish->name, CLIENT_FILE_AUTHORITY, 0644, json_text(*ret_answer, "authority"), error);
+        r = write_one(folder, CLIENT_FILE_AUTHORITY, 0644, json_text(*ret_answer, "authority"), error);
         if (r < 0)
                 return r;
-        r = write_one(wish->name, CLIENT_FILE_CERTIFICATE, 0644, json_text(*ret_answer, "certificate"), error);
-        return r < 0 ? r : write_one(wish->name, CLIENT_FILE_KEY, 0600, text_of(&key), error);
+        r = write_one(folder, CLIENT_FILE_CERTIFICATE, 0644, json_text(*ret_answer, "certificate"), error);
+        return r < 0 ? r : write_one(folder, CLIENT_FILE_KEY, 0600, text_of(&key), error);
 }
 
 /* The folder is new, so that nobody's files are replaced. */
+static int make_folder(const ClusterGroup *group, const char *folder, const Client *wish, json_t **ret_answer,
+                       Error *error) {
+        int r;
+
+        if (mkdir(folder, 0700) < 0)
+                return error_set_errno(error, -errno, "cannot make the folder %s here", wish->name);
+        r = fill_folder(group, folder, wish, ret_answer, error);
+        if (r < 0)
+                (void)file_remove_tree(folder, NULL);
+        return r;
+}
+
+static int make_folder_of_caller(const ClusterGroup *group, const Client *wish, json_t **ret_answer, Error *error) {
+        const char *root = caller_stage_root(error);
+        const char *const tar[] = {"tar", "-cf", "-", "-C", root, "--", wish->name, NULL};
+        _cleanup_free_ char *folder = root ? str_printf("%s/%s", root, wish->name) : NULL;
+        _cleanup_close_ int archive = memfd_create("certificate", MFD_CLOEXEC);
+        int r;
+
+        if (!folder || archive < 0)
+                return -ENOMEM;
+        if (user_file_look(wish->name, NULL) != -ENOENT)
+                return error_set_errno(error, -EEXIST, "cannot make the folder %s here", wish->name);
+        r = make_folder(group, folder, wish, ret_answer, error);
+        if (r < 0)
+                return r;
+        r = run_program_with(&(RunProgram){.argv = tar, .out = archive, .seconds = RUN_PROGRAM_SECONDS}, NULL, error);
+        if (r < 0)
+                return r;
+        return lseek(archive, 0, SEEK_SET) < 0 ? -errno : caller_output_tree(wish->name, archive, error);
+}
+
 static int create(const ClusterGroup *group, const Client *wish, Error *error) {
         const char *name = wish->name;
         json_auto_t *answer = NULL;
-        int r;
+        const int r = caller_get() ? make_folder_of_caller(group, wish, &answer, error)
+                                   : make_folder(group, name, wish, &answer, error);
 
-        if (mkdir(name, 0700) < 0)
-                return error_set_errno(error, -errno, "cannot make the folder %s here", name);
-        r = fill_folder(group, wish, &answer, error);
-        if (r < 0) {
-                (void)file_remove_tree(name, NULL);
+        if (r < 0)
                 return r;
-        }
         printf("The folder %s contains a certificate and its key. Anyone who has them can %s. Use:\n\n"
                "    etcdctl --endpoints %s --ca-file %s/ca.pem --cert-file %s/cert.pem --key-file %s/key.pem "
                "cluster-health\n\n",

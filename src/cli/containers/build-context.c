@@ -13,6 +13,7 @@
 #include "client/docker/client.h"
 #include "containers/dockerfile/dockerfile.h"
 #include "containers/dockerfile/ignore.h"
+#include "os/caller.h"
 #include "os/confined.h"
 #include "os/file.h"
 #include "os/start-program.h"
@@ -120,7 +121,7 @@ static int read_ignored(const char *folder, const char *dockerfile, StringList *
         const char *const needed[] = {IGNORE_FILE, dockerfile};
         _cleanup_free_ char *path = str_printf("%s/" IGNORE_FILE, folder);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = path ? file_read(path, DOCKERFILE_SIZE_MAX, &text, error) : -ENOMEM;
+        int r = path ? user_file_read_repeatably(path, DOCKERFILE_SIZE_MAX, &text, error) : -ENOMEM;
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
@@ -171,7 +172,7 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
         _cleanup_buffer_ Buffer text = BUFFER_INIT_LIMIT(DOCKERFILE_SIZE_MAX);
         _cleanup_free_ char *own = str_printf("%s/Dockerfile", root), *lower = str_printf("%s/dockerfile", root);
         size_t length = str_equals(root, "/") ? 0 : strlen(root);
-        char path[PATH_MAX];
+        _cleanup_free_ char *path = NULL;
         int r;
 
         if (dockerfile && str_equals(dockerfile, "-")) {
@@ -184,9 +185,10 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
         }
         if (!own || !lower)
                 return -ENOMEM;
-        if (!dockerfile && access(own, F_OK) < 0 && access(lower, F_OK) == 0)
+        if (!dockerfile && user_file_look(own, NULL) < 0 && user_file_look(lower, NULL) == 0)
                 dockerfile = lower;
-        if (!realpath(dockerfile ? dockerfile : own, path))
+        path = user_file_resolve(dockerfile ? dockerfile : own);
+        if (!path)
                 return error_set_errno(error, -errno,
                                        "unable to prepare context: unable to evaluate symlinks in Dockerfile path: %s",
                                        dockerfile ? dockerfile : own);
@@ -194,24 +196,52 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
                 context->dockerfile = strdup(path + length + 1);
                 return context->dockerfile ? 0 : -ENOMEM;
         }
-        r = file_read(path, DOCKERFILE_SIZE_MAX, &text, error);
+        r = user_file_read_repeatably(path, DOCKERFILE_SIZE_MAX, &text, error);
         return r < 0 ? r : bring_dockerfile(context, buffer_slice(&text));
 }
 
 /* ---- all ---- */
 
+static bool is_wanted(const StringList *ignored, const char *name) {
+        return !ignore_matches(ignored, name);
+}
+
+/* Finds the Dockerfile and the rules. *ret_folder has all that these let through. */
+static int prepare_folder(BuildContext *context, const char *folder, const char *dockerfile, StringList *ignored,
+                          char **ret_folder, Error *error) {
+        UserFileFilter filter = {.rules = ignored, .wants = is_wanted};
+        _cleanup_free_ char *root = user_file_resolve(folder);
+        const char *source = caller_get() ? folder : root; /* a mirror has the files under the names that are used */
+        int r;
+
+        if (!root)
+                return error_set_errno(error, -errno, "unable to prepare context: path \"%s\"", folder);
+        r = find_dockerfile(context, root, dockerfile, error);
+        if (r < 0)
+                return r;
+        r = read_ignored(source, context->dockerfile, ignored, error);
+        if (r < 0)
+                return r;
+        r = ignore_list_skips(ignored, &filter.skips) ?: user_file_fetch(source, &filter, ret_folder, error);
+        string_list_deinit(&filter.skips);
+        return r;
+}
+
+int build_context_fetch(const char *folder, const char *dockerfile, Error *error) {
+        _cleanup_(build_context_deinit) BuildContext context = {.archive = -1};
+        _cleanup_string_list_ StringList ignored = {0};
+        _cleanup_free_ char *root = NULL;
+
+        return prepare_folder(&context, folder, dockerfile, &ignored, &root, error);
+}
+
 int build_context_open_folder(const char *folder, const char *dockerfile, BuildContext *ret, Error *error) {
         _cleanup_(build_context_deinit) BuildContext context = {.archive = -1};
         _cleanup_string_list_ StringList ignored = {0};
         _cleanup_close_ int names = memfd_create("names", MFD_CLOEXEC);
-        char root[PATH_MAX];
-        int r;
+        _cleanup_free_ char *root = NULL;
+        int r = names < 0 ? -errno : prepare_folder(&context, folder, dockerfile, &ignored, &root, error);
 
-        if (!realpath(folder, root))
-                return error_set_errno(error, -errno, "unable to prepare context: path \"%s\"", folder);
-        r = names < 0 ? -errno : find_dockerfile(&context, root, dockerfile, error);
-        if (r >= 0)
-                r = read_ignored(root, context.dockerfile, &ignored, error);
         if (r >= 0)
                 r = list_folder(root, &ignored, names, error);
         if (r >= 0 && lseek(names, 0, SEEK_SET) < 0)

@@ -21,3 +21,6 @@ int build_context_open_input(const char *dockerfile, BuildContext *ret, Error *e
 /* Whether all was packed. */
 int build_context_end(BuildContext *context, Error *error);
 void build_context_deinit(BuildContext *context);
+
+/* Only brings the caller's files that a build of the folder would send. */
+int build_context_fetch(const char *folder, const char *dockerfile, Error *error);

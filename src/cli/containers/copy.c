@@ -8,7 +8,10 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
+#include "os/caller-output.h"
+#include "os/caller.h"
 #include "os/libarchive.h"
+#include "os/user-file.h"
 
 enum { BLOCK = 65536 };
 
@@ -205,25 +208,35 @@ static int enter(const ContainersGroup *group, const char *folder) {
         return cli_fail(group->program, "cannot copy to %s: %s", folder, strerror(errno));
 }
 
+/* `name` is as for unpack(). */
+static int put_into(const ContainersGroup *group, int file, const char *folder, const char *name, bool keep_owner) {
+        _cleanup_free_ char *path = NULL;
+        Error error = {.text = "out of memory"};
+
+        if (!caller_get())
+                return enter(group, folder) ?: unpack(group, file, name, keep_owner);
+        path = name ? str_printf("%s/%s", folder, name) : strdup(folder);
+        if (!path || caller_output_tree(path, file, &error) < 0)
+                return cli_fail(group->program, "%s", error.text);
+        return CLI_OK;
+}
+
 static int place_here(const ContainersGroup *group, int file, const char *source, bool is_folder, const char *target,
                       bool keep_owner) {
         _cleanup_free_ char *folder = NULL, *name = NULL, *source_folder = NULL, *source_name = NULL;
         const bool contents = means_contents(source);
-        struct stat info;
-        int code;
+        UserFile there;
+        const bool exists = user_file_look(target, &there) == 0;
 
         if (split_path(target, &folder, &name) < 0 || split_path(source, &source_folder, &source_name) < 0)
                 return CLI_FAILED;
-        if (stat(target, &info) >= 0 && S_ISDIR(info.st_mode)) {
-                code = enter(group, target);
-                return code ? code : unpack(group, file, contents ? NULL : source_name, keep_owner);
-        }
-        if (is_folder && stat(target, &info) >= 0)
+        if (exists && there.kind == USER_FILE_FOLDER)
+                return put_into(group, file, target, contents ? NULL : source_name, keep_owner);
+        if (is_folder && exists)
                 return cli_fail(group->program, "cannot copy directory");
         if (ends_with_slash(target) && !is_folder)
                 return cli_fail(group->program, "invalid output path: directory \"%s\" does not exist", target);
-        code = enter(group, folder);
-        return code ? code : unpack(group, file, name, keep_owner);
+        return put_into(group, file, folder, name, keep_owner);
 }
 
 static int copy_out(ContainersGroup *group, const Place *from, const char *to, bool follow, bool keep_owner) {
@@ -237,6 +250,9 @@ static int copy_out(ContainersGroup *group, const Place *from, const char *to, b
                 return CLI_FAILED;
         if (str_equals(to, "-"))
                 return containers_download(group, target, NULL);
+        if (keep_owner && caller_get())
+                return cli_fail(group->program, "the script gives all files to you, so --archive cannot keep their "
+                                                "owners. With - as the target you get a tar archive that has them");
         file = open_temporary(group);
         if (file < 0)
                 return CLI_FAILED;
@@ -257,11 +273,21 @@ static int send_to(ContainersGroup *group, const Place *to, const char *folder, 
         return target ? docker_upload(group->docker, "PUT", target, file) : CLI_FAILED;
 }
 
+/* The script sends what a link leads to, and never the link. */
+static int fetch_source(const ContainersGroup *group, const char *from, bool follow, char **ret) {
+        Error error = ERROR_NONE;
+        UserFile file;
+
+        if (caller_get() && !follow && user_file_look(from, &file) == 0 && file.is_link)
+                return cli_fail(group->program, "%s is a symbolic link: add -L to copy what it leads to", from);
+        return user_file_fetch(from, NULL, ret, &error) < 0 ? cli_fail(group->program, "%s", error.text) : CLI_OK;
+}
+
 static int copy_in(ContainersGroup *group, const char *from, const Place *to, bool follow, bool to_user) {
         PathStatus status;
         _cleanup_free_ char *path = resolve(group, to, true, &status);
         const bool into = status.is_folder;
-        _cleanup_free_ char *folder = NULL, *name = NULL, *source_folder = NULL, *source_name = NULL;
+        _cleanup_free_ char *folder = NULL, *name = NULL, *source_folder = NULL, *source_name = NULL, *local = NULL;
         struct stat info;
         int file, code;
 
@@ -269,7 +295,9 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
                 return send_to(group, to, to->path, to_user, STDIN_FILENO);
         if (!path || split_path(path, &folder, &name) < 0 || split_path(from, &source_folder, &source_name) < 0)
                 return CLI_FAILED;
-        if ((follow ? stat(from, &info) : lstat(from, &info)) < 0)
+        if (fetch_source(group, from, follow, &local) != 0)
+                return CLI_FAILED;
+        if ((follow ? stat(local, &info) : lstat(local, &info)) < 0)
                 return cli_fail(group->program, "%s: %s", from, strerror(errno));
         if (!into &&
             ((ends_with_slash(to->path) && !S_ISDIR(info.st_mode)) || (S_ISDIR(info.st_mode) && status.exists)))
@@ -277,7 +305,11 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
         file = open_temporary(group);
         if (file < 0)
                 return CLI_FAILED;
-        code = docker_pack(group->docker, from, !into ? name : means_contents(from) ? NULL : source_name, follow, file);
+        code = docker_pack(group->docker, local,
+                           !into                  ? name
+                           : means_contents(from) ? NULL
+                                                  : source_name,
+                           follow, file);
         if (code == CLI_OK && lseek(file, 0, SEEK_SET) >= 0)
                 code = send_to(group, to, into ? to->path : folder, to_user, file);
         (void)close(file);

@@ -10,6 +10,7 @@
 #include "base/text-file.h"
 #include "cli/containers/times.h"
 #include "client/docker/env-file.h"
+#include "os/caller.h"
 #include "os/user-file.h"
 
 enum { ENVIRONMENT_FILE_MAX = 16 << 20 };
@@ -178,7 +179,7 @@ static int append_variable(json_t *array, const char *text) {
 
         if (strchr(text, '='))
                 return json_array_append_new(array, json_string(text));
-        value = getenv(text);
+        value = caller_variable(text);
         if (!value)
                 return 0;
         pair = str_printf("%s=%s", text, value);

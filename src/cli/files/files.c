@@ -6,10 +6,11 @@
 #include "base/json.h"
 #include "cli/listing.h"
 #include "client/fleet/gather.h"
+#include "os/user-file.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
 static int gather_argument(FilesGathered *gathered, const char *argument, Error *error) {
-        const char *equals = access(argument, F_OK) < 0 ? strchr(argument, '=') : NULL;
+        const char *equals = user_file_look(argument, NULL) < 0 ? strchr(argument, '=') : NULL;
         _cleanup_free_ char *path = equals ? strndup(argument, (size_t)(equals - argument)) : strdup(argument);
         const char *last;
 

@@ -176,6 +176,8 @@ static int run_verb(StoreGroup *group, const StoreCommand *verb, int argc, char 
                 return cli_refuse(group->program, "%s: %s", verb->name, error.text[0] ? error.text : "out of memory");
         if (group->help)
                 return print_verb_help(group, verb, options);
+        if (verb_check_script(group->program, verb->name) != 0)
+                return CLI_FAILED;
         arguments.verb = verb;
         limit_ttl(group, &arguments);
         return choose_output(group) != 0 ? CLI_USAGE : verb->run(group, &arguments);

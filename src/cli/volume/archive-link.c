@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "client/fleet/names.h"
 #include "net/stream.h"
+#include "os/caller-output.h"
 
 enum { HEAD_SEC = 20, LINE_MAX_BYTES = 16384, BLOCK = 128 * 1024, QUEUE_MAX = 256 * 1024, LOOK_MSEC = 100 };
 
@@ -32,6 +33,8 @@ static bool has_outcome(const Link *link) {
 
 /* The file may be a pipe that another program has made non-blocking. */
 static int write_all(int fd, const char *bytes, size_t length) {
+        if (fd == ARCHIVE_TO_CALLER)
+                return caller_output_write((Slice){bytes, length});
         while (length > 0) {
                 ssize_t n = write(fd, bytes, length);
 
@@ -50,7 +53,7 @@ static void take_line(Link *link) {
         const json_int_t piece = json_int(json, "piece");
 
         buffer_clear(&link->line);
-        if (piece > 0 && link->to >= 0)
+        if (piece > 0 && link->to != -1)
                 link->left = (uint64_t)piece;
         else if (*json_text(json, "problem"))
                 (void)error_set(&link->error, 0, "%s: %s", fleet_machine_label(link->machine).text,

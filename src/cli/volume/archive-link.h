@@ -8,6 +8,9 @@
 /* For a request that has only an answer, which is the caller's. */
 int archive_ask(FleetGroup *group, const char *machine, const json_t *request, json_t **ret_result);
 
+/* In place of a descriptor: the target that caller_output_begin() has named. */
+enum { ARCHIVE_TO_CALLER = -2 };
+
 /* Fails unless the machine has said that the archive is complete. */
 int archive_download(FleetGroup *group, const char *machine, const json_t *request, int fd, const char *name);
 

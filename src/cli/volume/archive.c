@@ -14,6 +14,8 @@
 #include "cli/fleet/drain-data.h"
 #include "cli/volume/archive-link.h"
 #include "cli/volume/volume.h"
+#include "os/caller-output.h"
+#include "os/caller.h"
 #include "os/file.h"
 #include "os/user-file.h"
 
@@ -59,8 +61,11 @@ static void on_signal(int number) {
 
 static int open_output(FleetGroup *group, const char *path, int *ret_fd) {
         static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+        Error error = ERROR_NONE;
         struct stat info;
 
+        if (path && caller_get())
+                return caller_output_begin(path, &error) < 0 ? fleet_fail(group, "%s", error.text) : 0;
         if (!path) {
                 *ret_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
         } else if (lstat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
@@ -80,6 +85,10 @@ static int open_output(FleetGroup *group, const char *path, int *ret_fd) {
 }
 
 static int finish_output(FleetGroup *group, const char *path, int fd, int code) {
+        Error error = ERROR_NONE;
+
+        if (path && caller_get() && code == 0 && caller_output_keep(&error) < 0)
+                return fleet_fail(group, "%s", error.text);
         if (!*partial)
                 return code;
         if (code == 0 && (fsync(fd) < 0 || rename(partial, path) < 0)) {
@@ -97,7 +106,8 @@ static int download(FleetGroup *group, const char *name, const char *machine, co
                     const char *path) {
         json_auto_t *request = json_pack("{s:s, s:s, s:s}", "do", "pack", "volume", name, "copy", copy);
 
-        return archive_download(group, machine, request, fd, path ?: "standard output");
+        return archive_download(group, machine, request, path && caller_get() ? ARCHIVE_TO_CALLER : fd,
+                                path ?: "standard output");
 }
 
 static int export_stored(FleetGroup *group, const json_t *volume, const char *when, int fd, const char *path) {
@@ -149,7 +159,8 @@ int volume_verb_export(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        path = output && !str_equals(output, "-") ? output : NULL;
+        path = output && !str_equals(output, "-") && !(caller_get() && str_equals(output, "/dev/stdout")) ? output
+                                                                                                          : NULL;
         code = volume_command_find_copies(group, &command) ?: open_output(group, path, &fd);
         if (code != 0)
                 return code;
@@ -163,7 +174,7 @@ int volume_verb_export(void *group, VerbCall *call) {
 static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
         struct stat info;
 
-        *ret_fd = path ? user_file_open(path) : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
+        *ret_fd = path || caller_get() ? user_file_open(path ?: "/dev/stdin") : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
         if (*ret_fd < 0 || fstat(*ret_fd, &info) < 0)
                 return fleet_fail(group, "cannot read %s: %m", path ?: "standard input");
         if (S_ISDIR(info.st_mode))

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/text.h"
 #include "containers/dockerfile/glob.h"
 #include "containers/dockerfile/path.h"
 
@@ -75,4 +76,41 @@ bool ignore_may_have_exceptions(const StringList *patterns, const char *path) {
                         return true;
         }
         return false;
+}
+
+static bool has_later_exception(const StringList *patterns, size_t index) {
+        for (size_t i = index + 1; i < patterns->length; i++)
+                if (patterns->items[i][0] == '!')
+                        return true;
+        return false;
+}
+
+/* A star of find also matches a slash. So the exception has all paths that are deeper than the pattern. */
+static int add_skip(const char *pattern, StringList *skips) {
+        _cleanup_buffer_ Buffer skip = BUFFER_INIT;
+
+        (void)buffer_printf(&skip, "./%s\t./*/*", pattern);
+        for (const char *slash = strchr(pattern, '/'); slash; slash = strchr(slash + 1, '/'))
+                (void)buffer_append_string(&skip, "/*");
+        return string_list_take(skips, buffer_steal_string(&skip, NULL));
+}
+
+int ignore_list_skips(const StringList *patterns, StringList *ret) {
+        for (size_t i = 0; i < patterns->length; i++) {
+                const bool is_anywhere = str_starts_with(patterns->items[i], "**/");
+                const char *pattern = patterns->items[i] + (is_anywhere ? strlen("**/") : 0);
+                const bool is_final = !has_later_exception(patterns, i), is_literal = !strchr(pattern, '*');
+                int r = 0;
+
+                if (patterns->items[i][0] == '!' || !*pattern || strpbrk(pattern, "?[\\\t") || strstr(pattern, "**"))
+                        continue;
+                if (is_final && is_anywhere && is_literal)
+                        r = string_list_take(ret, str_printf("*/%s\t-", pattern));
+                else if (is_final || (is_literal && ignore_matches(patterns, pattern) &&
+                                      !ignore_may_have_exceptions(patterns, pattern)))
+                        r = add_skip(pattern, ret);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }

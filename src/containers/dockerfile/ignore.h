@@ -16,3 +16,9 @@ bool ignore_matches(const StringList *patterns, const char *path);
 
 /* Of a folder that is left out: whether an exception may mean something in it. */
 bool ignore_may_have_exceptions(const StringList *patterns, const char *path);
+
+/*
+ * Adds tests for find(1) that spare it some of what is left out, and nothing else. Each is "PATTERN TAB EXCEPTION", and stands for
+ * "-path PATTERN ! -path EXCEPTION -prune" with paths such as "./a/b". -ENOMEM.
+ */
+int ignore_list_skips(const StringList *patterns, StringList *ret);

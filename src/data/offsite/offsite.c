@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/writers.h"
+#include "os/caller.h"
 #include "os/user-file.h"
 
 void offsite_deinit(Offsite *offsite) {
@@ -102,6 +103,11 @@ static int read_env_file(const char *path, json_t **ret, Error *error) {
         if (r < 0)
                 return error_prefix(error, r, "%s", path);
         *ret = json_pack("{s:o}", "variables", variables);
+        if (*ret && caller_get() && offsite_local_path(variables))
+                return error_set(error, -EINVAL,
+                                 "%s: the repository is a directory, which would be one of the server and not of this "
+                                 "computer. Log in to a voter for that",
+                                 path);
         return *ret ? 0 : -ENOMEM;
 }
 

@@ -18,6 +18,7 @@
 #include "monitoring/dashboard/commands.h"
 #include "monitoring/dashboard/files.h"
 #include "net/http-server.h"
+#include "os/caller.h"
 
 /* With Trusted Types and no policy for them, the browser refuses every way of turning a string into markup or code. */
 #define GUARDS                                                                                                         \
@@ -275,6 +276,8 @@ int dashboard_serve(uv_loop_t *loop, DashboardPlace *place, const Ui *ui, uint16
         list_init(&server.runs);
         server.http = http_server_new(loop, &ops, &server, NULL);
         r = server.http ? http_server_listen(server.http, &url, 0, NULL, &port, &error) : -ENOMEM;
+        if (r >= 0 && caller_get())
+                r = caller_forward(port, &error);
         if (r < 0) {
                 ui_complain(ui, "%s%s", error.text, url.port ? "; without --port, a free one is taken" : "");
                 if (server.http)
@@ -289,7 +292,7 @@ int dashboard_serve(uv_loop_t *loop, DashboardPlace *place, const Ui *ui, uint16
                 uv_unref((uv_handle_t *)&server.signals[i]);
         }
         dashboard_access_init(&server.access, port, make_secret(), make_secret());
-        if (getenv("SSH_CONNECTION"))
+        if (getenv("SSH_CONNECTION") && !caller_get())
                 ui_say(ui, "If your browser is on another computer, first run there: ssh -N -L %u:127.0.0.1:%u HOST\n",
                        port, port);
         print_link(&server, "The dashboard runs until you press Ctrl-C. This link opens it once:");
