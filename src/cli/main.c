@@ -12,6 +12,7 @@
 #include "cli/cert/cert.h"
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
+#include "cli/context/script.h"
 #include "cli/context/verbs.h"
 #include "cli/dashboard/dashboard.h"
 #include "cli/deploy/deploy.h"
@@ -239,5 +240,6 @@ static int run(int argc, char **argv) {
 int main(int argc, char **argv) {
         (void)signal(SIGPIPE, SIG_IGN);
         context_ui = cli_ui(PROGRAM);
+        script_set_runner(run);
         return cli_end(run(argc, argv));
 }

@@ -1,3 +1,7 @@
 cli_sources += files(
+  'rules.c',
+  'script.c',
+  'session.c',
+  'supervise.c',
   'verbs.c',
 )

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "cli/context/script.h"
 #include "cli/context/verbs.h"
 #include "cli/group.h"
 #include "cli/listing.h"
@@ -285,6 +286,11 @@ const Verb context_verbs[] = {
         {"list", "", "list the contexts", verb_list, "list -o json", 0},
         {"use", "NAME", "select the context of later commands; \"default\" is this machine", verb_use, "use prod", 0},
         {"remove", "NAME", "delete a context and its key from this computer", verb_remove, "remove prod", 0},
+        {"script", "", "print the installer of the script that runs commands over ssh from any computer",
+         script_verb_print, "script >install.sh", 0},
+        {"serve", "", "run a command for that script; only the script calls this", script_verb_serve, "serve", 0},
+        {"attach", "NAME", "give that command its input and output; only the script calls this", script_verb_attach,
+         "attach 5f1c", 0},
         {0},
 };
 

@@ -1,0 +1,12 @@
+#pragma once
+/* What a command needs of the script, and what it cannot do through it. Pure. */
+#include "os/caller.h"
+
+/* Which session the command gets. ssh reads ahead, so input that a command would leave alone must not be passed. */
+CallerSession script_choose_session(const Caller *caller);
+
+/* -EINVAL with `error`: an option or a variable would mean the server, and not the user's computer. */
+int script_check_command(const Caller *caller, Error *error);
+
+/* Writes the value of TZ that gives the caller's time. `knows_zone`: this machine has a file for its zone. */
+void script_write_zone(const Caller *caller, bool knows_zone, Buffer *to);
