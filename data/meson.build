@@ -46,6 +46,7 @@ subdir('dashboard')
 subdir('examples')
 subdir('grafana')
 subdir('prometheus')
+subdir('remote')
 subdir('setup')
 
 # Not by default: other packages may have files of these names.
