@@ -7,6 +7,7 @@
 #include "cli/app/verbs.h"
 #include "cli/deploy/deploy.h"
 #include "cli/gate/command.h"
+#include "cli/gate/sent.h"
 
 #define PROGRAM "faering"
 
@@ -67,6 +68,8 @@ int gate_command_await(const DeployKey *key, const GateCommand *command, Ticket 
 
 int gate_command_run(const DeployKey *key, const GateCommand *command, Ticket *ticket) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+        _cleanup_string_list_ StringList sent = {0};
+        const StringList *words = command->is_from_script && command->takes_archive ? &sent : &command->words;
         const Verb *verb;
 
         if (command->help) {
@@ -75,9 +78,11 @@ int gate_command_run(const DeployKey *key, const GateCommand *command, Ticket *t
         }
         verb = verb_find(command->takes_archive ? deploy_verbs : app_verbs, command->words.items[0], false);
         assert(verb);
+        if (words == &sent && gate_sent_enter(command, &sent, &group.error) < 0)
+                return cli_fail(PROGRAM, "%s", group.error.text);
         if (connect_group(&group, key, ticket, command->changes ? OUTAGE_MAX : 0) != 0)
                 return CLI_FAILED;
-        return cli_end(verb_run(verb_call(verb, PROGRAM, (int)command->words.length, command->words.items), &group));
+        return cli_end(verb_run(verb_call(verb, PROGRAM, (int)words->length, words->items), &group));
 }
 
 int gate_expire(void) {

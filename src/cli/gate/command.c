@@ -13,6 +13,7 @@
 #include "base/help.h"
 #include "base/options.h"
 #include "base/text.h"
+#include "base/version.h"
 
 enum { GATE_OPTIONS_MAX = 16, NO_LIMIT = GATE_COMMAND_MAX };
 
@@ -138,13 +139,34 @@ static bool may_use(const DeployKey *key, const GateVerb *verb) {
         return !key->is_read_only || verb->access == GATE_READS;
 }
 
+typedef struct CallText {
+        char text[HELP_COLUMNS * 2];
+} CallText;
+
+/* What the user of the script types after "faering". */
+static CallText text_of_call(const DeployKey *key, const GateVerb *verb) {
+        CallText call;
+
+        if (verb->access == GATE_DEPLOYS)
+                (void)snprintf(call.text, sizeof(call.text), "deploy --name %s [FILE]", key->application);
+        else
+                (void)snprintf(call.text, sizeof(call.text), "%s%s %s%s",
+                               str_equals(verb->name, "status") ? "" : "app ", verb->name, key->application,
+                               verb->arguments);
+        return call;
+}
+
+static const char *summary_for_script(const GateVerb *verb) {
+        return verb->access == GATE_DEPLOYS ? "deploy the project of this folder" : verb->summary;
+}
+
 static int write_overview(const DeployKey *key, GateCommand *command) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *about = str_printf(
                 "The key %s opens %s %s, and gives no shell.", key->name,
                 deploy_key_is_for_previews(key) ? "its own previews named" : "the application", key->application);
-        const size_t column =
-                strlen("  rollback  [FROM [TO]]  ") + min_of(strlen(key->application), (size_t)HELP_COLUMNS / 4);
+        const size_t column = strlen("  rollback  [FROM [TO]]  ") + (command->is_from_script ? strlen("app ") : 0) +
+                              min_of(strlen(key->application), (size_t)HELP_COLUMNS / 4);
 
         if (!about)
                 return -ENOMEM;
@@ -155,7 +177,11 @@ static int write_overview(const DeployKey *key, GateCommand *command) {
 
                 if (!term)
                         return -ENOMEM;
-                if (has_verb(key, verb) && may_use(key, verb))
+                if (!has_verb(key, verb) || !may_use(key, verb))
+                        continue;
+                if (command->is_from_script)
+                        help_row(&text, column, text_of_call(key, verb).text, summary_for_script(verb));
+                else
                         help_row(&text, column, term, verb->summary);
         }
         (void)buffer_append_string(&text, "\n\"COMMAND --help\" lists the options.\n");
@@ -166,8 +192,11 @@ static int write_overview(const DeployKey *key, GateCommand *command) {
 static int write_help(const DeployKey *key, const GateVerb *verb, const Option *options, GateCommand *command) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        help_begin(&text, verb->summary, "ssh " DEPLOY_KEY_USER "@MACHINE %s %s%s [OPTIONS]", verb->name,
-                   key->application, verb->arguments);
+        if (command->is_from_script)
+                help_begin(&text, summary_for_script(verb), "faering %s [OPTIONS]", text_of_call(key, verb).text);
+        else
+                help_begin(&text, verb->summary, "ssh " DEPLOY_KEY_USER "@MACHINE %s %s%s [OPTIONS]", verb->name,
+                           key->application, verb->arguments);
         (void)options_format_help(options, "--", &text);
         command->help = buffer_steal_string(&text, NULL);
         return command->help ? 0 : -ENOMEM;
@@ -220,10 +249,35 @@ static int refuse_word(const GateVerb *verb, const StringList *given, const char
                 strchr(option->argument, '=') ? "NAME=" : "");
 }
 
+/* The script's user may leave the application out, and a deploy takes it by --name, and a file as its argument. */
+static int adapt_arguments(const GateVerb *verb, const DeployKey *key, const char *name, StringList *arguments,
+                           GateCommand *command, Error *error) {
+        const bool deploys = verb->access == GATE_DEPLOYS;
+        _cleanup_string_list_ StringList all = {0};
+
+        if (!deploys && arguments->length > 0 && (verb->most == 0 || deploy_key_opens(key, arguments->items[0])))
+                return 0;
+        if (!name && deploy_key_is_for_previews(key))
+                return error_set(error, -EINVAL, "the key %s opens previews named %s, so name one%s", key->name,
+                                 key->application, deploys ? " with --name" : "");
+        if (deploys && arguments->length > 1)
+                return error_set(error, -EINVAL, "give one FILE, or each of several with -f");
+        if (deploys && arguments->length == 1 &&
+            string_list_take(&command->words, str_printf("--file=%s", arguments->items[0])) < 0)
+                return -ENOMEM;
+        if (string_list_add(&all, name ?: key->application) < 0 ||
+            string_list_add_all(&all, deploys ? NULL : arguments) < 0)
+                return -ENOMEM;
+        command->is_named = name;
+        string_list_swap(arguments, &all);
+        return 0;
+}
+
 static int read_verb(const GateVerb *verb, const StringList *given, const DeployKey *key, GateCommand *command,
                      Error *error) {
         _cleanup_string_list_ StringList arguments = {0};
-        Option options[GATE_OPTIONS_MAX + 2] = {{0}};
+        _cleanup_free_ char *name = NULL;
+        Option options[GATE_OPTIONS_MAX + 4] = {{0}};
         Passing passing[GATE_OPTIONS_MAX];
         bool wants_help = false;
         size_t count = 0;
@@ -235,6 +289,11 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
                 options[count] = (Option){option->name, option->letter, OPTION_CALL,     option->argument,
                                           NULL,         option->help,   &passing[count], pass_option};
         }
+        if (command->is_from_script && verb->access == GATE_DEPLOYS) {
+                options[count++] =
+                        (Option){"name", 0, OPTION_STRING, "NAME", NULL, "name of the application", &name, NULL};
+                options[count++] = (Option){"project-name", 'p', OPTION_STRING, "NAME", NULL, NULL, &name, NULL};
+        }
         options[count] = (Option){"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &wants_help, NULL};
         if (string_list_add(&command->words, verb->runs) < 0)
                 return -ENOMEM;
@@ -244,6 +303,9 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
                                     verb->name);
         if (wants_help)
                 return write_help(key, verb, options, command);
+        r = command->is_from_script ? adapt_arguments(verb, key, name, &arguments, command, error) : 0;
+        if (r < 0)
+                return r;
         if (arguments.length == 0 || arguments.length - 1 > verb->most)
                 return refuse_word(verb, given, arguments.length > 0 ? arguments.items[verb->most + 1] : NULL, key,
                                    error);
@@ -264,6 +326,27 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
         return string_list_add_all(&command->words, &arguments);
 }
 
+/* Leaves the verb as the first word. -EINVAL with `error` for a command of another group. */
+static int take_script_words(StringList *given, GateCommand *command, Error *error) {
+        _cleanup_string_list_ StringList rest = {0};
+        size_t first = 2;
+        const char *group = given->length > first ? given->items[first] : "help";
+
+        command->is_from_script = true;
+        if (str_equals(group, "app"))
+                first++;
+        else if (slice_find_word(slice_from("deploy status help --help -h version --version"), ' ', slice_from(group)) <
+                 0)
+                return error_set(error, -EINVAL,
+                                 "a deploy key has no command \"%.100s\"; \"faering help\" lists those that it has",
+                                 group);
+        for (size_t i = first; i < given->length; i++)
+                if (string_list_add(&rest, given->items[i]) < 0)
+                        return -ENOMEM;
+        string_list_swap(given, &rest);
+        return 0;
+}
+
 int gate_command_parse(const char *text, const DeployKey *key, GateCommand *command, Error *error) {
         _cleanup_string_list_ StringList given = {0};
         int r;
@@ -273,6 +356,14 @@ int gate_command_parse(const char *text, const DeployKey *key, GateCommand *comm
         r = split(text, &given, error);
         if (r < 0)
                 return r;
+        r = str_starts_with(text, GATE_SCRIPT_WORDS " ") ? take_script_words(&given, command, error) : 0;
+        if (r < 0)
+                return r;
+        if (command->is_from_script && given.length > 0 &&
+            str_equals(given.items[0] + strspn(given.items[0], "-"), "version")) {
+                command->help = str_printf("faering " VERSION_FORMAT "\n", version_commit);
+                return command->help ? 0 : -ENOMEM;
+        }
         if (given.length == 0 || slice_find_word(slice_from("help --help -h"), ' ', slice_from(given.items[0])) >= 0)
                 return write_overview(key, command);
         for (const GateVerb *verb = verbs; verb < verbs + ARRAY_SIZE(verbs); verb++) {

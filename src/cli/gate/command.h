@@ -6,6 +6,9 @@
 /* Where a command finds the unpacked archive. It is its working directory, and nothing but the archive is there. */
 #define GATE_PROJECT DEPLOY_KEY_ARCHIVE
 
+/* The login shell puts these before the words that it has got from the script. */
+#define GATE_SCRIPT_WORDS "script run"
+
 enum { GATE_COMMAND_MAX = 32768 }; /* bytes */
 
 /* Zeroed is empty. */
@@ -15,6 +18,8 @@ typedef struct GateCommand {
         char *help;        /* NULL, or what to print in place of running a verb */
         bool changes;      /* it must go on to its end, also if the connection is lost */
         bool takes_archive;
+        bool is_from_script; /* its words were typed as in the manual, and the sender speaks the script's link */
+        bool is_named;       /* such a deploy has named its application */
 } GateCommand;
 
 void gate_command_deinit(GateCommand *command);

@@ -1,4 +1,5 @@
 cli_sources += files(
   'command-run.c',
   'command.c',
+  'sent.c',
 )

@@ -28,9 +28,9 @@ typedef struct Unpacking {
         ArchiveEntry **folders;
         size_t n_folders, capacity;
         uint64_t entries, bytes;
-        uint64_t claimed_entries, claimed_bytes; /* what counts against the limits of `spec` */
-        char first[PATH_MAX];                    /* where the first entry is */
-        uint64_t allowed;                        /* bytes that may be written without another look */
+        ArchiveClaims *claims;
+        char first[PATH_MAX]; /* where the first entry is */
+        uint64_t allowed;     /* bytes that may be written without another look */
         Error *error;
 } Unpacking;
 
@@ -47,7 +47,7 @@ static int claim_room(Unpacking *unpacking, uint64_t bytes) {
 static int claim_entry(Unpacking *unpacking) {
         const uint64_t most = unpacking->spec->entries_max;
 
-        if (most > 0 && ++unpacking->claimed_entries > most)
+        if (most > 0 && ++unpacking->claims->entries > most)
                 return error_set(unpacking->error, -EMSGSIZE, "the archive has too many entries");
         return claim_room(unpacking, ENTRY_COST);
 }
@@ -56,9 +56,9 @@ static int claim_entry(Unpacking *unpacking) {
 static int claim_size(Unpacking *unpacking, uint64_t size) {
         const uint64_t most = unpacking->spec->bytes_max;
 
-        if (most > 0 && size > most - unpacking->claimed_bytes)
+        if (most > 0 && size > most - unpacking->claims->bytes)
                 return error_set(unpacking->error, -EFBIG, "the archive is too large");
-        unpacking->claimed_bytes += size;
+        unpacking->claims->bytes += size;
         return 0;
 }
 
@@ -330,7 +330,7 @@ static int unpack_all(Unpacking *unpacking) {
 }
 
 int archive_unpack(int fd, const ArchiveUnpack *unpack, uint64_t *ret_bytes, Error *error) {
-        Unpacking unpacking = {.spec = unpack, .error = error};
+        Unpacking unpacking = {.spec = unpack, .claims = unpack->claims ?: &(ArchiveClaims){0}, .error = error};
         int r = archive_input_open(fd, unpack->bytes_max ?: UINT64_MAX, &unpacking.input, error);
         Slice start;
 

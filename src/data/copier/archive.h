@@ -16,19 +16,25 @@ int archive_pack(const char *path, const char *file_name, ArchiveWrite write, in
 
 enum { ARCHIVE_START = 1024 };
 
+/* What has counted against the limits. */
+typedef struct ArchiveClaims {
+        uint64_t entries, bytes;
+} ArchiveClaims;
+
 typedef struct ArchiveUnpack {
         const char *path;      /* does not exist yet */
         const char *file_name; /* an archive with only a file of this name makes `path` that file; may be NULL */
         bool must_be_file;     /* the archive must have only one file, of any name */
         uint64_t (*room)(const char *path); /* the bytes that may still be written; asked again and again */
         /*
-         * `path` is an empty directory, and the archive is a project. Owners and attributes are dropped, modes lose what a
+         * `path` is a directory that exists, and the archive is a project. Owners and attributes are dropped, modes lose what a
          * umask of 022 takes, the files "._NAME" of macOS are left out, and devices and pipes are refused.
          */
         bool is_project;
-        uint64_t bytes_max;   /* of the decompressed archive, and of all files with their holes; 0: no limit */
-        uint64_t entries_max; /* with the directories that the archive implies; 0: no limit */
-        Buffer *start;        /* gets the first bytes of the decompressed archive, up to ARCHIVE_START; may be NULL */
+        uint64_t bytes_max;    /* of the decompressed archive, and of all files with their holes; 0: no limit */
+        uint64_t entries_max;  /* with the directories that the archive implies; 0: no limit */
+        ArchiveClaims *claims; /* for several archives that share the limits; may be NULL */
+        Buffer *start;         /* gets the first bytes of the decompressed archive, up to ARCHIVE_START; may be NULL */
 } ArchiveUnpack;
 
 /*

@@ -8,6 +8,7 @@
 
 #include "base/deploy-keys.h"
 #include "data/copier/archive.h"
+#include "os/caller-link.h"
 #include "os/file.h"
 
 #define EXAMPLE "\"git archive HEAD | ssh " DEPLOY_KEY_USER "@MACHINE deploy %s\""
@@ -35,6 +36,32 @@ static int fail_without_archive(const Receiving *receiving, Error *error) {
                          receiving->application);
 }
 
+/* `total` includes the piece. */
+static int add_to_spool(const Receiving *receiving, Slice piece, uint64_t total, Error *error) {
+        int r;
+
+        if (total > receiving->mebibytes_max * MEBIBYTE)
+                return -EFBIG;
+        if (find_room(receiving->path) < piece.length)
+                return -ENOSPC;
+        r = file_write_all(receiving->spool, piece);
+        return r < 0 ? error_set_errno(error, r, "cannot store the archive") : 0;
+}
+
+static int copy_from_link(const Receiving *receiving, Error *error) {
+        uint64_t total = 0;
+
+        if (ftruncate(receiving->spool, 0) < 0 || lseek(receiving->spool, 0, SEEK_SET) < 0)
+                return error_set_errno(error, -errno, "cannot store the archive");
+        for (Slice piece = caller_link_read(); piece.length > 0; piece = caller_link_read()) {
+                const int r = add_to_spool(receiving, piece, total += piece.length, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 static int copy_to_spool(const Receiving *receiving, Error *error) {
         struct pollfd input = {.fd = receiving->input, .events = POLLIN};
         char piece[PIECE];
@@ -55,13 +82,9 @@ static int copy_to_spool(const Receiving *receiving, Error *error) {
                 if (length == 0)
                         return 0;
                 total += (uint64_t)length;
-                if (total > receiving->mebibytes_max * MEBIBYTE)
-                        return -EFBIG;
-                if (find_room(receiving->path) < (uint64_t)length)
-                        return -ENOSPC;
-                r = file_write_all(receiving->spool, (Slice){piece, (size_t)length});
+                r = add_to_spool(receiving, (Slice){piece, (size_t)length}, total, error);
                 if (r < 0)
-                        return error_set_errno(error, r, "cannot store the archive");
+                        return r;
         }
 }
 
@@ -72,10 +95,11 @@ static int receive(const Receiving *receiving, Buffer *header, Error *error) {
                                       .is_project = true,
                                       .bytes_max = receiving->mebibytes_max * MEBIBYTE,
                                       .entries_max = receiving->entries_max,
+                                      .claims = receiving->claims,
                                       .start = header};
         char start[sizeof(zip_mark)] = "";
         uint64_t bytes;
-        const int r = copy_to_spool(receiving, error);
+        const int r = (receiving->input < 0 ? copy_from_link : copy_to_spool)(receiving, error);
 
         if (r < 0)
                 return r;

@@ -132,6 +132,13 @@ RelayEvent relay_turn(Relay *relay, int from, int msec) {
         return waits[CHILD].revents ? take_packet(relay, from) : RELAY_GOES_ON;
 }
 
+void relay_print(Relay *relay, const char *text) {
+        Packet packet = {.stream = RELAY_OUTPUT, .length = (uint16_t)min_of(strlen(text), sizeof(packet.text))};
+
+        memcpy(packet.text, text, packet.length);
+        (void)buffer_append(&relay->queue, &packet, HEAD + packet.length);
+}
+
 void relay_complain(Relay *relay, const char *format, ...) {
         Packet packet = {.stream = RELAY_ERRORS};
         char text[ERROR_TEXT_MAX];

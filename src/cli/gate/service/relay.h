@@ -35,5 +35,8 @@ typedef enum RelayEvent {
 /* Waits up to `msec` for something to carry, and carries it. `from` is the other end of the child's socket, or -1. */
 RelayEvent relay_turn(Relay *relay, int from, int msec);
 
+/* Adds a short text to the client's output. */
+void relay_print(Relay *relay, const char *text);
+
 /* Adds a line of the service's own to the client's errors. It is never dropped. */
 void relay_complain(Relay *relay, const char *format, ...) _printf_(2, 3);

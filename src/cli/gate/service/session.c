@@ -11,12 +11,15 @@
 #include "app/deploy/ticket.h"
 #include "base/log.h"
 #include "base/pass-files.h"
+#include "cli/gate/sent.h"
 #include "cli/gate/service/gate.h"
 #include "cli/gate/service/jail.h"
 #include "cli/gate/service/receive.h"
 #include "cli/gate/service/relay.h"
 #include "cli/gate/service/slots.h"
 #include "cli/verb.h"
+#include "os/caller-files.h"
+#include "os/caller.h"
 #include "os/file.h"
 
 #define CHECK_INTERVAL USEC_PER_SEC
@@ -59,6 +62,31 @@ static void session_deinit(Session *session) {
 
 /* ---- the children ---- */
 
+static Receiving of_script; /* a stage has no data of its own */
+
+static int unpack_sent(const char *folder, Error *error) {
+        Commit commit;
+
+        of_script.path = folder;
+        return receive_project(&of_script, &commit, error);
+}
+
+/* Returns the exit code, or a negative errno with `error`. */
+static int collect(Session *session, const Receiving *receiving, json_t *stored, Error *error) {
+        static const CallerStage mirror = {.root = GATE_PROJECT, .is_mirror = true, .unpack = unpack_sent};
+        static ArchiveClaims claims;
+        const int r = caller_open(receiving->input, session->files[GATE_FILE_OUTPUT], error);
+
+        if (r < 0)
+                return r;
+        of_script = *receiving;
+        of_script.input = -1;
+        of_script.claims = &claims;
+        caller_set_stage(&mirror);
+        return gate_sent_collect(&session->key, &session->command, stored);
+}
+
+/* Returns as collect() does. */
 static int unpack(Session *session, Error *error) {
         const Receiving receiving = {.input = session->files[GATE_FILE_INPUT],
                                      .spool = jail_open_spool(error),
@@ -69,6 +97,7 @@ static int unpack(Session *session, Error *error) {
                                      .silence_seconds = ARCHIVE_SILENCE_SECONDS};
         const int slots = session->files[GATE_FILE_SLOT];
         _cleanup_buffer_ Buffer listing = BUFFER_INIT;
+        json_auto_t *stored = NULL;
         Commit commit;
         int r;
 
@@ -82,9 +111,15 @@ static int unpack(Session *session, Error *error) {
         if (session->ticket.place > 0)
                 (void)close(session->ticket.lease.socket);
         (void)alarm(ARCHIVE_MINUTES_MAX * SECONDS_PER_MINUTE);
+        r = session->command.is_from_script ? gate_sent_load_stored(&session->key, &session->command, &stored, error)
+                                            : 0;
+        if (r < 0)
+                return r;
         r = jail_enter(&session->jail, JAIL_WITHOUT_FLEET, error);
         if (r < 0)
                 return r;
+        if (session->command.is_from_script)
+                return collect(session, &receiving, stored, error);
         r = receive_project(&receiving, &commit, error);
         if (r < 0)
                 return r;
@@ -96,17 +131,21 @@ static int unpack(Session *session, Error *error) {
 static int run_child(Session *session, Stage stage, int socket) {
         const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
         Error error = ERROR_NONE;
+        int r;
 
         if (relay_redirect(socket) < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0)
                 return CLI_FAILED;
         (void)close(null);
-        (void)close(session->files[GATE_FILE_OUTPUT]);
+        if (stage != STAGE_UNPACK || !session->command.is_from_script)
+                (void)close(session->files[GATE_FILE_OUTPUT]);
         (void)close(session->files[GATE_FILE_ERRORS]);
         /* A push that took the key's slot out of turn would wait for an earlier one that needs the slot. */
         if (stage == STAGE_UNPACK && gate_command_await(&session->key, &session->command, &session->ticket) != 0)
                 return CLI_FAILED;
-        if (stage == STAGE_UNPACK)
-                return unpack(session, &error) < 0 ? cli_fail(GATE_PROGRAM, "%s", error.text) : CLI_OK;
+        if (stage == STAGE_UNPACK) {
+                r = unpack(session, &error);
+                return r < 0 ? cli_fail(GATE_PROGRAM, "%s", error.text) : r;
+        }
         (void)close(session->files[GATE_FILE_INPUT]);
         (void)close(session->files[GATE_FILE_SLOT]);
         if (jail_enter(&session->jail, JAIL_WITH_FLEET, &error) < 0)
@@ -214,6 +253,8 @@ static int run_command(Session *session, Error *error) {
         r = jail_follow_fleet(&session->jail, error);
         if (r < 0)
                 return r;
+        if (command->is_from_script)
+                relay_print(&session->relay, "+ relay\n");
         return run_stage(session, command->changes ? STAGE_CHANGE : STAGE_READ, error);
 }
 

@@ -6,11 +6,14 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "base/encode.h"
 #include "base/pass-files.h"
 #include "base/text.h"
+#include "cli/context/script.h"
 #include "cli/gate/service/gate.h"
 #include "cli/gate/service/slots.h"
 #include "cli/verb.h"
+#include "os/caller.h"
 
 enum { LOOK_MSEC = 200 };
 
@@ -43,10 +46,32 @@ static int fail_closed(int number) {
                         strerror(number));
 }
 
+/* The script sends its words through the link. One that is too long is cut so that it is still too long. */
+static int read_command(GateRequest *request, Error *error) {
+        const char *given = getenv("SSH_ORIGINAL_COMMAND") ?: "";
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const StringList *words;
+
+        TEXT_COPY(request->command, given);
+        if (!str_equals(given, "script serve"))
+                return 0;
+        if (caller_open(STDIN_FILENO, STDOUT_FILENO, error) < 0)
+                return -EBADMSG;
+        words = &caller_get()->words;
+        (void)buffer_append_string(&text, GATE_SCRIPT_WORDS " ");
+        for (size_t i = 0; i < words->length; i++) {
+                (void)shell_quote(slice_from(words->items[i]), &text);
+                (void)buffer_append_byte(&text, ' ');
+        }
+        TEXT_COPY(request->command, text_of(&text));
+        return buffer_failed(&text);
+}
+
 int gate_shell(const char *id) {
         const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = GATE_SOCKET};
         _cleanup_close_ int slots = open(SLOTS_FILE, O_WRONLY | O_CLOEXEC), service = -1;
         const int files[GATE_FILES] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, slots};
+        Error error = {.text = "out of memory"};
         GateRequest request = {0};
         uint8_t code;
         ssize_t sent;
@@ -57,7 +82,10 @@ int gate_shell(const char *id) {
                 return cli_refuse(GATE_PROGRAM, "this user has no shell, and only serves deploy keys");
         (void)prctl(PR_SET_DUMPABLE, 0); /* the sessions of all keys have the same user */
         TEXT_COPY(request.id, id);
-        TEXT_COPY(request.command, getenv("SSH_ORIGINAL_COMMAND") ?: "");
+        if (str_equals(getenv("SSH_ORIGINAL_COMMAND") ?: "", "faering context script"))
+                return cli_end(script_print_installer(GATE_PROGRAM));
+        if (read_command(&request, &error) < 0)
+                return cli_fail(GATE_PROGRAM, "%s", error.text);
         if (!wait_for_slot(slots, &request))
                 return CLI_FAILED;
         service = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
