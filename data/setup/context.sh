@@ -1,19 +1,19 @@
 #!/bin/sh
-# Adds a context if this computer can use one, and says how to deploy.
+# Lets this computer deploy: with a context of the real program, or else with the script, which needs only ssh.
+SHIPPED_SCRIPT=$(cd "$SETUP_FOLDER/../remote" && pwd)/faering
+# shellcheck source=data/remote/install.sh
+. "$SETUP_FOLDER/../remote/install.sh"
 
-explain_ssh() {
-    parse_login "$(login_of "$1")"
-    case $LOGIN_TARGET in
-        *@*:*) copy="'${LOGIN_TARGET%@*}@[${LOGIN_TARGET##*@}]:'" ;;
-        *:*) copy="'[$LOGIN_TARGET]:'" ;;
-        *) copy=$LOGIN_TARGET: ;;
+print_script() {
+    cat "$SHIPPED_SCRIPT"
+}
+
+# Usage: say_command COMMAND CONTEXT. The context is "* NAME" if it is selected.
+say_command() {
+    case $2 in
+        \**) echo "In the folder of a Compose file, \"$1 deploy\" now runs it on this cluster." ;;
+        *) echo "In the folder of a Compose file, \"$1 --context $2 deploy\" runs it on this cluster." ;;
     esac
-    cat <<END
-To deploy the Compose file in the folder myapp, copy it to a machine, and run the command there:
-
-    scp -r ${LOGIN_PORT:+-P $LOGIN_PORT }myapp $copy
-    ssh -t ${LOGIN_PORT:+-p $LOGIN_PORT }$LOGIN_TARGET $(cut -c 1-5 "$WORK/sudo-$1")faering deploy myapp/compose.yaml
-END
 }
 
 # Prints "NAME" of this computer's context with full access to the cluster $1, or "* NAME" if it is selected.
@@ -37,17 +37,63 @@ add_context() {
         echo "If the cluster was restored on other machines, run \"faering context remove ${context#\* }\", and then setup again."
         return 1
     fi
-    case $context in
-        \**) echo 'In the folder of a Compose file, "faering deploy" now runs it on this cluster.' ;;
-        *) echo "In the folder of a Compose file, \"faering --context $context deploy\" runs it on this cluster." ;;
-    esac
+    say_command faering "$context"
+}
+
+# ---- the script ----
+
+wants_script() {
+    [ -z "$YES" ] || return 0
+    [ -t 0 ] || return 1
+    printf 'This computer has no faering command. Install a script as %s, which runs it over ssh? [Y/n] ' "$SCRIPT"
+    read -r answer || return 1
+    case $answer in '' | [Yy] | [Yy][Ee][Ss]) ;; *) return 1 ;; esac
+}
+
+# Sets COMMAND to what the user types. A script that is there already is renewed without a question.
+offer_script() {
+    COMMAND=$SHIPPED_SCRIPT
+    case $COMMAND in *[!A-Za-z0-9/._-]*) COMMAND=$(quote "$COMMAND") COMMAND=${COMMAND# } ;; esac
+    find_place || return 0
+    if [ -e "$SCRIPT" ]; then
+        cmp -s "$SCRIPT" "$SHIPPED_SCRIPT" || write_script || complain "cannot renew $SCRIPT"
+    elif wants_script && write_script; then
+        echo "Installed $SCRIPT."
+    else
+        return 0
+    fi
+    advise_on_path
+    COMMAND=faering
+}
+
+# Prints as find_context does, for the context that has one of this run's logins.
+find_script_context() {
+    sh "$SHIPPED_SCRIPT" context list | awk -v name="$CONTEXT" '
+        NR == FNR { given[$0]; next }
+        { mark = sub(/^\* /, "") ? "* " : "" }
+        { for (i = 2; i <= NF; i++) if ($i in given && (name == "" || $1 == name) && (found == "" || mark != "")) found = mark $1 }
+        END { print found }' "$WORK/logins" -
+}
+
+# This run has just used the logins, so the script need not try them, and need not ask for sudo's password again.
+add_script_context() {
+    context=$(find_script_context) context=${context#\* }
+    [ -n "$context$CONTEXT" ] || context=$(on "$1" cluster | sed -n 's/^fact cluster //p')
+    # shellcheck disable=SC2046 # a list of words
+    FAERING_LOGINS_WORK=yes sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-$context}" "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
+    say_command "$COMMAND" "$(find_script_context)"
+}
+
+has_real_program() {
+    program=$(command -v "$FAERING") && ! is_our_script "$program"
 }
 
 say_how_to_deploy() {
     voter=$(lines_of voter)
     if grep -q '^here ' "$WORK/plan"; then
         echo 'This computer belongs to the cluster. As root, "faering deploy" runs a Compose file on it.'
-    elif ! command -v "$FAERING" >/dev/null || ! add_context "$voter"; then
-        explain_ssh "$voter"
+    elif ! has_real_program || ! add_context "$voter"; then
+        offer_script
+        add_script_context "$voter"
     fi
 }

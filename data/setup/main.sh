@@ -1,7 +1,7 @@
 #!/bin/sh
 # "./setup" and "faering setup": makes a cluster of machines that ssh reaches, adds machines, upgrades and reboots them.
 #
-# It gathers facts over ssh, has plan.awk decide, shows the plan, asks, and takes the plan's steps. It remembers nothing
+# It gathers facts over ssh, has plan.awk decide, shows the plan, asks, and takes the plan's steps. It remembers no steps
 # on this computer: each run finds out what is left to do. Beside ssh and tar it uses only what every POSIX system has, and git if it is there.
 set -euf
 SETUP_FOLDER=${SETUP_FOLDER:-$(dirname "$0")}

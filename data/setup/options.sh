@@ -122,7 +122,6 @@ check_arguments() {
     if [ -n "$INSTALL_ONLY" ] && { [ -n "$REBOOT$CONTEXT$NETWORK$ACCEPT" ] || grep -q ' wish vote-only$' "$WORK/facts"; }; then
         refuse "--install-only makes no cluster, so it takes no --network, --vote-only, --reboot, --accept-problems or --context"
     fi
-    [ -z "$CONTEXT" ] || command -v "$FAERING" >/dev/null || refuse "--context needs the command faering, which this computer does not have"
     [ -z "$PACKAGES" ] || [ -d "$PACKAGES" ] || refuse "--packages needs a folder with .deb files, and \"$PACKAGES\" is no folder"
     [ -z "$REPOSITORY$REPOSITORY_KEY" ] || check_repository
     for program in ssh tar; do

@@ -44,7 +44,8 @@ def prepare_computer(computer: Host, machines: list[Host], has_sshd: bool = Fals
     """Its user has the script in CLONE, may log in to the machines, and knows them as m1, m2 and so on. `has_sshd`: they run Debian's own."""
     computer.sh(f"useradd -m {USER}; mkdir -p {HOME}/.ssh {CLONE}/data; ssh-keygen -q -t ed25519 -N '' -f {HOME}/.ssh/id_ed25519")
     shutil.copy(ROOT / "setup", computer.path(CLONE))
-    shutil.copytree(ROOT / "data/setup", computer.path(f"{CLONE}/data/setup"))
+    for folder in ("data/setup", "data/remote"):
+        shutil.copytree(ROOT / folder, computer.path(f"{CLONE}/{folder}"))
     for host in machines:
         if has_sshd:
             host.write("/root/.ssh/authorized_keys", computer.read(f"{HOME}/.ssh/id_ed25519.pub"))
@@ -60,14 +61,15 @@ def prepare_computer(computer: Host, machines: list[Host], has_sshd: bool = Fals
 class Terminal:
     """One shell in `folder`, with a terminal. `answers` says what its user types after which question. `transcript` is all that it has shown."""
 
-    def __init__(self, computer: Host, as_root: bool = False, home: str = HOME, folder: str = CLONE):
-        self.answers = {r"\[y/N\] \Z": "y"}
+    def __init__(self, computer: Host, as_root: bool = False, home: str = HOME, folder: str = CLONE, become: list[str] | None = None):
+        """`become` takes the place of the other three: it goes before the shell, and ends with env and its variables."""
+        self.answers = {r"\[(y/N|Y/n)\] \Z": "y"}
         self.transcript = ""
         self.fd, other = pty.openpty()
-        weakref.finalize(self, os.close, self.fd)
+        self.hang_up = weakref.finalize(self, os.close, self.fd)
         user = [] if as_root else ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
-        shell = ["setsid", "--ctty", "--wait", *user, "env", f"--chdir={folder}", f"HOME={home}", "PS1=<ended with $?>", "PS2=",
-                 "bash", "--norc", "--noediting"]
+        shell = ["setsid", "--ctty", "--wait", *(become or [*user, "env", f"--chdir={folder}", f"HOME={home}"]), "PS1=<ended with $?>", "PS2=",
+                 "/bin/bash", "--norc", "--noediting"]
         self.process = subprocess.Popen(computer.command(*shell), stdin=other, stdout=other, stderr=other)  # pylint: disable=consider-using-with
         os.close(other)
         self.read_until(PROMPT)
