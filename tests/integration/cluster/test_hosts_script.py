@@ -1,0 +1,173 @@
+"""Daily work through the script, with each kit of programs: arguments, streams, terminals, and the files of the user's computer."""
+import hashlib
+import json
+import re
+import shlex
+from collections.abc import Iterator
+
+import pytest
+from computers import KITS, Desk, User, desk, needs_desk
+from hosts import wait_until
+
+pytestmark = needs_desk
+FOLDER = "my shop's \"café\" $x"
+ENTER = f"cd {shlex.quote(FOLDER)} &&"
+COMPOSE = """name: NAME
+services:
+  web:
+    build: .
+    command: sleep 100000
+    init: true
+    environment: [GREETING, "FROM_FILE=${FROM_FILE}", "STAGE=${STAGE:-none}", "UNUSED=literal"]
+    volumes:
+      - ./sjø & land:/www:ro
+      - data:/data
+volumes:
+  data:
+"""
+BIG_MIB = 20
+MANY = 2500  # their names need several runs of tar
+
+
+@pytest.fixture(scope="module", name="one")
+def desk_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Desk]:
+    with desk(tmp_path_factory.mktemp("script")) as one:
+        yield one
+
+
+@pytest.fixture(scope="module", name="user", params=list(KITS))
+def user_fixture(request: pytest.FixtureRequest, one: Desk) -> User:
+    """Has deployed an application with its own name."""
+    user = one.user(request.param)
+    files = {"compose.yaml": COMPOSE.replace("NAME", user.name), "Dockerfile": "FROM bb\nCOPY . /app\n", ".env": "FROM_FILE=secret-of-env\n",
+             ".dockerignore": "node_modules\n.git\n.env\n*.log\n!kept.log\n", ".gitignore": "node_modules\n.env\n", "kept.log": "", "other.log": "",
+             "sjø & land/blåbær 'syltetøy'.html": "jam\n", "-dash/back\\slash\r": "odd\n", "run.sh": "#!/bin/sh\n"}
+    for name, text in files.items():
+        user.write(f"{FOLDER}/{name}", text)
+    user.ok(f"""{ENTER} chmod +x run.sh && ln -s run.sh link && mkdir -p node_modules/big empty many && (cd many && seq -f '%0100g' {MANY} | /usr/bin/xargs touch) &&
+        dd if=/dev/urandom of=node_modules/big/blob bs=1M count={BIG_MIB} status=none &&
+        git init -q && git add . && git commit -q -m 'The first page' &&
+        GREETING=$'two\\nlines' STAGE=live UNUSED=unused-value faering deploy --yes""")
+    return user
+
+
+def received(one: Desk) -> int:
+    return int(one.machines.sh("m1", "cat /sys/class/net/host0/statistics/rx_bytes"))
+
+
+def test_the_project_is_that_of_this_computer(user: User) -> None:
+    listing = user.ok(f"{ENTER} faering app exec web -- busybox find /app /www").split("\n")
+    assert {"/app/empty", "/app/kept.log", "/app/link", "/www/blåbær 'syltetøy'.html", "/app/-dash/back\\slash"} <= set(listing)
+    assert len([name for name in listing if name.startswith("/app/many/")]) == MANY
+    assert not [name for name in listing if re.search(r"node_modules|\.env$|other.log|\.git/", name)]
+    assert user.ok(f"faering app exec {user.name} web -- busybox stat -c '%u %a %F' /app/run.sh /app/link") == "0 755 regular file\n0 777 symbolic link\n"
+    variables = user.ok(f"faering app exec {user.name} web -- busybox env")
+    assert "GREETING=two\nlines\n" in variables and "FROM_FILE=secret-of-env\n" in variables and "STAGE=live\n" in variables
+    commit = user.ok(f"{ENTER} git rev-parse --short=7 HEAD").strip()
+    assert re.search(rf"{user.name}@pc .*{commit}.*The first page", user.ok(f"{ENTER} faering app versions"))
+
+
+def test_a_second_deploy_is_unchanged_and_sends_nothing_ignored(one: Desk, user: User) -> None:
+    before = received(one)
+    assert "unchanged" in user.ok(f"GREETING=$'two\\nlines' STAGE=live faering deploy {shlex.quote(FOLDER)}/compose.yaml --yes")
+    assert received(one) - before < (BIG_MIB << 20) / 4
+
+
+def test_arguments_input_and_exit_codes_arrive(user: User) -> None:
+    words = ["select 'a b', \"c\"", "", "$HOME `id` \\ *", "two\nlines", "æøå", "--context", "x"]
+    said = user.ok(f"faering app exec {user.name} web -- busybox printf '<%s>' {shlex.join(words)}")
+    assert said == "".join(f"<{word}>" for word in words)
+    done = user.run(f"faering app exec {user.name} web -- sh -c 'busybox cat; echo warning >&2; exit 255'", "input\0with zero")
+    assert (done.returncode, done.stdout, done.stderr) == (255, "input\0with zero", "warning\n")
+    assert "unknown command" in user.ends_with(2, "faering nonsense")
+    assert user.ok("while read -r line; do faering app list >/dev/null; echo $line; done", "a\nb\n") == "a\nb\n"
+    assert json.loads(user.ok("faering app list -o json"))
+    assert "ONLY_HERE=yes" in user.ok(f"ONLY_HERE=yes faering app exec {user.name} web -e ONLY_HERE -- busybox env")
+    user.ok(f"faering app env set {user.name}-later PIPED && faering app env set {user.name}-later --env-file <(echo B=2)", "value\n")
+    assert {"PIPED", "B"} <= set(user.ok(f"faering app env list {user.name}-later").split())
+
+
+def test_terminals_arrive_as_they_are(user: User) -> None:
+    probe = f"faering app exec {user.name} web -- sh -c 'for n in 0 1; do [ -t $n ] && echo tty$n || echo pipe$n; done'"
+    with user.terminal() as terminal:
+        assert terminal.ok(probe).split() == ["tty0", "tty1"]
+        assert terminal.ok(f"{probe} | cat").split() == ["pipe0", "pipe1"]
+        terminal.ok(f"faering app exec {user.name} web -- busybox printf 'a\\nb\\n' >plain")
+        assert user.path("plain").read_bytes() == b"a\nb\n"
+        for redirection in ("", ">said"):
+            terminal.answers = {r"\[y/N\] \Z": "n"}
+            assert "nothing was changed" in terminal.ends_with(1, f"faering app remove {user.name} {redirection}")
+            terminal.answers = {r"assphrase[^\n]*: \Z": "very-hidden"}
+            assert "very-hidden" not in terminal.ok(f"faering backup typed.backup {redirection}")
+            assert " echo " in terminal.ok("stty -a")
+
+
+@pytest.mark.parametrize("line", ["faering events --follow", "faering app logs NAME -f | cat",
+                                  "faering app run NAME web -- sh -c 'trap \"echo farewell; exit 7\" INT; echo begun; while :; do sleep 0.1; done'"])
+def test_ctrl_c_ends_the_command_there(one: Desk, user: User, line: str) -> None:
+    with user.terminal() as terminal:
+        terminal.begin(line.replace("NAME", user.name))
+        if "run" in line:
+            terminal.read_until("begun\n")
+        else:
+            wait_until("the command runs", lambda: len(one.machines.run("m1", "pgrep", "-f", "^faering context serve").stdout.split()) > 1)
+        terminal.send("\x03")
+        done = terminal.finish()
+        assert (done.returncode, "farewell" in done.stdout) == (7, True) if "run" in line else done.returncode in (0, 130), done.stdout
+        wait_until("nothing is left", lambda: one.machines.run("m1", "pgrep", "-f", "^faering context").returncode == 1)
+    assert not list(user.computer.path("/tmp").glob("faering.*"))
+
+
+def test_files_are_copied_to_and_from_this_computer(one: Desk, user: User) -> None:
+    user.ok(f"""mkdir -p "out put" 'tree/sub dir' && cp {shlex.quote(FOLDER)}/node_modules/big/blob tree && ln tree/blob tree/twin &&
+        echo é >'tree/sub dir/é' && ln -s /etc/passwd tree/link && faering app cp {user.name} tree web:/data &&
+        faering app exec {user.name} web -- busybox ln /data/tree/blob /data/tree/third &&
+        faering app cp {user.name} web:/data/tree "out put" && rm "out put/tree/third" && diff -r --no-dereference tree "out put/tree" &&
+        echo kept >"out put/tree/own" && faering app cp {user.name} web:/data/tree/. "out put/tree" &&
+        faering app cp {user.name} 'web:/data/tree/sub dir/é' . && faering app cp {user.name} web:/data/tree/blob renamed""")
+    assert user.path("out put/tree/own").exists() and user.path("é").read_text() == "é\n"
+    assert user.path("renamed").read_bytes() == user.path("out put/tree/third").read_bytes() == user.path("tree/blob").read_bytes()
+    assert user.path("renamed").stat().st_uid == user.kit.user
+    assert one.machines.sh("m1", "find /root /run/faering/sent /var/tmp -name 'blob' -o -name 'faering-??????' -o -name renamed") == ""
+    assert user.ok(f"faering app exec {user.name} web -- busybox stat -c %u /data/tree") == "0\n"
+
+
+def test_exports_backups_and_keys_are_here(user: User) -> None:
+    blob = hashlib.sha256(user.path(f"{FOLDER}/node_modules/big/blob").read_bytes()).hexdigest()
+    user.ok(f"""faering app cp {user.name} {shlex.quote(FOLDER)}/node_modules/big/blob web:/data/exported &&
+        faering volume export {user.name}_data -o 'the data.tar' && faering app exec {user.name} web -- busybox rm /data/exported &&
+        faering volume import {user.name}_data 'the data.tar' --yes && faering volume import {user.name}_second --yes <'the data.tar' &&
+        echo passphrase >.hidden && faering backup --passphrase-file .hidden 'søndag.backup' &&
+        faering cert create for-{user.name} && faering cert revoke --file for-{user.name}/cert.pem && faering files add notes a=.hidden""")
+    wait_until("it runs again", lambda: blob in user.run(f"faering app exec {user.name} web -- busybox sha256sum /data/exported").stdout)
+    for name in ("the data.tar", "søndag.backup", f"for-{user.name}/key.pem"):
+        assert user.path(name).stat().st_mode & 0o777 == 0o600 and user.path(name).stat().st_size > 100
+    assert not list(user.path(".").glob(".faering.*"))
+
+
+def test_the_servers_files_never_stand_in(one: Desk) -> None:
+    user = one.user("dash")
+    one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
+    one.machines.write("m1", "/root/compose.yaml", "services: {web: {image: bb}}\n")
+    for line in ("deploy /srv/there/compose.yaml --yes", "files add x /srv/there", "volume import xx /srv/there/compose.yaml --yes",
+                 "app allow x /root/compose.yaml", "entrance add-cert /root/compose.yaml /root/compose.yaml", "backup /srv/there/b --passphrase-file <(echo x)"):
+        assert "No such file" in user.ends_with(1, f"faering {line}"), line
+    assert "there is no compose.yaml" in user.ends_with(1, "faering deploy")
+    for line in ("cluster leave", "host status", "restore x", "containers ps", "local up", "fleet ssh m1", "store import x --data-dir y", "offsite restore"):
+        assert "does not work through the script" in user.ends_with(1, f"faering {line}"), line
+    for line, name in (("faering backup --directory /srv", "--directory"), ("faering fleet --tunnel x ls", "--tunnel"), ("faering setup m1", "setup"),
+                       ("ETCDCTL_ENDPOINTS=x faering store ls", "ETCDCTL_ENDPOINTS")):
+        assert name in user.ends_with(2, line)
+
+
+def test_a_file_outside_the_project_needs_naming(one: Desk) -> None:
+    user = one.user("dash")
+    user.write("outside/shared.env", "A=1\n")
+    user.write("inner/compose.yaml", "services: {web: {image: bb, env_file: ../outside/shared.env}}\n")
+    advice = re.search(r"put (FAERING_SEND=\S+) before", user.ends_with(1, "cd inner && faering deploy --dry-run"))[1]
+    user.ok(f"cd inner && {advice} faering deploy --dry-run")
+
+
+def test_times_are_those_of_this_computer(one: Desk, user: User) -> None:
+    hours = {zone: user.ok(f"TZ={zone} faering events").split("\n")[0] for zone in ("UTC0", "ABC-5")}
+    assert hours["UTC0"] != hours["ABC-5"], one
