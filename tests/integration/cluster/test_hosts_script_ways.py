@@ -1,0 +1,174 @@
+"""How the script reaches a cluster: sudo, jump hosts, several voters and contexts, a slow line, and one that breaks."""
+import re
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+from computers import Desk, User, desk, needs_desk
+from hosts import Host, wait_until
+from setups import append
+
+pytestmark = needs_desk
+SECRET = "only-in-this-project"
+SHOP = "services:\n  web: {image: bb, command: sleep 100000, init: true, env_file: .env, volumes: ['./www:/www:ro']}\n"
+
+
+@pytest.fixture(scope="module", name="three")
+def desk_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Desk]:
+    with desk(tmp_path_factory.mktemp("ways"), 3) as three:
+        yield three
+
+
+def write_shop(user: User, name: str) -> None:
+    user.write(f"{name}/compose.yaml", SHOP)
+    user.write(f"{name}/.env", f"PASSWORD={SECRET}\n")
+    user.write(f"{name}/www/index.html", "hello\n")
+
+
+def add_login(host: Host, name: str, user: User, rule: str) -> None:
+    host.sh(f"useradd -m -s /bin/bash -p $(openssl passwd -6 sesame) {name}; mkdir /home/{name}/.ssh; echo 127.0.1.1 $(cat /etc/hostname) >>/etc/hosts")
+    host.write(f"/home/{name}/.ssh/authorized_keys", user.public_key)
+    host.write(f"/home/{name}/.bashrc", "printf 'a greeting without a line break' >&2\n" if name == "free" else "")
+    host.path("/etc/sudoers").touch(0o440)
+    append(host, "/etc/sudoers", f"Defaults use_pty\n{rule and f'{name} {rule}'}\n")
+
+
+def commands_on(host: Host) -> list[str]:
+    return host.run("pgrep", "-f", "^faering context serve").stdout.split()
+
+
+def test_sudo_with_and_without_a_password(three: Desk) -> None:
+    user, host = three.newcomer("admin", "mac"), three.machines.hosts["m1"]
+    for name, rule in (("free", "ALL=(ALL) NOPASSWD: ALL"), ("asked", "ALL=(ALL) ALL"), ("nobodys", "")):
+        add_login(host, name, user, rule)
+    user.ok("ssh free@m1 faering context script | sh -s free free@m1")
+    write_shop(user, "sudo")
+    user.ok("cd sudo && faering deploy --yes")
+    assert "there is no terminal" in user.ends_with(1, "faering context add asked asked@m1")
+    with user.terminal() as terminal:
+        terminal.answers = {}
+        terminal.begin("faering context add asked asked@m1")
+        for password in ("wrong", "sesame"):
+            terminal.read_until("Password for sudo at asked@m1: ")
+            terminal.send(f"{password}\n")
+        assert terminal.finish().returncode == 0
+        terminal.answers = {r"sudo at \S+: \Z": "sesame"}
+        assert "piped" in terminal.ok("echo piped | faering --context asked app exec sudo web -- busybox cat")
+        assert "/dev/" in terminal.ok("faering --context asked app exec sudo web -- busybox tty")
+        assert "needs root or sudo" in terminal.ends_with(1, "faering context add other nobodys@m1")
+        assert "sesame" not in terminal.transcript
+    assert re.findall(r"^(\*?) +(\w+) ", user.ok("faering context list"), re.M) == [("", "asked"), ("*", "free")]
+
+
+def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
+    user = three.newcomer("chooser", "busybox")
+    user.ok("ssh root@m1 faering context script | sh -s one root@m1 && faering context add two root@m2:22")
+    tried = "2>&1 >/dev/null; cat ~/.config/faering/ssh/*/last; rm ~/.config/faering/ssh/*/last"
+    user.ok("rm ~/.config/faering/ssh/*/last")
+    for line, login in (("faering app list", "m1"), ("faering app list --context=two", "m2:22"), ("FAERING_CONTEXT=two faering app list", "m2:22"),
+                        ("FAERING_CONTEXT=two faering --context one app list", "m1"), ("faering context use two >/dev/null; faering app list", "m2:22")):
+        assert user.ok(f"{line} {tried}") == f"root@{login}\n", line
+    for line, code, text in (("--context three status", 1, "no context"), ("--context default status", 2, "this computer"), ("status --context", 2, "needs a name"),
+                             ("context add ../x root@m1", 2, "not a name"), ("context add x 'root@m1;id'", 2, "not a login"),
+                             ("context add x root@m1:23", 1, "no context was added")):
+        assert text in user.ends_with(code, f"faering {line}")
+    assert "no cluster is chosen" in user.ends_with(1, "faering context remove two && faering status")
+    assert user.ok("ls -A .config/faering/ssh") == "one\n"
+
+
+def test_the_dashboard_opens_on_this_computer(three: Desk) -> None:
+    user = three.user("mac")
+    with user.terminal() as terminal:
+        terminal.begin("faering dashboard")
+        origin, code = re.search(r"(http://\S+)/#code=(\w+)", terminal.read_until(r"#code=\w+\n")).groups()
+        assert "ssh -N" not in terminal.transcript
+        assert "<html" in user.ok(f"curl -sS {origin}/") and user.ok(f"curl -fsS -H 'Origin: {origin}' -d {code} {origin}/api/login")
+        assert "cannot listen on port" in user.ends_with(1, f"faering context add two root@m2 && faering --context two dashboard --port {origin.rpartition(':')[2]}")
+        terminal.send("\x03")
+        assert terminal.finish().returncode == 0
+    user.ends_with(7, f"curl -s {origin}/")
+
+
+def test_a_connection_that_the_user_keeps_is_shared(three: Desk) -> None:
+    user = three.newcomer("keeper", "dash")
+    user.write(".ssh/config", "ControlMaster auto\nControlPath ~/.ssh/kept-%h\nControlPersist 10m\n")
+    user.ok("ssh root@m1 faering context script | sh -s prod root@m1 && rm .ssh/id_ed25519")
+    try:
+        write_shop(user, "kept")
+        user.ok("cd kept && faering deploy --dry-run")
+        with user.terminal() as terminal:
+            terminal.begin("faering dashboard")
+            origin = re.search(r"(http://\S+)/#", terminal.read_until(r"#code=\w+\n"))[1]
+            terminal.send("\x03")
+            assert terminal.finish().returncode == 0
+        user.ends_with(7, f"curl -s {origin}/")
+    finally:
+        user.ok("ssh -O exit root@m1")
+
+
+def test_a_slow_line_and_a_jump_host(three: Desk) -> None:
+    user = three.newcomer("jumper", "mac")
+    user.write(".ssh/config", "Host inside\n  HostName h2\n  HostKeyAlias m2\n  User root\n  ProxyJump root@m1\n")
+    write_shop(user, "far")
+    with three.delayed("m1", 100), user.terminal() as terminal:
+        terminal.ok("ssh inside faering context script | sh -s prod inside")
+        terminal.ok("cd far && faering deploy")
+        terminal.ok("faering app cp web:/www/index.html served")
+        terminal.begin("faering app run web -- sh -c 'trap \"echo farewell >&2; exit 7\" INT; echo begun >&2; while :; do sleep 0.1; done' >/dev/null")
+        terminal.read_until("begun\n")
+        terminal.send("\x03")
+        done = terminal.finish()
+        assert (done.returncode, "farewell" in done.stdout) == (7, True), done.stdout
+    assert user.path("far/served").read_text() == "hello\n"
+
+
+def find_secret(host: Host) -> str:
+    """In the files of the machine, and in those that any of its processes sees."""
+    return host.run("sh", "-c", f"grep -rls {SECRET} /tmp /var/tmp /root /run/faering/sent /proc/[0-9]*/root/run/faering/sent").stdout
+
+
+@pytest.mark.parametrize("fault", ["line", "kill"])
+def test_nothing_stays_on_the_server(three: Desk, fault: str) -> None:
+    user, host, name = three.user("dash"), three.machines.hosts["m1"], f"broken-{fault}"
+    user.write(f"{name}/compose.yaml", "services:\n  web: {build: .}\n")
+    user.write(f"{name}/Dockerfile", "FROM bb\nRUN echo building; sleep 1000\n")
+    user.ok(f"cd {name} && echo {SECRET} >.env && (echo {SECRET}; head -c 3000000 /dev/zero) >large")
+    with three.delayed("m1", 0) as relay, subprocess.Popen(user.command(f"cd {name} && faering deploy --yes"), stdout=subprocess.PIPE, text=True) as deploy:
+        assert any(line.strip() == "building" for line in deploy.stdout)
+        assert {line.rpartition("/")[2] for line in find_secret(host).split()} == {".env", "large"}
+        assert all(line.startswith("/proc/") for line in find_secret(host).split())
+        if fault == "line":
+            relay.kill()
+        else:
+            host.ok("kill", "-KILL", *commands_on(host))
+        assert deploy.wait() != 0
+    wait_until("the command has ended", lambda: not commands_on(host) and not find_secret(host))
+
+
+def test_an_export_that_breaks_off_leaves_the_old_file(three: Desk) -> None:
+    user = three.user("dash")
+    user.ok("mkdir -p full; head -c 50000000 /dev/urandom >full/noise; tar -C full -c . | faering volume import full --yes --to m1; echo old >full.tar")
+    with three.delayed("m1", 100) as relay, subprocess.Popen(user.command("faering volume export full -o full.tar")) as export:
+        wait_until("a piece has arrived", lambda: any(one.stat().st_size > 0 for one in user.path(".").glob(".faering.*/data")), step=0.01)
+        relay.kill()
+        assert export.wait() != 0
+    assert user.path("full.tar").read_text() == "old\n" and not list(user.path(".").glob(".faering.*"))
+
+
+def test_the_next_voter_takes_over(three: Desk) -> None:
+    """The context has only m1, and has heard of the others from it."""
+    user, hosts = three.newcomer("patient", "dash"), three.machines.hosts
+    user.ok("ssh root@m1 faering context script | sh -s prod root@m1")
+    wait_until("m1 has named both others", lambda: user.ok("faering version >/dev/null; wc -l <.config/faering/ssh/prod/voters") == "2\n")
+    hosts["m1"].ok("systemctl", "stop", "faering-fleet")
+    assert "m1 is passed over" in user.ok("faering machine list")
+    assert user.ok("faering machine list 2>&1 >/dev/null") == ""
+    hosts["m1"].ok("systemctl", "start", "faering-fleet")
+    wait_until("m1 works again", lambda: hosts["m1"].run("fleetctl", "list-machines").returncode == 0)
+    last = user.ok("cut -d ' ' -f 2 .config/faering/ssh/prod/last").strip()
+    hosts[last].pull_plug()
+    wait_until("another voter answers", lambda: user.run("faering store set /after failover").returncode == 0)
+    hosts["m1"].pull_plug()
+    wait_until("the last voter says what is wrong", lambda: "majority" in user.run("faering status").stdout)
+    next(host for host in hosts.values() if host.leader).pull_plug()
+    assert "no voter of the context" in user.ends_with(255, "faering status")
