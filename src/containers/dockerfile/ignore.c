@@ -71,7 +71,7 @@ bool ignore_may_have_exceptions(const StringList *patterns, const char *path) {
                 if (patterns->items[i][0] != '!')
                         continue;
                 /* a pattern with a star before the folder's end may lead anywhere */
-                if (strcspn(pattern, "*?[\\") < length ||
+                if (strcspn(pattern, "*?[\\") < min_of(length, strlen(pattern)) ||
                     (strncmp(pattern, path, length) == 0 && pattern[length] == '/'))
                         return true;
         }
