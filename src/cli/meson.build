@@ -49,6 +49,8 @@ faering = executable('faering', 'main.c', include_directories: source_root, impl
 
 unit_tests += [{'folder': 'cli', 'dependencies': [cli_dep], 'names': ['listing', 'verb-read']}]
 unit_tests += [{'folder': 'cli/backup', 'dependencies': [cli_dep], 'names': ['regular']}]
+unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['rules']}]
+fuzzers += [{'name': 'script-link', 'dependencies': [cli_dep]}]
 fuzzers += [{'name': 'template', 'dependencies': [cli_dep]}, {'name': 'gate-command', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['spec', 'template']}]
 unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['majority']}]

@@ -18,7 +18,6 @@ enum {
         PIECE = 1 << 16,
         REMARK_MAX = 1 << 16,
         AHEAD_BODY_MAX = 1 << 16,
-        HELLO_MAX = 4 << 20,
         SILENCE_MSEC = 300 * 1000,
 };
 
@@ -269,7 +268,7 @@ int caller_link_send(Slice data, const char *format, ...) {
 /* ---- the link ---- */
 
 /* A login shell may have printed something without a line break before. */
-CallerAnswer *caller_link_open(int input, int output) {
+const char *caller_link_begin(int input, int output) {
         uint8_t secret[MARK_BYTES];
 
         caller_link_close();
@@ -279,7 +278,7 @@ CallerAnswer *caller_link_open(int input, int output) {
         if (encode_hex(&own.mark, secret, sizeof(secret)) < 0)
                 (void)lose(-ENOMEM);
         (void)put(slice_from("\n"));
-        return caller_link_ask(HELLO_MAX, "hello %s", text_of(&own.mark));
+        return text_of(&own.mark);
 }
 
 void caller_link_close(void) {

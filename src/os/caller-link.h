@@ -15,8 +15,8 @@ typedef struct CallerAnswer {
         Buffer body, remark;
 } CallerAnswer;
 
-/* Borrows the descriptors. Returns the answer to "hello" as caller_link_ask() does. */
-CallerAnswer *caller_link_open(int input, int output);
+/* Borrows the descriptors. Returns the link's new mark, which the first request must tell the script. */
+const char *caller_link_begin(int input, int output);
 
 /* Forgets the link and all answers. */
 void caller_link_close(void);

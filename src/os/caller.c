@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "os/caller-link.h"
 
-enum { VALUE_MAX = 1 << 20 };
+enum { VALUE_MAX = 1 << 20, GREETING_MAX = 4 << 20 };
 
 static Caller the_caller;
 
@@ -84,7 +84,7 @@ int caller_parse(Slice greeting, Caller *caller) {
 }
 
 int caller_open(int input, int output, Error *error) {
-        CallerAnswer *answer = caller_link_open(input, output);
+        CallerAnswer *answer = caller_link_ask(GREETING_MAX, "hello %s", caller_link_begin(input, output));
         int r;
 
         if (answer->result < 0)

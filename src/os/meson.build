@@ -48,4 +48,4 @@ os_dependencies = [base_dep, libuv, library_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 
-unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'link-lease', 'neighbor', 'port-trial', 'process', 'run-program', 'socket-holder', 'socket-owner', 'start-program', 'user-file']}]
+unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['caller', 'cgroup', 'file', 'folder', 'link', 'link-lease', 'neighbor', 'port-trial', 'process', 'run-program', 'socket-holder', 'socket-owner', 'start-program', 'user-file']}]

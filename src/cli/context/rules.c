@@ -89,14 +89,14 @@ static int check_option(const char *word, Error *error) {
                          (int)(name + option.length - word), word);
 }
 
+/* fleet's variables would steer most groups. */
 static int check_variable(const char *group, const char *name, Error *error) {
-        const char *owner = str_starts_with(name, "ETCDCTL_")    ? "store"
-                            : str_starts_with(name, "FLEETCTL_") ? "fleet"
-                                                                 : "backup";
+        const bool steers = str_starts_with(name, "ETCDCTL_")    ? str_equals(group, "store")
+                            : str_starts_with(name, "FLEETCTL_") ? !is_one_of(group, "store backup help version")
+                                                                 : str_equals(group, "backup");
 
-        if (!str_equals(group, owner))
-                return 0;
-        return error_set(error, -EINVAL, "%s is set, and has no effect through the script. Unset it", name);
+        return steers ? error_set(error, -EINVAL, "%s is set, and has no effect through the script. Unset it", name)
+                      : 0;
 }
 
 int script_check_command(const Caller *caller, Error *error) {

@@ -73,6 +73,27 @@ def test_a_second_deploy_is_unchanged_and_sends_nothing_ignored(one: Desk, user:
     assert received(one) - before < (BIG_MIB << 20) / 4
 
 
+def test_only_the_variables_that_the_project_uses_are_sent(one: Desk) -> None:
+    user = one.user("dash")
+    user.write("tapped/ssh", '#!/usr/bin/bash\n[[ $* != *"context serve"* ]] || exec < <(tee -a ~/sent)\nexec /usr/bin/ssh "$@"\n')
+    user.write("variables/live.env", "FROM_FILE=${IN_FILE}\nBARE\n")
+    user.write("variables/compose.yaml", """# $IN_COMMENT
+services:
+  web:
+    image: bb
+    command: echo $$ESCAPED ${GIVEN}
+    env_file: ${STAGE:?}.env
+    environment: {LITERAL: text, INHERITED: null}
+    secrets: [token]
+secrets: {token: {environment: TOKEN}}
+""")
+    used, unused = ["IN_FILE", "BARE", "INHERITED", "TOKEN"], ["IN_COMMENT", "ESCAPED", "LITERAL", "GIVEN", "ELSEWHERE"]
+    settings = " ".join(f"{name}=value-of-{name}" for name in used + unused)
+    user.ok(f"chmod +x tapped/ssh && cd variables && PATH=~/tapped:$PATH STAGE=live {settings} faering deploy --dry-run -e GIVEN=x")
+    sent = user.path("sent").read_text()
+    assert [name for name in used + unused if f"value-of-{name}" in sent] == used
+
+
 def test_arguments_input_and_exit_codes_arrive(user: User) -> None:
     words = ["select 'a b', \"c\"", "", "$HOME `id` \\ *", "two\nlines", "æøå", "--context", "x"]
     said = user.ok(f"faering app exec {user.name} web -- busybox printf '<%s>' {shlex.join(words)}")
@@ -168,6 +189,6 @@ def test_a_file_outside_the_project_needs_naming(one: Desk) -> None:
     user.ok(f"cd inner && {advice} faering deploy --dry-run")
 
 
-def test_times_are_those_of_this_computer(one: Desk, user: User) -> None:
+def test_times_are_those_of_this_computer(user: User) -> None:
     hours = {zone: user.ok(f"TZ={zone} faering events").split("\n")[0] for zone in ("UTC0", "ABC-5")}
-    assert hours["UTC0"] != hours["ABC-5"], one
+    assert hours["UTC0"] != hours["ABC-5"]
