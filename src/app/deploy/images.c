@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "app/deploy/build-modes.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/image-origin.h"
 #include "app/deploy/images-confined.h"
@@ -34,6 +35,7 @@ typedef struct Resolver {
         DockerClient *engine; /* of the first */
         const char *awaited;  /* the one of the servers whose announcement was last waited for */
         const json_t *model;  /* of the service whose image is obtained */
+        BuildModes modes;     /* of its build; zeroed with a deploy key */
         StringList aliases;   /* with a deploy key: each name that a build would have given, and then its tag */
         /* While a build can take the place of the named image, this gets the reason of a failed pull. Otherwise NULL. */
         Error *pull_failure;
@@ -43,6 +45,7 @@ static void resolver_deinit(Resolver *resolver) {
         json_decref(resolver->known);
         string_list_deinit(&resolver->servers);
         string_list_deinit(&resolver->aliases);
+        build_modes_deinit(&resolver->modes);
         (void)docker_close(resolver->engine);
 }
 
@@ -486,6 +489,8 @@ static int list_arguments(const Resolver *resolver, const json_t *wanted, const 
                 r = string_list_take(words, str_printf("--platform=%s", json_text(wanted, "platform")));
         if (r == 0 && dockerfile)
                 r = string_list_take(words, str_printf("--file=%s", dockerfile));
+        if (r == 0 && build_modes_option(&resolver->modes))
+                r = string_list_add(words, build_modes_option(&resolver->modes));
         if (r == 0 && resolver->wishes.pull)
                 r = string_list_add(words, "--pull");
         for (size_t i = 0; r == 0 && i < json_array_size(arguments); i++) {
@@ -555,11 +560,10 @@ static bool is_image_of(const Service *service, const json_t *found) {
 }
 
 /* 0.3.0 has built by the classic rules. A service keeps them for as long as they give the image that it has. */
-static int build_image(Resolver *resolver, Service *service, const json_t *wanted, const char *name, JsonAnswer *ret) {
+static int build_by_own_rules(Resolver *resolver, Service *service, const json_t *wanted, const char *name,
+                              JsonAnswer *ret) {
         const Service *old = version_service(resolver->app->state.current, service->name);
 
-        if (resolver->wishes.confined)
-                return build_confined(resolver, service, wanted, name, ret);
         if (old && old->image.is_built && !old->has_buildkit_rules && !*(getenv(RULES_VARIABLE) ?: "")) {
                 if (!resolver->wishes.no_cache && build_by_rules(resolver, wanted, name, false, ret) == 0 &&
                     is_image_of(old, ret->json))
@@ -572,6 +576,39 @@ static int build_image(Resolver *resolver, Service *service, const json_t *wante
         if (*(getenv(RULES_VARIABLE) ?: ""))
                 (void)str_parse_bool(slice_from(getenv(RULES_VARIABLE) ?: ""), &service->has_buildkit_rules);
         return build_by_rules(resolver, wanted, name, true, ret);
+}
+
+/* 0.4.0 has not noted the modes of a context, so both kinds are tried. Returns whether one of them gives the running image. */
+static bool find_running_modes(Resolver *resolver, const Service *old, const json_t *wanted, const char *name,
+                               JsonAnswer *ret) {
+        for (int tries = 0; tries < 2; tries++) {
+                if (build_by_rules(resolver, wanted, name, old->has_buildkit_rules, ret) != 0)
+                        break;
+                if (is_image_of(old, ret->json))
+                        return true;
+                json_answer_deinit(ret);
+                build_modes_swap(&resolver->modes);
+        }
+        resolver->modes.packed = resolver->modes.own;
+        return false;
+}
+
+static int build_image(Resolver *resolver, Service *service, const json_t *wanted, const char *name, JsonAnswer *ret) {
+        App *app = resolver->app;
+        const Service *old = resolver->wishes.no_cache ? NULL : version_service(app->state.current, service->name);
+        const json_t *arguments = json_object_get(wanted, "arguments");
+        const char *context = json_item(arguments, json_array_size(arguments) - 1);
+
+        if (resolver->wishes.confined)
+                return build_confined(resolver, service, wanted, name, ret);
+        build_modes_deinit(&resolver->modes);
+        if (build_modes_choose(app, old, resolver->wishes.project->directory, context, &resolver->modes) < 0)
+                return app_out_of_memory(app);
+        if (old && resolver->modes.may_differ && find_running_modes(resolver, old, wanted, name, ret))
+                service->has_buildkit_rules = old->has_buildkit_rules;
+        else if (build_by_own_rules(resolver, service, wanted, name, ret) != 0)
+                return UI_FAILED;
+        return build_modes_note(app, &resolver->modes, old, service) < 0 ? app_out_of_memory(app) : 0;
 }
 
 static int build(Resolver *resolver, Service *service, const json_t *wanted, json_t **ret) {

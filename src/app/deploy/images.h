@@ -18,7 +18,7 @@ typedef struct ImageWishes {
         AppBuilder *builder;    /* NULL: nothing is built, pulled or tagged */
         /* NULL with full access. For a deploy key, the images whose repositories it may use with the cluster's log-ins, or as the machines have them. */
         const StringList *confined;
-        const ComposeProject *project; /* for the lines in refusals; needed with `confined` */
+        const ComposeProject *project; /* for its folder, and for the lines in refusals */
         /* Needed with `confined`, and gets each image that the key may not use. Once it has any entry, nothing is built or kept. */
         KeyRefusals *refusals;
 } ImageWishes;

@@ -1,4 +1,5 @@
 app_deploy_sources = files(
+  'build-modes.c',
   'checkout.c',
   'claims.c',
   'confine.c',

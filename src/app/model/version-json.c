@@ -179,6 +179,9 @@ static int read_service(Version *version, const char *name, const json_t *record
                 return -ENOMEM;
         if (keep_text(&service->room, json_text(notes, "source"), &service->source) < 0)
                 return -ENOMEM;
+        service->context_mode = json_count(notes, "contextMode");
+        if (keep_text(&service->room, json_text(notes, "contextCheckout"), &service->context_checkout) < 0)
+                return -ENOMEM;
         if (list_read(json_object_get(notes, "madePaths"), &service->made_paths) < 0)
                 return -ENOMEM;
         return read_writes(service, json_object_get(notes, "writable"));
@@ -315,6 +318,10 @@ static json_t *write_notes(const Service *service) {
         if (set_unless_empty(notes, "severalWritersAt", json_from_list(&service->several_writers_at)) < 0)
                 return NULL;
         if (*service->source && json_object_set_new(notes, "source", json_string(service->source)) < 0)
+                return NULL;
+        if (service->context_mode > 0 &&
+            json_object_update_new(notes, json_pack("{s:i, s:s}", "contextMode", (int)service->context_mode,
+                                                    "contextCheckout", service->context_checkout)) < 0)
                 return NULL;
         if (set_unless_empty(notes, "madePaths", json_from_list(&service->made_paths)) < 0)
                 return NULL;

@@ -76,6 +76,7 @@ Service *version_add_service(Version *version, const char *name) {
                              .source = "",
                              .schedule = "",
                              .cleaned = "",
+                             .context_checkout = "",
                              .image = {.name = "", .use = "", .tag = "", .platform = ""}};
         if (keep_text(&service->room, name, &service->name) < 0 ||
             array_reserve(&version->services, &version->capacity, version->n_services + 1) < 0 ||

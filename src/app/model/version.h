@@ -97,6 +97,9 @@ typedef struct Service {
         const char *source; /* the bundle with its Compose files, or SERVICE_NO_VARIABLES; "": none was kept */
         ServiceImage image;
         ServiceInputs inputs;
+        /* The mode of the top folder of its build's context as that was packed, or 0, and the checkout that had this mode. */
+        unsigned context_mode;
+        const char *context_checkout;
         bool has_buildkit_rules; /* its image was built by them */
         bool has_old_unit;       /* its unit is still the one that 0.3.0 has written */
         bool has_old_variables;  /* its env_file lacks the stored variables, as with 0.4.0 */

@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <tar.h>
 
 #include "client/docker/client.h"
 #include "containers/dockerfile/dockerfile.h"
@@ -19,28 +20,36 @@
 #include "os/start-program.h"
 #include "os/user-file.h"
 
-enum { BLOCK = 512, TAR_MAGIC_AT = 257 };
+enum { BLOCK = 512, TAR_MODE_AT = 100, TAR_SIZE_AT = 124, TAR_SUM_AT = 148, TAR_TYPE_AT = 156, TAR_MAGIC_AT = 257 };
 
 #define OWN_NAME ".dockerfile"
+
+static void end_child(pid_t child) {
+        if (child > 0) {
+                (void)kill(child, SIGTERM);
+                (void)waitpid(child, NULL, 0);
+        }
+}
 
 void build_context_deinit(BuildContext *context) {
         if (context->archive >= 0)
                 (void)close(context->archive);
-        if (context->tar > 0) {
-                (void)kill(context->tar, SIGTERM);
-                (void)waitpid(context->tar, NULL, 0);
-        }
+        end_child(context->converter);
+        end_child(context->tar);
         buffer_deinit(&context->before);
         free(context->dockerfile);
 }
 
 int build_context_end(BuildContext *context, Error *error) {
-        int status = 0;
+        int status = 0, of_converter = 0;
 
         if (context->tar > 0)
                 (void)waitpid(context->tar, &status, 0);
-        context->tar = 0;
-        return status == 0 ? 0 : error_set(error, -EIO, "tar could not pack all files of the context");
+        if (context->converter > 0)
+                (void)waitpid(context->converter, &of_converter, 0);
+        context->tar = context->converter = 0;
+        return status == 0 && of_converter == 0 ? 0
+                                                : error_set(error, -EIO, "tar could not pack all files of the context");
 }
 
 /* ---- tar ---- */
@@ -132,6 +141,79 @@ static int read_ignored(const char *folder, const char *dockerfile, StringList *
         return r;
 }
 
+/* ---- other modes ---- */
+
+static void set_checksum(char head[static BLOCK]) {
+        unsigned sum = 0;
+
+        memset(head + TAR_SUM_AT, ' ', 8); /* the sum itself counts as blanks */
+        for (size_t i = 0; i < BLOCK; i++)
+                sum += (unsigned char)head[i];
+        (void)snprintf(head + TAR_SUM_AT, 8, "%06o", sum);
+}
+
+/* Extended headers have the mode 644, too. Theirs means nothing. */
+static void convert_header(char head[static BLOCK], bool group_writes) {
+        const unsigned mode = strtoul(head + TAR_MODE_AT, NULL, 8) & ALLPERMS & ~(unsigned)S_IWGRP;
+
+        if (mode != 0644 && mode != 0755)
+                return;
+        (void)snprintf(head + TAR_MODE_AT, 8, "%07o", mode | (group_writes ? S_IWGRP : 0));
+        set_checksum(head);
+}
+
+/* The size in the records of an extended header, each "LENGTH KEY=VALUE\n", or 0. A file of 8 GiB has it only there. */
+static uint64_t find_extended_size(const char *records, size_t length) {
+        for (size_t at = 0, step = 1; at < length && step > 0; at += step) {
+                char *rest;
+
+                step = strtoul(records + at, &rest, 10);
+                if (str_starts_with(rest, " size="))
+                        return strtoull(rest + strlen(" size="), NULL, 10);
+        }
+        return 0;
+}
+
+/* Copies what our own tar writes. Its option --mode would also change a private file. */
+static bool convert_archive(FILE *from, FILE *to, bool group_writes) {
+        uint64_t extended_size = 0;
+        char head[BLOCK + 1] = "", block[BLOCK];
+
+        while (fread(head, BLOCK, 1, from) == 1) {
+                const uint64_t size = extended_size ?: strtoull(head + TAR_SIZE_AT, NULL, 8);
+                _cleanup_buffer_ Buffer records = BUFFER_INIT;
+
+                convert_header(head, group_writes);
+                if (fwrite(head, BLOCK, 1, to) != 1)
+                        return false;
+                for (uint64_t done = 0; done < size; done += BLOCK)
+                        if (fread(block, BLOCK, 1, from) != 1 || fwrite(block, BLOCK, 1, to) != 1 ||
+                            (head[TAR_TYPE_AT] == 'x' && buffer_append(&records, block, BLOCK) < 0))
+                                return false;
+                extended_size = head[TAR_TYPE_AT] == 'x' ? find_extended_size(buffer_string(&records) ?: "", size) : 0;
+        }
+        return !ferror(from) && fflush(to) == 0;
+}
+
+int build_context_convert_modes(BuildContext *context, bool group_writes, Error *error) {
+        _cleanup_close_ int packed = -1, converted = -1;
+        int ends[2];
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return error_set_errno(error, -errno, "cannot make a pipe");
+        packed = context->archive;
+        context->archive = ends[0];
+        converted = ends[1];
+        context->converter = fork();
+        if (context->converter == 0) {
+                FILE *from = fdopen(packed, "r"), *to = fdopen(converted, "w");
+
+                (void)close(context->archive);
+                _exit(!from || !to || !convert_archive(from, to, group_writes));
+        }
+        return context->converter < 0 ? error_set_errno(error, -errno, "cannot start a process") : 0;
+}
+
 /* ---- the Dockerfile ---- */
 
 static int read_all(int from, Buffer *to) {
@@ -147,19 +229,16 @@ static int read_all(int from, Buffer *to) {
 static int bring_dockerfile(BuildContext *context, Slice text) {
         static const char zeros[BLOCK];
         char head[BLOCK] = OWN_NAME;
-        unsigned sum = 0;
 
         (void)snprintf(head + 100, 8, "%07o", 0644);
         (void)snprintf(head + 108, 8, "%07o", 0);
         (void)snprintf(head + 116, 8, "%07o", 0);
         (void)snprintf(head + 124, 12, "%011zo", text.length);
         (void)snprintf(head + 136, 12, "%011o", 0);
-        (void)snprintf(head + 148, 10, "%8s0", ""); /* the sum counts as blanks; a file */
+        head[TAR_TYPE_AT] = REGTYPE;
         (void)snprintf(head + TAR_MAGIC_AT, 6, "ustar");
         (void)snprintf(head + TAR_MAGIC_AT + 6, 3, "00");
-        for (size_t i = 0; i < sizeof(head); i++)
-                sum += (unsigned char)head[i];
-        (void)snprintf(head + 148, 8, "%06o", sum);
+        set_checksum(head);
         context->dockerfile = strdup(OWN_NAME);
         (void)buffer_append(&context->before, head, sizeof(head));
         (void)buffer_append(&context->before, text.data, text.length);
@@ -177,7 +256,7 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
 
         if (dockerfile && str_equals(dockerfile, "-")) {
                 r = read_all(STDIN_FILENO, &text);
-                return r < 0 ? r : bring_dockerfile(context, buffer_slice(&text));
+                return r < 0 ? r : bring_dockerfile(context, buffer_text(&text));
         }
         if (dockerfile && user_file_is_stream(dockerfile)) {
                 r = user_file_read_repeatably(dockerfile, DOCKERFILE_SIZE_MAX, &text, error);
@@ -197,7 +276,7 @@ static int find_dockerfile(BuildContext *context, const char *root, const char *
                 return context->dockerfile ? 0 : -ENOMEM;
         }
         r = user_file_read_repeatably(path, DOCKERFILE_SIZE_MAX, &text, error);
-        return r < 0 ? r : bring_dockerfile(context, buffer_slice(&text));
+        return r < 0 ? r : bring_dockerfile(context, buffer_text(&text));
 }
 
 /* ---- all ---- */
@@ -240,10 +319,14 @@ int build_context_open_folder(const char *folder, const char *dockerfile, BuildC
         _cleanup_string_list_ StringList ignored = {0};
         _cleanup_close_ int names = memfd_create("names", MFD_CLOEXEC);
         _cleanup_free_ char *root = NULL;
-        int r = names < 0 ? -errno : prepare_folder(&context, folder, dockerfile, &ignored, &root, error);
+        int r;
 
-        if (r >= 0)
-                r = list_folder(root, &ignored, names, error);
+        if (names < 0)
+                return -errno;
+        r = prepare_folder(&context, folder, dockerfile, &ignored, &root, error);
+        if (r < 0)
+                return r;
+        r = list_folder(root, &ignored, names, error);
         if (r >= 0 && lseek(names, 0, SEEK_SET) < 0)
                 r = -errno;
         if (r >= 0)
@@ -289,7 +372,7 @@ int build_context_open_input(const char *dockerfile, BuildContext *ret, Error *e
                 if (r >= 0)
                         r = read_all(STDIN_FILENO, &text);
                 if (r >= 0)
-                        r = bring_dockerfile(&context, buffer_slice(&text));
+                        r = bring_dockerfile(&context, buffer_text(&text));
                 context.archive = open("/dev/null", O_RDONLY | O_CLOEXEC);
         }
         if (r < 0 || context.archive < 0 || !context.dockerfile)

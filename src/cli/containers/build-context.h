@@ -10,10 +10,14 @@ typedef struct BuildContext {
         Buffer before;    /* is sent before it */
         char *dockerfile; /* its path in the archive */
         pid_t tar;        /* 0: none */
+        pid_t converter;  /* between tar and `archive`; 0: none */
 } BuildContext;
 
 /* `dockerfile`: as --file has it, "-" for standard input; NULL: "Dockerfile" in the folder. */
 int build_context_open_folder(const char *folder, const char *dockerfile, BuildContext *ret, Error *error);
+
+/* After build_context_open_folder(): the modes 644 and 755 become 664 and 775, or the other way round. All others stay. */
+int build_context_convert_modes(BuildContext *context, bool group_writes, Error *error);
 
 /* Standard input: an archive, or a Dockerfile alone. */
 int build_context_open_input(const char *dockerfile, BuildContext *ret, Error *error);

@@ -20,6 +20,7 @@ typedef struct BuildFlags {
         /* Only a deploy with a key sets these. Its `variables` take the place of the environment. */
         bool confined;
         StringList allowed, aliases, variables;
+        bool with_group_write, without_group_write; /* only a deploy sets these; see app/deploy/build-modes.h */
 } BuildFlags;
 
 static void build_flags_deinit(BuildFlags *flags) {
@@ -233,6 +234,8 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         if (r >= 0 && !is_url(place))
                 r = str_equals(place, "-") ? build_context_open_input(flags->dockerfile, &context, &error)
                                            : build_context_open_folder(place, flags->dockerfile, &context, &error);
+        if (r >= 0 && context.tar > 0 && (flags->with_group_write || flags->without_group_write))
+                r = build_context_convert_modes(&context, flags->with_group_write, &error);
         if (r < 0)
                 return cli_fail(group->program, "%s", error.text[0] ? error.text : strerror(-r));
         format_target(flags, context.dockerfile ?: flags->dockerfile, is_url(place) ? place : NULL, &target);
@@ -307,6 +310,8 @@ int containers_verb_build(void *userdata, VerbCall *call) {
                 {"confined-image", 0, OPTION_LIST, "IMAGE", NULL, NULL, &flags.allowed, NULL},
                 {"confined-alias", 0, OPTION_LIST, "IMAGE", NULL, NULL, &flags.aliases, NULL},
                 {"confined-variable", 0, OPTION_LIST, "NAME=VALUE", NULL, NULL, &flags.variables, NULL},
+                {"with-group-write", 0, OPTION_SWITCH, NULL, NULL, NULL, &flags.with_group_write, NULL},
+                {"without-group-write", 0, OPTION_SWITCH, NULL, NULL, NULL, &flags.without_group_write, NULL},
                 REFUSED("allow", "PERMISSION"),
                 REFUSED("annotation", "NAME=VALUE"),
                 REFUSED("attest", "TYPE"),

@@ -3,18 +3,26 @@ src/app/draft/test-owners.c has the rules for owners."""
 import base64
 import itertools
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 from applications import QUICK_CHECK, Application, service
 from computers import Desk, desk, needs_desk
 from deploy_keys import Key
 from host_machines import HostMachines
+from hosts import wait_until
+from released_build import LAST_RELEASE, boot_build, build_release
+from stores import BUILD
 
 pytestmark = needs_desk
 
 FILL = "umask 002; mkdir -p data/sub conf; for f in data/file data/sub/run conf/page conf/key token settings; do echo a >$f; done; chmod 600 conf/key token"
 LARGE = "; head -c 4000000 /dev/zero | tee data/large >conf/large"
 USE = "cat /run/secrets/token /conf/key; touch /data/new /data/file /data/sub/new /missing/new"
+SOURCES = "umask 002; chmod 775 .; mkdir -p src/sub; cd src; for f in page run key shared $(seq -f %0120g 1); do echo a >$f; done; " \
+          "chmod +x run; chmod 600 key; chmod 666 shared; ln -f page twin; ln -sf page link; seq 100000 >sub/long; cd .."
+BUILT = "/src/sub /src/page /src/twin /src/run /src/key /src/shared"
+KEEPS = "keeps the file modes of its earlier builds"
 NUMBERS = itertools.count(1)
 VARIANT = pytest.mark.variant
 
@@ -217,3 +225,89 @@ def test_a_chown_on_linux_reaches_the_secret_of_a_root_service(one: HostMachines
         assert "unchanged" in on_linux(app, "chown -R 1000:1000 .")
         on_linux(app, "chown 33 token")
         assert rights(app, "/run/secrets/token") == ["33:1000:600"]
+
+
+# ---- the modes in a build ----
+
+
+def modes(app: Application) -> str:
+    return " ".join(app.sh("web", f"stat -c %a {BUILT}").split())
+
+
+def in_second_checkout(app: Application, script: str = "true", options: str = "") -> str:
+    """As Elsewhere, but with the real program on m1."""
+    return app.machines.sh("m1", f"cd {copy_project(app, script)}; faering deploy --yes {options} 2>&1")
+
+
+@pytest.mark.parametrize("way", ["script", pytest.param("program", marks=VARIANT)])
+def test_a_build_is_unchanged_by_the_umask_of_a_checkout(one: HostMachines, on_mac: Elsewhere, way: str) -> None:
+    other = on_mac if way == "script" else in_second_checkout
+    with built(one, "umask", "COPY src /src") as app:
+        assert KEEPS not in on_linux(app, SOURCES)
+        starts = app.starts()
+        said = other(app)
+        assert "unchanged" in said and f"{KEEPS} (664 and 775)" in said and app.starts() == starts, said
+
+        other(app, "chmod +x src/page; chmod 640 src/run")
+        assert modes(app) == "775 775 775 640 600 666"
+        said = on_linux(app)
+        assert "unchanged" in said and KEEPS not in said, said
+
+        assert KEEPS not in other(app, "true", "--no-cache")
+        assert modes(app) == "755 755 755 640 600 666"
+        said = on_linux(app)
+        assert "unchanged" in said and f"{KEEPS} (644 and 755)" in said, said
+
+
+@VARIANT
+def test_the_same_checkout_and_a_push_build_with_their_own_modes(one: HostMachines) -> None:
+    with built(one, "own", "COPY src /src") as app:
+        on_linux(app, SOURCES)
+        on_linux(app, "chmod g-w src/page")
+        assert modes(app) == "775 644 644 775 600 666"
+        assert KEEPS not in by_key(app) and modes(app).startswith("755 644 644 755")
+        assert KEEPS not in on_linux(app) and modes(app) == "775 644 644 775 600 666"
+        assert KEEPS not in on_linux(app, "chmod -R g-w .") and modes(app) == "755 644 644 755 600 646"
+
+
+@VARIANT
+def test_a_private_top_folder_says_nothing_of_the_umask(one: HostMachines) -> None:
+    with built(one, "private", "COPY src /src") as app:
+        on_linux(app, f"{SOURCES}; chmod 700 .")
+        said = one.sh("m1", f"mkdir -p /srv/second; cp -a {app.folder} /srv/second; cd /srv/second/{app.name}; chmod 775 .; faering deploy --yes 2>&1")
+        assert "unchanged" in said and KEEPS not in said, said
+
+
+# ---- the last release ----
+
+
+def switch_to(build: Path, *apps: Application) -> None:
+    machines = apps[0].machines
+    boot_build(machines.hosts["m1"], build)
+    for app in apps:
+        wait_until("it runs", lambda name=app.name: machines.run("m1", "faering", "app", "exec", name, "web", "--", "true").returncode == 0)
+
+
+@pytest.mark.full
+def test_projects_of_the_last_release_are_unchanged_and_survive_a_fall_back(tmp_path: Path) -> None:
+    released = build_release(LAST_RELEASE)
+    with desk(tmp_path) as office:
+        one, on_mac = office.machines, by_script(office)
+        node, noted = of_node(one), built(one, "noted", "COPY src /src")
+        on_mac(node, fill("large"))
+        on_linux(noted, SOURCES)
+        on_mac(noted, "echo b >src/run")
+
+        switch_to(released, node, noted)
+        node.app("restart")
+        node.sh("web", USE)
+        assert "unchanged" in on_linux(noted)
+        files, image = shop(one, "files", "large"), built(one, "image", "COPY src /src")
+        on_linux(image, SOURCES)
+
+        switch_to(BUILD, files, image)
+        for app in (files, image):
+            starts = app.starts()
+            assert "unchanged" in on_linux(app) and "unchanged" in on_mac(app) and app.starts() == starts
+        assert KEEPS not in on_mac(image, "echo b >src/run") and modes(image) == "755 644 644 755 600 666"
+        assert "unchanged" in on_linux(image)
