@@ -20,7 +20,7 @@
 
 enum {
         LISTING_MAX = 256 << 20,
-        READ_MAX = 64 << 20,
+        READ_MAX = 16 << 20,       /* the script sends one byte more at most */
         ARGUMENTS_MAX = 128 << 10, /* half of what the oldest macOS takes */
         ARGUMENT_COST = 16,
 };

@@ -12,13 +12,13 @@
 #include "base/map.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "os/caller.h"
 
 enum {
         MARK_BYTES = 16,
         PIECE = 1 << 16,
         REMARK_MAX = 1 << 16,
         AHEAD_BODY_MAX = 1 << 16,
-        SILENCE_MSEC = 300 * 1000,
 };
 
 typedef struct Link {
@@ -44,7 +44,7 @@ static int lose(int r) {
 
 static int await(int fd, short events) {
         const int count =
-                TEMP_FAILURE_RETRY(poll(&(struct pollfd){fd, events, 0}, 1, own.is_patient ? -1 : SILENCE_MSEC));
+                TEMP_FAILURE_RETRY(poll(&(struct pollfd){fd, events, 0}, 1, own.is_patient ? -1 : CALLER_SILENCE_MSEC));
 
         return count > 0 ? 0 : lose(-ETIMEDOUT);
 }
@@ -141,7 +141,9 @@ static int read_trailer(Buffer *remark) {
 
 int caller_link_explain(int result, const Buffer *remark, Error *error) {
         if (result == -EOPNOTSUPP)
-                return error_set(error, result, "the script on your computer is too old for this. Install it again");
+                return error_set(
+                        error, result,
+                        "the script on your computer is too old for this. \"faering context script | sh\" renews it");
         if (result == -ECONNRESET || result == -ETIMEDOUT)
                 return error_set(error, result, "the connection to your computer is lost");
         if (result < 0 && buffer_length(remark) > 0 && result != -EMSGSIZE)

@@ -6,6 +6,9 @@
 #include "base/buffer.h"
 #include "base/error.h"
 
+/* sshd may not notice for hours that a computer has vanished. Meanwhile its command would keep its files and its lock. */
+enum { CALLER_SILENCE_MSEC = 5 * 60 * 1000 };
+
 /* What the command's own ssh session carries. */
 typedef enum CallerSession {
         CALLER_OUTPUT,   /* no input */

@@ -57,6 +57,10 @@ static InputUse find_input_use(const StringList *words) {
         if (!*group || group[0] == '-' || is_one_of(group, "status events dashboard help version context") ||
             string_list_contains(words, "--help"))
                 return INPUT_NEVER;
+        /* It may run in the background then, where reading the terminal would stop ssh. */
+        if (is_one_of(group, "deploy app volume machine") && !str_equals(verb, "env") &&
+            (string_list_contains(words, "--yes") || string_list_contains(words, "-y")))
+                return INPUT_NEVER;
         if (!is_one_of(group, "deploy backup") &&
             is_one_of(verb, "list ls ps top logs versions diff keys copies show export local-ca status list-units "
                             "list-unit-files list-machines cat journal explain"))

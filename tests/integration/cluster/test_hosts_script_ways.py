@@ -1,11 +1,13 @@
 """How the script reaches a cluster: sudo, jump hosts, several voters and contexts, a slow line, and one that breaks."""
 import re
+import shutil
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 from computers import Desk, User, desk, needs_desk
 from hosts import Host, wait_until
+from released_build import LAST_RELEASE, build_release
 from setups import append
 
 pytestmark = needs_desk
@@ -145,6 +147,24 @@ def test_nothing_stays_on_the_server(three: Desk, fault: str) -> None:
     wait_until("the command has ended", lambda: not commands_on(host) and not find_secret(host))
 
 
+@pytest.mark.full
+def test_a_computer_that_vanishes_at_a_question_leaves_nothing(three: Desk) -> None:
+    user, host = three.user("dash"), three.machines.hosts["m1"]
+    write_shop(user, "vanishing")
+    user.write("vanishing/www/index.html", SECRET)
+    with user.terminal() as terminal:
+        terminal.answers = {}
+        terminal.begin("cd vanishing && faering deploy --publish web:80=vanishing.example.org")
+        terminal.read_until(r"\[y/N\] ")
+        three.computer.cut()
+        try:
+            assert find_secret(host)
+            wait_until("the command gives up", lambda: not commands_on(host), 400, 1)
+            assert not find_secret(host)
+        finally:
+            three.computer.heal()
+
+
 def test_an_export_that_breaks_off_leaves_the_old_file(three: Desk) -> None:
     user = three.user("dash")
     user.ok("mkdir -p full; head -c 50000000 /dev/urandom >full/noise; tar -C full -c . | faering volume import full --yes --to m1; echo old >full.tar")
@@ -153,6 +173,19 @@ def test_an_export_that_breaks_off_leaves_the_old_file(three: Desk) -> None:
         relay.kill()
         assert export.wait() != 0
     assert user.path("full.tar").read_text() == "old\n" and not list(user.path(".").glob(".faering.*"))
+
+
+@pytest.mark.full
+def test_a_voter_of_the_last_release_is_passed_over(three: Desk) -> None:
+    user, host = three.newcomer("early", "dash"), three.machines.hosts["m1"]
+    program = host.path(host.sh("command -v faering").strip())
+    program.rename(program.with_name("faering-new"))
+    try:
+        shutil.copy(build_release(LAST_RELEASE) / "src/cli/faering", program)
+        assert "0.5.0 or later" in user.ends_with(1, "ssh root@m2 faering context script | sh -s old root@m1")
+        assert "m3" in user.ok("faering context add mixed root@m1 root@m2 && faering machine list")
+    finally:
+        program.with_name("faering-new").replace(program)
 
 
 def test_the_next_voter_takes_over(three: Desk) -> None:
