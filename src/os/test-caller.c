@@ -41,7 +41,8 @@ static void play_script(void) {
                 if (sscanf(line, "+ hello %255s", mark) == 1) {
                         answer(mark, (Slice){GREETING, sizeof(GREETING) - 1}, "ok TAG ");
                 } else if (str_equals(line, "+ read /long\n")) {
-                        memcpy(body + LONG - (strlen(mark) - 1), mark, strlen(mark) - 1);
+                        for (size_t i = 0, length = strlen(mark) - 1; i < length; i++)
+                                body[LONG - length + i] = mark[i];
                         answer(mark, (Slice){body, LONG}, "ok ");
                 } else if (str_equals(line, "+ read /home/me/shop/.env\n")) {
                         answer(mark, slice_from("A=$B\n"), "ok B ");

@@ -77,7 +77,7 @@ int user_file_fetch(const char *path, const UserFileFilter *filter, char **ret, 
 }
 
 bool user_file_is_stream(const char *path) {
-        UserFile file;
+        UserFile file = {0};
 
         if (is_callers(path))
                 return user_file_look(path, &file) == 0 && file.kind == USER_FILE_SPECIAL;

@@ -44,7 +44,8 @@ def user_fixture(request: pytest.FixtureRequest, one: Desk) -> User:
              "sjø & land/blåbær 'syltetøy'.html": "jam\n", "-dash/back\\slash\r": "odd\n", "run.sh": "#!/bin/sh\n"}
     for name, text in files.items():
         user.write(f"{FOLDER}/{name}", text)
-    user.ok(f"""{ENTER} chmod +x run.sh && ln -s run.sh link && mkdir -p node_modules/big empty many && (cd many && seq -f '%0100g' {MANY} | /usr/bin/xargs touch) &&
+    user.ok(f"""{ENTER} chmod +x run.sh && ln -s run.sh link && mkdir -p node_modules/big empty many &&
+        (cd many && seq -f '%0100g' {MANY} | /usr/bin/xargs touch) &&
         dd if=/dev/urandom of=node_modules/big/blob bs=1M count={BIG_MIB} status=none &&
         git init -q && git add . && git commit -q -m 'The first page' &&
         GREETING=$'two\\nlines' STAGE=live UNUSED=unused-value faering deploy --yes""")
@@ -171,7 +172,8 @@ def test_the_servers_files_never_stand_in(one: Desk) -> None:
     one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
     one.machines.write("m1", "/root/compose.yaml", "services: {web: {image: bb}}\n")
     for line in ("deploy /srv/there/compose.yaml --yes", "files add x /srv/there", "volume import xx /srv/there/compose.yaml --yes",
-                 "app allow x /root/compose.yaml", "entrance add-cert /root/compose.yaml /root/compose.yaml", "backup /srv/there/b --passphrase-file <(echo x)"):
+                 "app allow x /root/compose.yaml", "entrance add-cert /root/compose.yaml /root/compose.yaml",
+                 "backup /srv/there/b --passphrase-file <(echo x)"):
         assert "No such file" in user.ends_with(1, f"faering {line}"), line
     assert "there is no compose.yaml" in user.ends_with(1, "faering deploy")
     for line in ("cluster leave", "host status", "restore x", "containers ps", "local up", "fleet ssh m1", "store import x --data-dir y", "offsite restore"):

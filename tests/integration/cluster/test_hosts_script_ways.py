@@ -70,7 +70,8 @@ def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
     for line, login in (("faering app list", "m1"), ("faering app list --context=two", "m2:22"), ("FAERING_CONTEXT=two faering app list", "m2:22"),
                         ("FAERING_CONTEXT=two faering --context one app list", "m1"), ("faering context use two >/dev/null; faering app list", "m2:22")):
         assert user.ok(f"{line} {tried}") == f"root@{login}\n", line
-    for line, code, text in (("--context three status", 1, "no context"), ("--context default status", 2, "this computer"), ("status --context", 2, "needs a name"),
+    for line, code, text in (("--context three status", 1, "no context"), ("--context default status", 2, "this computer"),
+                             ("status --context", 2, "needs a name"),
                              ("context add ../x root@m1", 2, "not a name"), ("context add x 'root@m1;id'", 2, "not a login"),
                              ("context add x root@m1:23", 1, "no context was added")):
         assert text in user.ends_with(code, f"faering {line}")
@@ -85,7 +86,8 @@ def test_the_dashboard_opens_on_this_computer(three: Desk) -> None:
         origin, code = re.search(r"(http://\S+)/#code=(\w+)", terminal.read_until(r"#code=\w+\n")).groups()
         assert "ssh -N" not in terminal.transcript
         assert "<html" in user.ok(f"curl -sS {origin}/") and user.ok(f"curl -fsS -H 'Origin: {origin}' -d {code} {origin}/api/login")
-        assert "cannot listen on port" in user.ends_with(1, f"faering context add two root@m2 && faering --context two dashboard --port {origin.rpartition(':')[2]}")
+        user.ok("faering context add two root@m2")
+        assert "cannot listen on port" in user.ends_with(1, f"faering --context two dashboard --port {origin.rpartition(':')[2]}")
         terminal.send("\x03")
         assert terminal.finish().returncode == 0
     user.ends_with(7, f"curl -s {origin}/")

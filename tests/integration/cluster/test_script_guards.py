@@ -143,7 +143,8 @@ def test_nothing_that_arrives_is_executed(pc: Laptop) -> None:
 def test_only_named_targets_are_written(pc: Laptop) -> None:
     (pc.shop / "door").symlink_to(pc.home)
     before = pc.snapshot()
-    targets = [pc.home / ".bashrc", pc.shop / "compose.yaml", pc.shop / ".git/config", pc.shop, pc.shop / "other", pc.shop / "door/dump.sql", pc.shop / "app", pc.home]
+    targets = [pc.home / ".bashrc", pc.shop / "compose.yaml", pc.shop / ".git/config", pc.shop, pc.shop / "other", pc.shop / "door/dump.sql",
+               pc.shop / "app", pc.home]
     assert set(pc.ask(*(f"create {path}" for path in targets), "keep", "unpack", words="app cp db:/tmp/dump.sql .")) == {"refused"}
     assert pc.ask(f"create {pc.home}", f"create {pc.home}/.ssh", words=f"app cp web:/data/. {pc.home}") == ["refused"] * 2
     pc.ask(("data 9", b"+ unpack\n"))

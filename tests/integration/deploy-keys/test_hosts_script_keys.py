@@ -50,7 +50,8 @@ def test_a_deploy_takes_the_files_variables_and_commit_of_this_computer(one: Des
     before = int(one.machines.sh("m1", "cat /sys/class/net/host0/statistics/rx_bytes"))
     user.ok(f"echo two >'shop/på vei/index.html' && git -C shop commit -qam Second && export TAG='a b' && {DEPLOY} --name shop")
     assert int(one.machines.sh("m1", "cat /sys/class/net/host0/statistics/rx_bytes")) - before < 1_000_000
-    assert user.ok("faering app exec shop web -- sh -c 'cat /www/index.html /run/secrets/token; echo $TAG $PASSWORD; echo /app/*'") == "two\nt\na b stored\n/app/deploy /app/på vei\n"
+    seen = user.ok("faering app exec shop web -- sh -c 'cat /www/index.html /run/secrets/token; echo $TAG $PASSWORD; echo /app/*'")
+    assert seen == "two\nt\na b stored\n/app/deploy /app/på vei\n"
     assert re.search("key:key .*Second", user.ok("faering --context key app versions"))
     assert "unchanged" in user.ok("TAG='a b' faering --context key deploy -p shop $PWD/shop/deploy/compose.yaml")
     assert "unchanged" in user.ok("faering --context key deploy -p shop -f shop/deploy/compose.yaml --env-file <(echo 'TAG=a b')")
