@@ -183,6 +183,14 @@ def test_the_servers_files_never_stand_in(one: Desk) -> None:
         assert name in user.ends_with(2, line)
 
 
+def test_a_unit_names_its_file_and_its_template(one: Desk) -> None:
+    user = one.user("dash")
+    for name in ("units/plain.service", "units/many@.service"):
+        user.write(name, "[Service]\nExecStart=/bin/sleep 1000\n")
+    user.ok("faering fleet submit units/plain units/many@1 && cd units && faering fleet submit many@2.service")
+    assert {"plain.service", "many@1.service", "many@2.service"} <= set(user.ok("faering fleet list-unit-files").split())
+
+
 def test_a_file_outside_the_project_needs_naming(one: Desk) -> None:
     user = one.user("dash")
     user.write("outside/shared.env", "A=1\n")
