@@ -50,12 +50,12 @@ wants_script() {
     case $answer in '' | [Yy] | [Yy][Ee][Ss]) ;; *) return 1 ;; esac
 }
 
-# Sets COMMAND to what the user types. A script that is there already is renewed without a question.
+# Sets COMMAND if the script is installed then. One that is there already is renewed without a question.
 offer_script() {
-    COMMAND=$SHIPPED_SCRIPT
-    case $COMMAND in *[!A-Za-z0-9/._-]*) COMMAND=$(quote "$COMMAND") COMMAND=${COMMAND# } ;; esac
-    find_place || return 0
-    if [ -e "$SCRIPT" ]; then
+    if ! find_place; then
+        [ -z "$SCRIPT" ] || echo "No faering command was installed, because $SCRIPT is something else."
+        return 0
+    elif [ -e "$SCRIPT" ]; then
         cmp -s "$SCRIPT" "$SHIPPED_SCRIPT" || write_script || complain "cannot renew $SCRIPT"
     elif wants_script && write_script; then
         echo "Installed $SCRIPT."
@@ -75,24 +75,38 @@ find_script_context() {
         END { print found }' "$WORK/logins" -
 }
 
+# A run for some of a cluster's machines must not take the others from the context $1.
+has_all_logins() {
+    sh "$SHIPPED_SCRIPT" context list | awk -v name="$1" '
+        NR == FNR { missing[$0]; next }
+        { sub(/^\* /, "") }
+        $1 == name { for (i = 2; i <= NF; i++) delete missing[$i] }
+        END { for (login in missing) exit 1 }' "$WORK/logins" -
+}
+
 # This run has just used the logins, so the script need not try them, and need not ask for sudo's password again.
 add_script_context() {
     context=$(find_script_context) context=${context#\* }
     [ -n "$context$CONTEXT" ] || context=$(on "$1" cluster | sed -n 's/^fact cluster //p')
     # shellcheck disable=SC2046 # a list of words
-    FAERING_LOGINS_WORK=yes sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-$context}" "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
+    has_all_logins "$context" ||
+        FAERING_LOGINS_WORK=yes sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-$context}" "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
     say_command "$COMMAND" "$(find_script_context)"
 }
 
+# The name alone does not tell: it can be a stranger's, and the script gives way to a real program that comes later in PATH.
 has_real_program() {
-    program=$(command -v "$FAERING") && ! is_our_script "$program"
+    "$FAERING" context list 2>/dev/null </dev/null | grep -q '^CURRENT .* CLUSTER '
 }
 
 say_how_to_deploy() {
-    voter=$(lines_of voter)
+    voter=$(lines_of voter) COMMAND=$SHIPPED_SCRIPT
+    case $COMMAND in *[!A-Za-z0-9/._-]*) COMMAND=$(quote "$COMMAND") COMMAND=${COMMAND# } ;; esac
     if grep -q '^here ' "$WORK/plan"; then
         echo 'This computer belongs to the cluster. As root, "faering deploy" runs a Compose file on it.'
-    elif ! has_real_program || ! add_context "$voter"; then
+    elif has_real_program; then
+        add_context "$voter" || add_script_context "$voter"
+    else
         offer_script
         add_script_context "$voter"
     fi

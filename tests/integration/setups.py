@@ -58,6 +58,11 @@ def prepare_computer(computer: Host, machines: list[Host], has_sshd: bool = Fals
     computer.sh(f"chown -R {USER}: {HOME}")
 
 
+def remove_program(computer: Host) -> None:
+    """Hosts have the real program, and most people's computers do not."""
+    computer.sh('rm "$(command -v faering)"')
+
+
 class Terminal:
     """One shell in `folder`, with a terminal. `answers` says what its user types after which question. `transcript` is all that it has shown."""
 
@@ -127,6 +132,11 @@ class Terminal:
         shown = self.transcript
         self.ok(f"mkdir -p \"$(dirname {name})\" && printf %s {shlex.quote(text)} >{name}")
         self.transcript = shown
+
+    def extend_path(self, said: str) -> None:
+        """Runs the line for PATH, if the script's installation has printed one."""
+        for line in re.findall(r"^    (export PATH=.*)", said, re.M):
+            self.ok(line)
 
 
 class Firmware:

@@ -55,7 +55,8 @@ def test_machines_with_only_ipv6(tmp_path: Path) -> None:
         prepare_computer(hosts[2], hosts.hosts[:2])
         hosts[2].sh(LINK_BUSYBOX)
         terminal = Terminal(hosts[2])
-        assert f"'root@[{hosts[0].address}]:'" in terminal.ok(f"{BUSYBOX} --yes root@{hosts[0].address}")
+        terminal.ok(f"{BUSYBOX} --yes root@{hosts[0].address}")
+        assert " up " in terminal.ok("PATH=/opt/busybox ~/.local/bin/faering machine list")
         said = terminal.ok(f"./setup --yes root@m1 'root@[{hosts[1].address}]:22'")
         assert "h2 has only IPv6" in said and "The tunnel works between 2 machines" in said
         assert terminal.ok("faering status --check").count(" up ") == 2
@@ -122,7 +123,8 @@ def test_one_machine_with_sudo_and_busybox(hosts: Hosts, terminal: Terminal) -> 
     computer.write(f"{HOME}/.ssh/config", f"Host first\nHostName {one.address}\nUser core\nProxyJump guest@m2\nRemoteCommand false\nRequestTTY force\n")
     one.sh("usermod -s /bin/bash core; echo 'echo Welcome' >/home/core/.bashrc")
     said = terminal.ok(f"{BUSYBOX} first")
-    assert "ssh -t first sudo faering deploy" in said and "is all right" in said and members(hosts) == ["m1"]
+    assert '"faering deploy" now runs' in said and "is all right" in said and members(hosts) == ["m1"]
+    assert " up " in terminal.ok("PATH=/opt/busybox ~/.local/bin/faering machine list")
     assert "Accepted publickey for guest" in two.journal("test-sshd")
 
 
