@@ -58,6 +58,7 @@ nav:
       - store.md
       - boot.md
       - host-reference.md
+      - contexts.md
       - packages.md
       - settings.md
       - limits.md

@@ -1,7 +1,7 @@
 """The README's commands and then the tutorial, typed word for word into one shell. They take three new servers to applications with HTTPS.
 
-The reader's computer has a clone, and no Faering yet. The hosts have no way out, so a registry of the test answers under the name of
-Docker's while the README is typed. With -s the test prints the transcript."""
+The reader's computer has a clone, and never gets the real program. The hosts have no way out, so a registry of the test answers under
+the name of Docker's while the README is typed. With -s the test prints the transcript."""
 import subprocess
 import sys
 from pathlib import Path
@@ -12,19 +12,11 @@ from hosts import SWITCH_ADDRESS, needs_hosts, wait_until
 from pages import all_blocks
 from reboots import ReaderWithImages
 from servers import new_servers
-from setups import CLONE, USER, append
+from setups import CLONE, HOME, USER
 
 pytestmark = needs_hosts
 REGISTRY = "registry-1.docker.io"
 COMMAND_LINE = "/var/cache/faering/setup/packages/faering-cli.deb"
-
-
-def get_the_command(reader: ReaderWithImages) -> None:
-    """As docs/install.md says."""
-    assert f"`{COMMAND_LINE}`" in (ROOT / "docs/install.md").read_text()
-    append(reader.hosts[3], "/etc/sudoers", f"Defaults !fqdn\n{USER} ALL=(ALL) NOPASSWD: ALL\n")
-    reader.terminal.ok(f"scp -q root@m2:{COMMAND_LINE} . && sudo apt install -y ./faering-cli.deb >/dev/null 2>&1")
-    assert "Nothing is left to do" in reader.terminal.ok("./setup root@m1 root@m2 root@m3")
 
 
 def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
@@ -54,9 +46,9 @@ def test_the_readme_and_then_the_tutorial(tmp_path: Path) -> None:
         try:
             reader.write("pc", written.file_name(), "\n".join(written.lines) + "\n")
             reader.type(setup)
-            assert "compiling: 50 %" in reader.terminal.transcript and "ssh -t root@m1 faering deploy" in reader.terminal.transcript
+            assert "compiling: 50 %" in reader.terminal.transcript and f"Installed {HOME}/.local/bin/faering." in reader.terminal.transcript
             assert [host.path("/usr/bin/gcc").is_symlink() for host in servers] == [True, False, False]
-            get_the_command(reader)
+            assert servers[1].path(COMMAND_LINE).exists() and f"`{COMMAND_LINE}`" in (ROOT / "docs/contexts.md").read_text()
             reader.type(deploy)
             for host in servers:
                 visit = f"curl -sk --resolve shop.example.org:443:{host.address} https://shop.example.org/"

@@ -90,5 +90,5 @@ def test_advice_that_fails_is_found(one):
 @needs_hosts
 def test_a_command_that_fails_without_the_registry_is_found(one):
     with contextlib.suppress(Stuck):
-        one.changes.deploy(one.visitors.sites[0], lambda: one.person.on_server("faering deploy absent.yaml"))
+        one.changes.deploy(one.visitors.sites[0], lambda: one.person.type("faering deploy absent.yaml"))
     assert violated(one) == {Promise.WORKS}

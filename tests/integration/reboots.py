@@ -43,7 +43,11 @@ class ReaderWithImages(HostsReader):
         self.terminal = Terminal(self.hosts[-1], as_root=len(self.hosts) == 3)
 
     def enter(self, machine: str, text: str) -> subprocess.CompletedProcess:
-        return self.terminal.run(text) if machine == "pc" else super().enter(machine, text)
+        if machine != "pc":
+            return super().enter(machine, text)
+        done = self.terminal.run(text)
+        self.terminal.extend_path(done.stdout)
+        return done
 
     def write(self, machine: str, name: str, text: str) -> None:
         assert machine == "pc"

@@ -40,7 +40,7 @@ class Changes:
         if not options:
             return done
         self.journal.count("advice", "followed")
-        return self.despite_registry(site, lambda: self.person.on_server(f"{site.send(site.name)} {options}"))
+        return self.despite_registry(site, lambda: self.person.type(f"{site.send(site.name)} {options}"))
 
     def deploy(self, site: Site, attempt: Callable[[], Done] | None = None) -> str:
         said = self.person.expect(self.try_deploy(site, attempt), f"the deploy of {site.name}")
@@ -103,11 +103,11 @@ class Changes:
         what = what if what in site.images else "db"
         edition, service = f"image{next(self.labels)}", site.running.service if what == "web" else what
         guide_images.publish(self.person.registry, site.images[what], edition)
-        listed = self.despite_registry(site, lambda: self.person.on_server(f"faering app update {site.name} --check"))
+        listed = self.despite_registry(site, lambda: self.person.type(f"faering app update {site.name} --check"))
         if not re.search(rf"^{site.name} +{service} .* newer", listed.stdout, re.M):
             self.journal.violate(Promise.WORKS, f"the newer image of {service} is not listed: {listed.stdout}")
         command = f"faering app update {site.name} {service}"
-        self.person.expect(self.despite_registry(site, lambda: self.person.on_server(command)), command)
+        self.person.expect(self.despite_registry(site, lambda: self.person.type(command)), command)
         site.history.append(replace(site.running, images=tuple((dict(site.running.images) | {what: edition}).items())))
         site.wanted = replace(site.wanted, images=site.running.images)
         self.inspection.served_at_once(site, command)
@@ -134,7 +134,7 @@ class Changes:
             site.compose["x-faering"]["publish"] = f"{site.wanted.service}:{site.port}={site.wanted.host}"
             self.deploy(site)
         elif options:
-            self.deploy(site, lambda: self.person.on_server(f"{site.send(site.name)} {options}"))
+            self.deploy(site, lambda: self.person.type(f"{site.send(site.name)} {options}"))
         else:
             self.deploy(site)
 
@@ -171,9 +171,9 @@ class Changes:
         command = site.send(f"{site.name}-main")
         options = f"--name {site.name}"
         if not isinstance(site, TeamShop):
-            options = advised_options(self.despite_registry(site, lambda: self.person.on_server(command)).stdout)
+            options = advised_options(self.despite_registry(site, lambda: self.person.type(command)).stdout)
         self.edit(site)
-        self.deploy(site, lambda: self.person.on_server(f"{site.send(f'{site.name}-main')} {options}"))
+        self.deploy(site, lambda: self.person.type(f"{site.send(f'{site.name}-main')} {options}"))
 
 
 def spoil(site: Site, how: str) -> None:

@@ -1,7 +1,7 @@
 """A reader of the manual's guides, in ordinary surroundings; pages.py tells how the guides are read.
 
-The reader's computer has no `faering`, and its ssh takes 100 ms for a round trip. It also runs Pebble for Let's Encrypt, rclone's REST server for S3,
-and ntfy. Each server has ufw with the manual's rules. Each prompt has a terminal of its own, on which the reader answers the questions.
+The reader's computer has only the script that setup offers, and its ssh takes 100 ms for a round trip. It also runs Pebble for Let's Encrypt, rclone's REST
+server for S3, and ntfy. Each server has ufw with the manual's rules. Each prompt has a terminal of its own, on which the reader answers the questions.
 """
 import json
 import re
@@ -144,6 +144,7 @@ class GuideReader(HostsReader):
         self.journal.note(f"{machine}# {text}")
         done = self.terminal(machine).run(text)
         self.journal.note(f"exit code {done.returncode} after {time.monotonic() - begun:.1f} s\n{PROGRESS.sub('', done.stdout)}")
+        self.terminal(machine).extend_path(done.stdout)
         return done
 
     def type(self, command: Command) -> None:
@@ -153,7 +154,7 @@ class GuideReader(HostsReader):
         if command.comment == "after the certificate has arrived":
             self.pebble.follow(Pebble.DELIVERED, len(json.loads(self.servers[0].ok("faering", "app", "list", "--json"))))
         super().type(command)
-        if command.text.startswith("./setup root@"):
+        if command.text.startswith("./setup root@m1"):
             self.servers[0].write("/run/pebble.pem", self.computer.read(f"{FOLDER}/tls.pem"))
             self.servers[0].ok("faering", "entrance", "acme", self.pebble.url, "--root", "/run/pebble.pem", "--yes")
         if command.text.startswith("git push"):

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import guide_images
 from hosts import Host, wait_until
 from person import Person
-from setups import CLONE, HOME
+from setups import HOME
 from sites import Feeds, Shop, Site, TeamShop
 
 
@@ -19,7 +19,7 @@ def one_server(person: Person) -> list[Site]:
     old = reader.servers[0]
     reader.point_names("m1")
     reader.follow("one-server", "Install Faering", "Deploy the program")
-    feeds = Feeds(person, "feeds", "feeds.example.org").read_project(old.path("/root/feeds"))
+    feeds = Feeds(person, "feeds", "feeds.example.org").read_project(reader.computer.path(f"{HOME}/feeds"))
     categories = ("curl", "-sSf", "-H", f"Authorization: {feeds.login()['Authorization']}", "https://feeds.example.org/v1/categories")
     reader.computer.ok(*categories, "-d", '{"title": "Boats"}')
     reader.follow("one-server", "Back it up", "Hear of problems")
@@ -34,13 +34,14 @@ def one_server(person: Person) -> list[Site]:
     assert "Boats" in sql(old, "feeds", "SELECT title FROM categories")
 
     old.ok("faering", "offsite", "run")  # as it would within the hour
-    reader.computer.write(f"{CLONE}/offsite.env", old.read("/root/offsite.env"))
     reader.switch_off("m1")
     cluster.cancel("m1")
     cluster.names = reader.rent(1)
     reader.point_names("m2")
+    person.paste_offsite_settings("m2")
     reader.follow("one-server", "If the server is lost")
     assert "Boats" in reader.computer.ok(*categories)
+    assert " m2 " in person.must("faering app ps feeds")
     return [feeds]
 
 
@@ -52,7 +53,7 @@ def team(person: Person) -> list[Site]:
     reader.follow("own-application")
     assert sql(server, "shop", "SELECT item, note FROM orders") == "poster|"
     assert "faering volume rewind shop_db" in terminal.transcript
-    terminal.ok("echo COLOUR=red | ssh root@m1 faering app env set shop --env-file /dev/stdin")
+    terminal.ok("echo COLOUR=red | faering app env set shop --env-file /dev/stdin")
     shop = TeamShop(person, "shop", "shop.example.org").read_project(reader.computer.path(f"{HOME}/shop"))
 
     terminal.ok("echo 'DROP TABLE missing;' >>schema.sql; git commit -qam 'Break the migration'; git push -q origin HEAD:main")
@@ -61,7 +62,6 @@ def team(person: Person) -> list[Site]:
     assert terminal.ok("curl -sS https://shop.example.org") == "Orders\nposter: printed\n"
 
     reader.follow("one-server", "Back it up")  # as the guide's end advises
-    reader.computer.write(f"{CLONE}/offsite.env", server.read("/root/offsite.env"))
     return [shop, TeamShop(person, "shop-staging", "staging.example.org")]
 
 
@@ -72,11 +72,10 @@ def shop_on_three(person: Person) -> list[Site]:
     cluster.names = reader.rent(3)
     first = reader.servers[0]
     reader.follow("high-availability", "Create the cluster", "Deploy the shop")
-    shop = Shop(person, "shop", "shop.example.org").read_project(first.path("/root/shop"))
+    shop = Shop(person, "shop", "shop.example.org").read_project(reader.computer.path(f"{HOME}/shop"))
     reader.pebble.follow(reader.pebble.INVALID)
     wait_until("the first order has failed", lambda: "order" in first.ok("faering", "status").partition("MACHINE")[0])
     reader.follow("high-availability", "Add a floating IP", "Add backups and messages")
-    reader.computer.write(f"{CLONE}/offsite.env", first.read("/root/offsite.env"))
     reader.follow("high-availability", "Pull the plug")
     wait_until("the receiver hears of the recovery", lambda: "recovered" in reader.messages("shop-k7w2q9"))
     reader.terminal("pc").ok("curl -sSf -d item=mug https://shop.example.org")

@@ -1,11 +1,14 @@
-"""The person who runs the machines during a rehearsal. All commands are typed on the computer, and reach a machine by ssh."""
+"""The person who runs the machines during a rehearsal. All commands are typed on the computer: through the script, or behind ssh if they name a machine."""
+import contextlib
 import random
 import shlex
 import subprocess
+from collections.abc import Iterator
 
 from advice import advised, only_looks
 from guides import YES_OR_NO, GuideReader
 from journal import Promise
+from setups import HOME
 
 Done = subprocess.CompletedProcess
 
@@ -18,7 +21,8 @@ class Person:
     def __init__(self, reader: GuideReader, seed: int):
         self.reader, self.cluster, self.journal, self.registry = reader, reader.provider, reader.journal, reader.registry
         self.random = random.Random(seed)
-        self.seat = ""  # the machine on which the next commands run
+        self.seat = ""  # the machine that gets the next pushes, and the commands that do without the script
+        self.has_script = True
 
     def take_seat(self) -> None:
         self.seat = self.random.choice([name for name in self.cluster.names if name not in self.cluster.off])
@@ -26,8 +30,22 @@ class Person:
     def at_home(self, command: str) -> Done:
         return self.reader.enter("pc", self.reader.addresses(command))
 
-    def on_server(self, command: str, machine: str = "") -> Done:
-        done = self.reader.enter("pc", f"ssh -qt root@{machine or self.seat} {shlex.quote(command)}")
+    @contextlib.contextmanager
+    def logging_in(self) -> Iterator[None]:
+        """All commands run on the seat, and projects are copied there."""
+        self.has_script = False
+        try:
+            yield
+        finally:
+            self.has_script = True
+
+    def paste_offsite_settings(self, machine: str) -> None:
+        self.reader.host(machine).write("/root/offsite.env", self.reader.computer.read(f"{HOME}/offsite.env"))
+
+    def type(self, command: str, machine: str = "") -> Done:
+        """It begins in the home folder, here or there."""
+        is_here = self.has_script and not machine
+        done = self.reader.enter("pc", f"(cd; {command})" if is_here else f"ssh -qt root@{machine or self.seat} {shlex.quote(command)}")
         self.journal.count("commands", "worked" if done.returncode == 0 else "failed")
         if not only_looks(command):
             self.look_as_advised(done.stdout)
@@ -38,7 +56,7 @@ class Person:
         answers = self.reader.terminal("pc").answers
         answers[YES_OR_NO] = "n"
         try:
-            return self.on_server(command)
+            return self.type(command)
         finally:
             answers[YES_OR_NO] = "y"
 
@@ -49,7 +67,7 @@ class Person:
         return done.stdout
 
     def must(self, command: str, machine: str = "") -> str:
-        return self.expect(self.on_server(command, machine), command)
+        return self.expect(self.type(command, machine), command)
 
     def must_at_home(self, command: str) -> str:
         return self.expect(self.at_home(command), command)
@@ -73,4 +91,4 @@ class Person:
 
     def follow(self, command: str, machine: str = "") -> str:
         self.journal.count("advice", "followed")
-        return self.expect(self.on_server(command, machine), command, Promise.ADVICE)
+        return self.expect(self.type(command, machine), command, Promise.ADVICE)

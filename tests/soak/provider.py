@@ -9,7 +9,7 @@ from deploy_keys import install_sshd
 from firewalls import install_ufw
 from host_machines import HostMachines
 from hosts import Host, Hosts
-from setups import REBOOTED
+from setups import REBOOTED, remove_program
 
 DISK_MEGABYTES = 8192  # the file takes only the room that is used
 
@@ -41,7 +41,7 @@ class Provider(HostCluster):
     def install_basics(self, host: Host) -> None:
         """After the host's first boot."""
         if host is self.computer:
-            host.sh("rm $(command -v faering)")
+            remove_program(host)
 
     def trust(self, host: Host, certificates: str) -> None:
         host.write("/etc/ssl/certs/ca-certificates.crt", certificates)

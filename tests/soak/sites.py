@@ -72,12 +72,19 @@ class Site(abc.ABC):
     def send(self, folder: str) -> str:
         """Returns the command that deploys it."""
         self.write_project()
-        seat = self.person.seat
-        self.person.must_at_home(f"tar -C ~/{self.name} -c --exclude=.git . | ssh root@{seat} 'rm -rf {folder}; mkdir {folder}; tar -x -C {folder}'")
+        self.unpack(f"tar -C ~/{self.name} -c --exclude=.git .", folder)
         return f"cd {folder}; faering deploy"
 
+    def unpack(self, archive: str, folder: str) -> None:
+        """Fills the folder from which the person deploys, unless that is the project's own."""
+        fill = f"cd; rm -rf {folder}; mkdir {folder}; tar -x -C {folder}"
+        if not self.person.has_script:
+            self.person.must_at_home(f"{archive} | ssh root@{self.person.seat} '{fill}'")
+        elif folder != self.name:
+            self.person.must_at_home(f"{archive} | ({fill})")
+
     def deploy(self) -> Done:
-        return self.person.on_server(self.send(self.name))
+        return self.person.type(self.send(self.name))
 
     def exec(self, service: str, script: str) -> str:
         return self.person.cluster.ask(self.person.cluster.names[0], f"faering app exec -T {self.name} {service} -- sh -c '{script}' </dev/null")
@@ -111,7 +118,7 @@ class Site(abc.ABC):
         if not self.stores_password:
             self.files[".env"] = re.sub("DB_PASSWORD=.*", f"DB_PASSWORD={password}", self.files[".env"])
         else:
-            self.person.must_at_home(f"echo {password} | ssh root@{self.person.seat} faering app env set {self.name} DB_PASSWORD")
+            self.person.must(f"echo {password} | faering app env set {self.name} DB_PASSWORD")
 
     @abc.abstractmethod
     def record(self, number: int) -> Request:
@@ -167,7 +174,7 @@ class TeamShop(Shop):
 
     def send(self, folder: str) -> str:
         self.commit()
-        self.person.must_at_home(f"git -C ~/shop archive HEAD | ssh root@{self.person.seat} 'rm -rf {folder}; mkdir {folder}; tar -x -C {folder}'")
+        self.unpack("git -C ~/shop archive HEAD", folder)
         return f"faering deploy {folder}/compose.yaml"
 
     def suit_last_release(self) -> None:

@@ -121,7 +121,7 @@ class Upkeep:
 
         if not self.inspection.holds(Promise.ADVICE, SETTLE_SECONDS, look):
             raise Stuck
-        said = self.person.on_server("faering status --all").stdout
+        said = self.person.type("faering status --all").stdout
         self.person.look_as_advised(said)
         return said
 
@@ -142,14 +142,15 @@ class Upkeep:
         first, *others = new = self.rent(len(old))
         self.person.seat = first
         self.setup(new, "--install-only")
-        self.person.must_at_home(f"scp {CLONE}/offsite.env root@{first}:")
-        self.person.must("faering offsite fetch cluster.backup --env-file offsite.env")
-        said = self.person.must("faering restore cluster.backup")
+        self.person.paste_offsite_settings(first)
+        self.person.must("faering offsite fetch cluster.backup --env-file offsite.env", first)
+        said = self.person.must("faering restore cluster.backup", first)
         for name in others:
             self.person.follow(self.person.advice_in(said, "cluster join")[0], name)
         self.cluster.names = new
         self.reader.point_names("shared" if self.reader.door == "shared" else first)
-        said = self.person.must("faering offsite restore")
+        said = self.person.must("faering offsite restore", first)
+        self.setup(new)  # for the context
         self.person.must("faering volume forget")
         self.recover_as_advised(self.person.advice_in(said, "volume recover"))
         self.person.must("faering offsite run")
@@ -164,6 +165,10 @@ class Upkeep:
 
     def upgrade(self) -> None:
         """The guides are written for this release. So the machines first fall back to the last one, which then changes each application."""
+        with self.person.logging_in():  # the last release does not serve the script
+            self.fall_back_and_upgrade()
+
+    def fall_back_and_upgrade(self) -> None:
         self.release(*self.cluster.names)
         for name in self.cluster.names:
             self.person.must("apt install -y --allow-downgrades /old/faering_*.deb /old/faering-docker_*.deb", name)

@@ -52,6 +52,7 @@ class Week:
         """Each of three pushes starts when the one before it has said something. Then the owner comes with the folder from before them."""
         self.changes.change(site)
         old_folder, commits = site.send("old"), []
+        self.person.must_at_home('until [ "$(date +%s)" -gt "$(git -C ~/shop log -1 --format=%ct)" ]; do sleep 0.1; done')  # ages count in seconds
         for _ in range(3):
             self.changes.edit(site)
             site.commit()
@@ -102,7 +103,7 @@ class Week:
             site.files["shop.py"] = site.files["shop.py"].replace("\n\n\ndef migrate", f"\n{SLOW_PAGE}")
             site.web.update({"stop_signal": "SIGKILL", "healthcheck": CHECK, "x-faering": {"several_writers": ["uploads"]}})
             site.compose["services"]["nightly"] = NIGHTLY
-            self.changes.deploy(site, lambda: self.person.on_server(f"{site.send(site.name)} --name {site.name}"))
+            self.changes.deploy(site, lambda: self.person.type(f"{site.send(site.name)} --name {site.name}"))
             self.inspection.holds(Promise.CONVERGES, SETTLE_SECONDS, lambda: self.look_for_run(site))
             with self.slow_visitors(site):
                 self.changes.edit(site)
@@ -139,9 +140,8 @@ class Week:
         """A pull request is opened, tried and closed, with the manual's workflow."""
         terminal, seat = self.person.reader.terminal("pc"), self.person.seat
         self.person.must_at_home("rm -f ~/preview-key; ssh-keygen -q -t ed25519 -N '' -f ~/preview-key")
-        allow = f"faering app allow 'shop-pr-*' - --name ci --publish '{site.wanted.service}:8000=*.preview.example.org'"
-        self.person.must_at_home(f'ssh root@{seat} "{allow}" <~/preview-key.pub')
-        self.person.must_at_home(f"""echo of-previews | ssh root@{seat} "faering app env set 'shop-pr-*' DB_PASSWORD" """)
+        self.person.must(f"faering app allow 'shop-pr-*' ~/preview-key.pub --name ci --publish '{site.wanted.service}:8000=*.preview.example.org'")
+        self.person.must("echo of-previews | faering app env set 'shop-pr-*' DB_PASSWORD")
         for block in blocks("previews", "One for each pull request"):
             if name := block.file_name():
                 (site.folder / name).write_text("\n".join(block.lines).replace("in m1;", f"in {seat};") + "\n")
@@ -163,6 +163,10 @@ class Week:
 
     def tool(self, _site: TeamShop) -> None:
         """Somebody else's Compose file: it has no Dockerfile, reads docker.sock, and cannot write to its folder at first."""
+        with self.person.logging_in():  # the script sends no owners
+            self.try_tool()
+
+    def try_tool(self) -> None:
         self.person.must(f"mkdir -p tools/storage; echo a >tools/storage/settings; echo '{json.dumps(TOOLS)}' >tools/compose.yaml")
         self.person.must("faering deploy tools/compose.yaml")
         self.person.must("chown -R 1000 tools/storage; faering deploy tools/compose.yaml")
