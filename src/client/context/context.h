@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Contexts let a computer outside of a cluster run the commands about it (docs/laptop.md). A context is a folder with a
- * client certificate, the list of the cluster's machines, and a login for ssh. Each command asks all remembered voters
- * at once, and goes on with the best one. On the way the context follows the voters, and renews its certificate.
+ * Contexts let a computer outside of a cluster run the commands about it (docs/contexts.md). A context is a folder with
+ * a client certificate, the list of the cluster's machines, and a login for ssh. Each command asks all remembered
+ * voters at once, and goes on with the best one. On the way the context follows the voters, and renews its certificate.
  */
 #include <jansson.h>
 

@@ -49,7 +49,7 @@ def hosts_fixture(reader: HostsReader) -> Hosts:
 
 
 def test_page(reader: HostsReader) -> None:
-    reader.follow("laptop", "Add a context", "Select a context", "Renewal and revocation")
+    reader.follow("contexts", "Add a context", "Select a context", "Renewal and revocation")
 
 
 @pytest.mark.variant

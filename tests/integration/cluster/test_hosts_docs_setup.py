@@ -1,5 +1,6 @@
 """The chapters that begin with ./setup, each typed into one shell of a computer beside three empty hosts; pages.py tells how they are read.
-The hosts have Faering's files already. tests/full/test_readme.py and test_setup_packages.py have hosts that get packages."""
+The computer gets the script, and the hosts have Faering's files already.
+tests/full/test_readme.py and test_setup_packages.py have hosts that get packages."""
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -7,7 +8,7 @@ import pytest
 from hosts import Hosts, wait_until
 from pages import Command
 from reboots import ReaderWithImages
-from setups import Firmware, needs_ssh
+from setups import Firmware, needs_ssh, remove_program
 
 pytestmark = [*needs_ssh, pytest.mark.variant]
 
@@ -17,6 +18,7 @@ def reader_fixture(tmp_path: Path) -> Iterator[ReaderWithImages]:
     with Hosts(tmp_path, 4) as hosts:
         made = ReaderWithImages(hosts)
         hosts.power_on()
+        remove_program(hosts[3])
         made.sit_down()
         yield made
         print(made.terminal.transcript)
@@ -32,7 +34,7 @@ def test_setup(reader: ReaderWithImages) -> None:
 def test_one_server_grows(reader: ReaderWithImages) -> None:
     reader.follow("install", "Two machines and a small third", only_files=True)
     reader.type(Command("pc", "./setup root@m1"))
-    reader.terminal.ok("scp -r notes root@m1: && ssh -t root@m1 faering deploy notes/compose.yaml --publish web:8000=notes.test")
+    reader.terminal.ok("faering deploy notes/compose.yaml --publish web:8000=notes.test")
     reader.follow("install", "Add machines")
     assert reader.hosts[0].ok("faering", "app", "ps", "notes").count("running") == 4
     assert reader.hosts[0].journal("notes-web@1.service", 1000).count("Started") == 1
@@ -58,4 +60,3 @@ def test_vpn(reader: ReaderWithImages) -> None:
             iifname host0 tcp dport != { 22, 80, 443 } drop; iifname host0 udp dport != 51820 drop; }; }\n""")
     assert "they need a VPN" in reader.terminal.ends_with(1, "./setup root@m1 root@m2 root@m3")
     reader.follow("install", "Machines in several places")
-    assert "does not work from here" in reader.terminal.transcript

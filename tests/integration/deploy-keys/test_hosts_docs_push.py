@@ -1,7 +1,5 @@
-"""The pages about deploy keys, typed into one shell of a computer that has no `faering`; pages.py tells how they are read.
-The script and the workflow are those of the guide, on a smaller application."""
-import re
-import subprocess
+"""The pages about deploy keys, typed into one shell of a computer that has only the script; pages.py tells how they are read.
+deploy.sh and the workflow are those of the guide, on a smaller application."""
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,7 +9,7 @@ from forges import FORGE, make_forge, run_pull_request, run_workflow
 from hosts import Hosts
 from pages import Command, blocks
 from reboots import ReaderWithImages
-from setups import HOME
+from setups import remove_program
 
 pytestmark = needs_sshd
 
@@ -29,31 +27,14 @@ services:
 
 
 class ReaderWithForge(ReaderWithImages):
-    def open_dashboard(self, text: str) -> subprocess.CompletedProcess:
-        self.terminal.begin(text)
-        said = self.terminal.read_until(r"#code=\w+\n")
-        address, code = re.search(r"(http://\S+)/#code=(\w+)", said).groups()
-        computer = self.hosts[-1]
-        assert "<title>" in computer.ok("curl", "-sf", address)
-        token = computer.ok("curl", "-sf", "-H", f"Origin: {address}", "-d", code, f"{address}/api/login")
-        computer.ok("curl", "-sf", "-X", "POST", "-H", f"Origin: {address}", "-H", f"Authorization: Bearer {token}", f"{address}/api/about")
-        self.terminal.send("\x03")
-        return subprocess.CompletedProcess(text, self.terminal.finish().returncode, said, "")
-
-    def enter(self, machine: str, text: str) -> subprocess.CompletedProcess:
-        if "faering dashboard" in text:
-            return self.open_dashboard(text)
-        return super().enter(machine, text)
-
     def deploy_once(self) -> None:
         """Leaves the shell in a repository, whose last commit is not deployed."""
         self.terminal.ok(f"git clone -q {FORGE} ~/shop && cd ~/shop")
         self.terminal.write("compose.yaml", SHOP)
         self.terminal.write("www/index.html", "Welcome\n")
-        self.terminal.ok("scp -rq ~/shop root@m1:")
         for name, host in (("shop-staging", "staging.shop.test"), ("shop", "shop.test")):
-            self.terminal.ok(f"openssl rand -hex 16 | ssh root@m1 faering app env set {name} API_TOKEN")
-            self.terminal.ok(f"ssh root@m1 faering deploy shop/compose.yaml --yes --name {name} --publish web:80={host}")
+            self.terminal.ok(f"openssl rand -hex 16 | faering app env set {name} API_TOKEN")
+            self.terminal.ok(f"faering deploy --yes --name {name} --publish web:80={host}")
         for block in (*blocks("own-application", "Deploy on each push"), *blocks("previews", "One for each pull request")):
             if name := block.file_name():
                 self.terminal.write(name, "\n".join(block.lines).replace("in m1;", "in m1 m2 m3;") + "\n")
@@ -72,17 +53,17 @@ def reader_fixture(tmp_path: Path) -> Iterator[ReaderWithForge]:
             install_sshd(host)
         hosts.power_on()
         made.sit_down(has_sshd=True)
-        made.terminal.ok(f"""mkdir ~/bin; printf '#!/bin/sh\\nexit 127\\n' >~/bin/faering; chmod +x ~/bin/faering; PATH={HOME}/bin:$PATH""")
-        made.type(Command("pc", "FAERING=none ./setup root@m1 root@m2 root@m3"))
+        remove_program(hosts[3])
+        made.type(Command("pc", "./setup root@m1 root@m2 root@m3"))
         make_forge(made.terminal)
         made.deploy_once()
         yield made
         print(made.terminal.transcript)
 
 
-def test_push_and_mac(reader: ReaderWithForge) -> None:
+def test_pushes_and_previews(reader: ReaderWithForge) -> None:
     reader.follow("push", "Allow a key")
-    reader.terminal.ok("ssh-keygen -q -t ed25519 -N '' -f ~/production-key; ssh root@m1 faering app allow shop - --name ci <~/production-key.pub")
+    reader.terminal.ok("ssh-keygen -q -t ed25519 -N '' -f ~/production-key; faering app allow shop ~/production-key.pub --name ci")
     reader.terminal.ok("git push -q origin HEAD:main")
     assert "is running" in run_workflow(reader.terminal, "main")
     assert reader.page("shop-staging") == reader.page("shop") == "Welcome back"
@@ -97,13 +78,10 @@ def test_push_and_mac(reader: ReaderWithForge) -> None:
     assert "is running" in run_pull_request(reader.terminal, "main", 2, "opened") and reader.page("shop-pr-2") == "Welcome back"
     assert "is removed" in run_pull_request(reader.terminal, "main", 2, "closed")
 
-    reader.follow("laptop", "From a Mac or Windows")
-    assert reader.page("shop-staging") == "Welcome back"
-
     reader.hosts[0].sh("systemctl stop ssh")
-    reader.terminal.ok("git commit -qam 'Greet from a laptop'; git push -q origin HEAD:staging")
+    reader.terminal.ok("echo Hello again >www/index.html; git commit -qam 'Greet again'; git push -q origin HEAD:staging")
     run_workflow(reader.terminal, "staging")
-    assert reader.page("shop-staging") == "Hello from a laptop"
+    assert reader.page("shop-staging") == "Hello again"
 
     reader.hosts[0].sh("systemctl start ssh")
     reader.follow("push", "Manage deploy keys")
