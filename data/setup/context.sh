@@ -66,37 +66,34 @@ offer_script() {
     COMMAND=faering
 }
 
-# Prints as find_context does, for the context that has one of this run's logins.
+# Prints as find_context does, and then "complete" if the context has all of this run's logins. One whose machines all belong to the cluster $1 now
+# is that cluster's, too, as after a restore.
 find_script_context() {
-    sh "$SHIPPED_SCRIPT" context list | awk -v name="$CONTEXT" '
-        NR == FNR { given[$0]; next }
-        { mark = sub(/^\* /, "") ? "* " : "" }
-        { for (i = 2; i <= NF; i++) if ($i in given && (name == "" || $1 == name) && (found == "" || mark != "")) found = mark $1 }
+    sh "$SHIPPED_SCRIPT" context list | awk -v cluster="$1" -v name="$CONTEXT" '
+        NR == FNR { given[$0]; count++; next }
+        { mark = sub(/^\* /, "") ? "* " : ""; shared = 0 }
+        { for (i = 3; i <= NF; i++) shared += $i in given }
+        ($2 == cluster || shared == NF - 2) && (name == "" || $1 == name) && (found == "" || mark != "") {
+            found = mark $1 ($2 == cluster && shared == count ? " complete" : "")
+        }
         END { print found }' "$WORK/logins" -
 }
 
-# A run for some of a cluster's machines must not take the others from the context $1.
-has_all_logins() {
-    sh "$SHIPPED_SCRIPT" context list | awk -v name="$1" '
-        NR == FNR { missing[$0]; next }
-        { sub(/^\* /, "") }
-        $1 == name { for (i = 2; i <= NF; i++) delete missing[$i] }
-        END { for (login in missing) exit 1 }' "$WORK/logins" -
-}
-
-# This run has just used the logins, so the script need not try them, and need not ask for sudo's password again.
+# This run has just used the logins, so the script need not try them, and need not ask for sudo's password again. A run for some of the
+# machines must not take the others from the context.
 add_script_context() {
-    context=$(find_script_context) context=${context#\* }
-    [ -n "$context$CONTEXT" ] || context=$(on "$1" cluster | sed -n 's/^fact cluster //p')
+    cluster=$(on "$1" cluster | sed -n 's/^fact cluster //p')
+    context=$(find_script_context "$cluster") context=${context#\* }
     # shellcheck disable=SC2046 # a list of words
-    has_all_logins "$context" ||
-        FAERING_LOGINS_WORK=yes sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-$context}" "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
-    say_command "$COMMAND" "$(find_script_context)"
+    [ "${context% complete}" != "$context" ] || FAERING_CHECKED_CLUSTER=$cluster sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-${context:-$cluster}}" \
+        "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
+    context=$(find_script_context "$cluster")
+    say_command "$COMMAND" "${context% complete}"
 }
 
 # The name alone does not tell: it can be a stranger's, and the script gives way to a real program that comes later in PATH.
 has_real_program() {
-    "$FAERING" context list 2>/dev/null </dev/null | grep -q '^CURRENT .* CLUSTER '
+    "$FAERING" context list 2>/dev/null </dev/null | grep -q '^CURRENT .* ACCESS '
 }
 
 say_how_to_deploy() {

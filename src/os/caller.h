@@ -19,6 +19,7 @@ typedef enum CallerSession {
 /* Zeroed is empty. The texts are borrowed from the greeting, and are "" if it lacks them. */
 typedef struct Caller {
         const char *folder, *home, *user, *host;
+        const char *cluster;       /* that its context is for; "": it does not know yet */
         const char *zone, *offset; /* of its clock, such as "Europe/Oslo" and "+0100" */
         bool is_terminal[3];       /* standard input, output and errors */
         bool has_one_output;       /* the last two are the same file */

@@ -57,20 +57,21 @@ int script_verb_print(void *group, VerbCall *call) {
 
 /* ---- whether this machine takes the command ---- */
 
-static int check_fleet(Error *error) {
+static bool has_fleet(void) {
         _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error;
 
-        if (fleet_client_init(&fleet) < 0 || fleet_client_connect(&fleet, error) < 0 ||
-            fleet_client_get(&fleet, "/fleet/v1/machines", NULL, PATIENCE, &answer, error) < 0 || answer.status != 200)
-                return error_set(error, -EHOSTDOWN, "its fleet does not answer, or has no majority");
-        return 0;
+        return fleet_client_init(&fleet) >= 0 && fleet_client_connect(&fleet, &error) >= 0 &&
+               fleet_client_get(&fleet, "/fleet/v1/machines", NULL, PATIENCE, &answer, &error) >= 0 &&
+               answer.status == 200;
 }
 
-static void name_other_voters(System *system, const Self *self) {
+static void name_cluster(System *system, const Self *self) {
         _cleanup_buffer_ Buffer voters = BUFFER_INIT;
         _cleanup_roster_ Roster roster = {0};
 
+        caller_link_ask_ahead("cluster %s", self->cluster);
         if (roster_load(system, &roster, NULL) < 0)
                 return;
         roster_foreach (machine, &roster)
@@ -79,23 +80,33 @@ static void name_other_voters(System *system, const Self *self) {
         caller_link_ask_ahead("voters%s", text_of(&voters));
 }
 
-/* Returns false if another voter would do better. */
+/* The last voter takes a command even without a majority, since "faering status" then says what to do. */
 static bool takes_command(const Caller *caller) {
         _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
-        const bool is_needed = caller->has_no_other_voter;
         _cleanup_self_ Self self = {0};
         char host[HOST_NAME_MAX + 1] = "";
-        Error error = ERROR_NONE;
+        const bool is_voter = system && self_read_voter(system, &self, NULL) == 0;
+        const char *lack = NULL;
 
-        if (!system || self_read_voter(system, &self, NULL) < 0)
-                (void)error_set(&error, 0, "it is not a voter of a cluster");
-        else if (is_needed || check_fleet(&error) == 0)
-                name_other_voters(system, &self);
-        if (is_needed || !*error.text)
-                return true;
         (void)gethostname(host, sizeof(host) - 1);
-        (void)caller_link_tell("decline %s is passed over, because %s", host, error.text);
-        return false;
+        if (*self.cluster && *caller->cluster && !str_equals(self.cluster, caller->cluster)) {
+                (void)caller_link_tell(
+                        "refuse %s belongs to the cluster \"%s\", and the context is for \"%s\". If you mean "
+                        "that cluster, run \"faering context add\" for it",
+                        host, self.cluster, caller->cluster);
+                return false;
+        }
+        if (!caller->has_no_other_voter)
+                lack = !is_voter      ? "it is not a voter"
+                       : !has_fleet() ? "its fleet does not answer, or has no majority"
+                                      : NULL;
+        if (lack) {
+                (void)caller_link_tell("decline %s is passed over, because %s", host, lack);
+                return false;
+        }
+        if (is_voter)
+                name_cluster(system, &self);
+        return true;
 }
 
 /* ---- the command ---- */

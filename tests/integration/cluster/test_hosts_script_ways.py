@@ -79,6 +79,16 @@ def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
     assert user.ok("ls -A .config/faering/ssh") == "one\n"
 
 
+def test_a_machine_of_another_cluster_gets_no_command(three: Desk) -> None:
+    user = three.newcomer("mover", "dash")
+    user.ok("ssh root@m1 faering context script | sh -s prod root@m1")
+    cluster = user.path(".config/faering/ssh/prod/cluster").read_text().strip()
+    assert f'Cluster "{cluster}"' in user.run("faering status").stdout and cluster in user.ok("faering context list")
+    user.write(".config/faering/ssh/prod/cluster", "earlier\n")
+    assert f'm1 belongs to the cluster "{cluster}", and the context is for "earlier"' in user.ends_with(255, "faering store set /stray 1")
+    assert "/stray" not in user.ok("faering context add prod root@m1 && faering store ls")
+
+
 def test_the_dashboard_opens_on_this_computer(three: Desk) -> None:
     user = three.user("mac")
     with user.terminal() as terminal:

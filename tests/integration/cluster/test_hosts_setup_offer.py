@@ -1,4 +1,5 @@
 """How setup gives a computer its `faering` command. Each test has a new home folder, and the real program only where it puts that."""
+import re
 import itertools
 from collections.abc import Iterator
 
@@ -38,6 +39,11 @@ def terminal_fixture(hosts: Hosts) -> Iterator[Terminal]:
     terminal.leave()
 
 
+def list_contexts(terminal: Terminal) -> list[str]:
+    """The words of all rows, without the clusters' names."""
+    return [word for word in terminal.ok("faering context list").split()[4:] if not re.fullmatch("[0-9a-f]{8}", word)]
+
+
 def works(terminal: Terminal, command: str = "faering") -> bool:
     return terminal.ok(f"{command} machine list").count(" up ") == 2
 
@@ -71,14 +77,14 @@ def test_a_second_run_renews_the_script_and_keeps_the_context(terminal: Terminal
     for logins in ("root@m1 root@m2", "root@m1"):
         said = terminal.ok(f"./setup {logins}")
         assert "[Y/n]" not in said and READY in said
-        assert terminal.ok("faering context list").split()[3:] == ["*", "prod", "root@m1", "root@m2"]
+        assert list_contexts(terminal) == ["*", "prod", "root@m1", "root@m2"]
     terminal.ok("cmp ~/bin/faering data/remote/faering")
 
 
 def test_a_further_context_does_not_become_the_current_one(terminal: Terminal) -> None:
     assert READY in terminal.ok("PATH=~/bin:$PATH; ./setup --yes --context one root@m1")
     assert '"faering --context two deploy" runs it' in terminal.ok("./setup --context two core@m1")
-    assert terminal.ok("faering context list").split()[3:] == ["*", "one", "root@m1", "two", "core@m1"] and works(terminal, "faering --context two")
+    assert list_contexts(terminal) == ["*", "one", "root@m1", "two", "core@m1"] and works(terminal, "faering --context two")
 
 
 def test_the_real_program_is_not_hidden(terminal: Terminal) -> None:
