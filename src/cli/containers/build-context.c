@@ -285,6 +285,18 @@ static bool is_wanted(const StringList *ignored, const char *name) {
         return !ignore_matches(ignored, name);
 }
 
+/* BuildKit would read this file in place of .dockerignore, so it may be all that keeps a secret out of the image. */
+static void warn_of_own_rules(const char *folder, const char *dockerfile) {
+        _cleanup_free_ char *path =
+                dockerfile ? str_printf("%s" IGNORE_FILE, dockerfile) : str_printf("%s/Dockerfile" IGNORE_FILE, folder);
+
+        if (path && user_file_look(path, NULL) == 0)
+                (void)fprintf(stderr,
+                              "warning: %s is not read. Move its rules to the file " IGNORE_FILE
+                              " of the build's context\n",
+                              path);
+}
+
 /* Finds the Dockerfile and the rules. *ret_folder has all that these let through. */
 static int prepare_folder(BuildContext *context, const char *folder, const char *dockerfile, StringList *ignored,
                           char **ret_folder, Error *error) {
@@ -326,6 +338,7 @@ int build_context_open_folder(const char *folder, const char *dockerfile, BuildC
         r = prepare_folder(&context, folder, dockerfile, &ignored, &root, error);
         if (r < 0)
                 return r;
+        warn_of_own_rules(folder, dockerfile);
         r = list_folder(root, &ignored, names, error);
         if (r >= 0 && lseek(names, 0, SEEK_SET) < 0)
                 r = -errno;
