@@ -47,7 +47,8 @@ static int note_refusal(int r, const char *path) {
 
         if (r == -EPERM) {
                 free(caller->refused);
-                caller->refused = strdup(path);
+                caller->refused =
+                        slice_dup((Slice){path, strlen(path) - (str_ends_with(path, "/.") ? strlen("/.") : 0)});
         }
         return r;
 }

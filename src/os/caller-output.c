@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "os/caller-files.h"
 #include "os/caller-link.h"
+#include "os/caller.h"
 #include "os/libarchive.h"
 
 #define TOP "top"
@@ -26,11 +27,12 @@ static int request(Slice data, const char *line, Error *error) {
         return r < 0 ? caller_link_explain(r, &BUFFER_INIT, error) : caller_link_finish(error);
 }
 
-int caller_output_begin(const char *path, Error *error) {
+static int create(const char *path, Error *error) {
         _cleanup_free_ char *whole = caller_path(path), *line = whole ? str_printf("create %s", whole) : NULL;
         const int r = line ? request((Slice){0}, line, error) : -ENOMEM;
 
         buffer_clear(&output.piece);
+        free(take_ptr(caller_get()->refused)); /* a look at the target has nothing to do with sending */
         output.path = path;
         output.failure = r;
         if (r == -EPERM)
@@ -38,6 +40,14 @@ int caller_output_begin(const char *path, Error *error) {
                                 "the script writes only to what the command line names before any \"--\", and puts "
                                 "no folder's contents into the home folder itself. Name a file or a new folder");
         return r < 0 ? error_prefix(error, r, "cannot write %s", path) : 0;
+}
+
+int caller_output_begin(const char *path, Error *error) {
+        UserFile file;
+
+        if (user_file_look(path, &file) == 0 && file.kind == USER_FILE_FOLDER)
+                return error_set_errno(error, -EISDIR, "cannot write %s", path);
+        return create(path, error);
 }
 
 static int send_piece(void) {
@@ -156,7 +166,7 @@ static int repack(Repacking *repacking) {
 int caller_output_tree(const char *path, int archive, Error *error) {
         json_auto_t *contents = json_object();
         Repacking repacking = {.file = archive, .contents = contents, .error = error};
-        int r = libarchive_load(error) ?: caller_output_begin(path, error);
+        int r = libarchive_load(error) ?: create(path, error);
 
         if (r < 0)
                 return r;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 
+#include "base/path.h"
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "os/caller-link.h"
@@ -117,9 +118,7 @@ void caller_note_offers(Slice names) {
         }
 }
 
-static const char *find_known(const char *name) {
-        const StringList *entries = &the_caller.environment;
-
+static const char *find_in(const StringList *entries, const char *name) {
         for (size_t i = 0; i < entries->length; i++)
                 if (str_starts_with(entries->items[i], name) && entries->items[i][strlen(name)] == '=')
                         return entries->items[i] + strlen(name) + 1;
@@ -131,14 +130,14 @@ const char *caller_variable(const char *name) {
 
         if (!caller_get())
                 return getenv(name);
-        if (find_known(name) || !string_list_contains(&the_caller.offered, name))
-                return find_known(name);
+        if (find_in(&the_caller.environment, name) || !string_list_contains(&the_caller.offered, name))
+                return find_in(&the_caller.environment, name);
         answer = caller_link_ask(VALUE_MAX, "variable %s", name);
         /* Without its value, a service would silently get another one. */
         if (answer->result < 0 ||
             string_list_take(&the_caller.environment, str_printf("%s=%s", name, text_of(&answer->body))) < 0)
                 the_caller.has_lost_variable = true;
-        return find_known(name);
+        return find_in(&the_caller.environment, name);
 }
 
 /* ---- the terminal and the network ---- */
@@ -159,11 +158,20 @@ int caller_forward(uint16_t port, Error *error) {
 }
 
 bool caller_explain_refusal(Error *error) {
-        if (!the_caller.refused)
+        const char *path = the_caller.refused, *allowed = find_in(&the_caller.settings, "FAERING_SEND") ?: "";
+        _cleanup_free_ char *all = str_printf("%s%s%s", allowed, *allowed ? ":" : "", path ?: "");
+
+        if (!path || !all)
                 return false;
-        (void)error_set(error, -EPERM,
-                        "the script sends only the project's files and those that the command line names, and never "
-                        "the whole home folder. To send %s, put FAERING_SEND=%s before the command",
-                        the_caller.refused, shell_word(the_caller.refused).text);
+        if (*the_caller.home && path_is_within(the_caller.home, path))
+                (void)error_set(
+                        error, -EPERM,
+                        "the script never sends the whole home folder, or one above it. Use a folder inside it");
+        else
+                (void)error_set(
+                        error, -EPERM,
+                        "the script sends only the project's files and those that the command line names. To send "
+                        "%s, put FAERING_SEND=%s before the command",
+                        path, shell_word(all).text);
         return true;
 }

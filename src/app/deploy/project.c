@@ -13,6 +13,7 @@
 #include "app/draft/publish.h"
 #include "app/draft/recording.h"
 #include "base/json.h"
+#include "base/path.h"
 #include "os/caller.h"
 #include "os/confined.h"
 #include "os/user-file.h"
@@ -187,6 +188,30 @@ static int draft_first(const Ui *ui, Project *project) {
         return project_redraft(ui, project, &(AppKnown){.old_placement = &all});
 }
 
+/* With ${HOME} or a variable, such a path looks like one of the user's own computer. */
+static int warn_of_own_paths(ComposeProject *project, const Caller *caller) {
+        const json_t *service, *mount;
+        const char *name;
+        size_t i;
+
+        json_object_foreach (json_object_get(project->model, "services"), name, service)
+                json_array_foreach (json_object_get(service, "volumes"), i, mount) {
+                        const char *source = json_text(mount, "source");
+                        const bool is_own = path_is_within(source, project->directory) ||
+                                            (strlen(caller->home) > 1 && path_is_within(source, caller->home));
+
+                        if (str_equals(json_text(mount, "type"), "bind") && is_own &&
+                            !compose_bind_is_relative(project, mount) &&
+                            compose_warn(project, mount, NULL,
+                                         "%s is absolute, so it is a path of the cluster's machines, and your files "
+                                         "there are not "
+                                         "sent. To send them, begin the path with ./ or ~/",
+                                         source) < 0)
+                                return -ENOMEM;
+                }
+        return 0;
+}
+
 int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         _cleanup_free_ char *directory = user_file_folder();
         _cleanup_loading_ Loading loading = {0};
@@ -202,6 +227,8 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         r = loading_run(&loading, compose_load, request, &(ComposeDisk){read_and_note, project}, &project->compose,
                         &error);
         if (r >= 0 && recording_note_request(project->recording, &loading.request, caller_variable("HOME")) < 0)
+                r = error_set(&error, -ENOMEM, "out of memory");
+        if (r >= 0 && caller_get() && warn_of_own_paths(&project->compose, caller_get()) < 0)
                 r = error_set(&error, -ENOMEM, "out of memory");
         request->directory = NULL;
         code = r < 0 ? ui_check(ui, r, &error) : draft_first(ui, project);

@@ -73,8 +73,18 @@ CallerSession script_choose_session(const Caller *caller) {
 
         if (use == INPUT_NEVER || (use == INPUT_ASKS && !caller->is_terminal[0]))
                 return CALLER_OUTPUT;
-        return caller->is_terminal[0] && caller->is_terminal[1] && caller->is_terminal[2] ? CALLER_TERMINAL
-                                                                                          : CALLER_INPUT;
+        /* Only a program in a container needs each key. At our own questions, Ctrl-Z and editing stay with the user's terminal. */
+        if (runs_program(&caller->words) && caller->is_terminal[0] && caller->is_terminal[1] && caller->is_terminal[2])
+                return CALLER_TERMINAL;
+        return CALLER_INPUT;
+}
+
+bool script_removes_machine(const Caller *caller, const char *name, const char *address) {
+        const StringList *words = &caller->words;
+
+        return is_one_of(find_group(words), "machine cluster") &&
+               (shortens_one_of(find_verb(words), "remove") || str_equals(find_verb(words), "rm")) &&
+               (string_list_contains(words, name) || string_list_contains(words, address));
 }
 
 static int check_option(const char *word, Error *error) {

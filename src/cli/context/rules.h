@@ -5,6 +5,9 @@
 /* Which session the command gets. ssh reads ahead, so input that a command would leave alone must not be passed. */
 CallerSession script_choose_session(const Caller *caller);
 
+/* Whether the command removes that machine, which cannot do this itself. */
+bool script_removes_machine(const Caller *caller, const char *name, const char *address);
+
 /* -EINVAL with `error`: an option or a variable would mean the server, and not the user's computer. */
 int script_check_command(const Caller *caller, Error *error);
 

@@ -3,11 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/text.h"
 #include "cli/context/rules.h"
 #include "cli/context/supervise.h"
+#include "cli/this-machine.h"
 #include "client/context/context.h"
 #include "client/fleet/client.h"
 #include "cluster/rules/self.h"
@@ -67,17 +69,34 @@ static bool has_fleet(void) {
                answer.status == 200;
 }
 
-static void name_cluster(System *system, const Self *self) {
-        _cleanup_buffer_ Buffer voters = BUFFER_INIT;
-        _cleanup_roster_ Roster roster = {0};
+static bool has_leader(void) {
+        _cleanup_store_link_ StoreLink store = {0};
 
-        caller_link_ask_ahead("cluster %s", self->cluster);
-        if (roster_load(system, &roster, NULL) < 0)
-                return;
-        roster_foreach (machine, &roster)
+        return this_machine_store(&store, &ERROR_NONE) >= 0 && store_link_find_leader(&store) != 0;
+}
+
+static void list_voters(const Self *self, Buffer *to) {
+        (void)buffer_append_string(to, "voters");
+        roster_foreach (machine, &self->roster)
                 if (machine->member != 0 && *machine->name && !str_equals(machine->name, self->identity.name))
-                        (void)buffer_printf(&voters, " %s=%s", machine->name, machine->address);
-        caller_link_ask_ahead("voters%s", text_of(&voters));
+                        (void)buffer_printf(to, " %s=%s", machine->name, machine->address);
+}
+
+void script_name_voters(Buffer *request) {
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
+        _cleanup_self_ Self self = {0};
+
+        if (system && self_read(system, &self, NULL) == 0)
+                list_voters(&self, request);
+}
+
+/* NULL if there is none. */
+static const char *find_reason_to_decline(const Caller *caller, const Self *self, bool is_voter) {
+        if (!is_voter)
+                return "it is not a voter of a cluster";
+        if (script_removes_machine(caller, self->identity.name, self->own.address))
+                return "it cannot remove itself";
+        return has_leader() && has_fleet() ? NULL : "its daemons do not answer, or have no majority";
 }
 
 /* The last voter takes a command even without a majority, since "faering status" then says what to do. */
@@ -86,7 +105,8 @@ static bool takes_command(const Caller *caller) {
         _cleanup_self_ Self self = {0};
         char host[HOST_NAME_MAX + 1] = "";
         const bool is_voter = system && self_read_voter(system, &self, NULL) == 0;
-        const char *lack = NULL;
+        _cleanup_buffer_ Buffer voters = BUFFER_INIT;
+        const char *reason;
 
         (void)gethostname(host, sizeof(host) - 1);
         if (*self.cluster && *caller->cluster && !str_equals(self.cluster, caller->cluster)) {
@@ -96,16 +116,18 @@ static bool takes_command(const Caller *caller) {
                         host, self.cluster, caller->cluster);
                 return false;
         }
-        if (!caller->has_no_other_voter)
-                lack = !is_voter      ? "it is not a voter"
-                       : !has_fleet() ? "its fleet does not answer, or has no majority"
-                                      : NULL;
-        if (lack) {
-                (void)caller_link_tell("decline %s is passed over, because %s", host, lack);
+        reason = caller->has_no_other_voter ? NULL : find_reason_to_decline(caller, &self, is_voter);
+        if (reason) {
+                (void)caller_link_tell("decline %s is passed over, because %s", host, reason);
                 return false;
         }
-        if (is_voter)
-                name_cluster(system, &self);
+        if (!is_voter) {
+                cli_complain(PROGRAM, "warning: %s is not a voter of a cluster", host);
+                return true;
+        }
+        list_voters(&self, &voters);
+        caller_link_ask_ahead("cluster %s", self.cluster);
+        caller_link_ask_ahead("%s", text_of(&voters));
         return true;
 }
 
@@ -120,7 +142,10 @@ static int set_zone(const Caller *caller) {
         _cleanup_buffer_ Buffer zone = BUFFER_INIT;
 
         script_write_zone(caller, *caller->zone && file && access(file, R_OK) == 0, &zone);
-        return buffer_length(&zone) > 0 ? setenv("TZ", text_of(&zone), true) : 0;
+        if (buffer_length(&zone) > 0 && setenv("TZ", text_of(&zone), true) < 0)
+                return -errno;
+        tzset(); /* localtime_r() would keep the zone that it has used before */
+        return 0;
 }
 
 /* Neither root's folder nor its log-ins to registries may stand in for the user's. */
@@ -186,6 +211,7 @@ int script_verb_serve(void *group, VerbCall *call) {
                 return verb_fail(call, &error);
         if (r == SUPERVISE_HAS_ENDED) {
                 script_session_end(&session, code);
+                (void)file_write_all(output, slice_from("\n+ end\n"));
                 return code;
         }
         script_session_deinit(&session);

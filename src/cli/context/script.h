@@ -9,6 +9,9 @@ void script_set_runner(ScriptRunner *runner);
 /* Prints a shell script that installs the script. Returns the exit code. */
 int script_print_installer(const char *program);
 
+/* Writes the request that names the other voters, without its plus. It stays empty on a machine without a cluster. */
+void script_name_voters(Buffer *request);
+
 int script_verb_print(void *group, VerbCall *call);
 int script_verb_serve(void *group, VerbCall *call);
 int script_verb_attach(void *group, VerbCall *call);

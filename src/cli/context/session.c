@@ -102,6 +102,9 @@ int script_session_attach(const char *name, Error *error) {
 
         if (link < 0 || connect(link, (const struct sockaddr *)&address, sizeof(address)) < 0 || !is_peer(link, 0))
                 return error_set(error, -ENOENT, "no command of the script waits under that name on this machine");
+        /* The script drops what the login shell has printed before this line. */
+        if (!isatty(STDOUT_FILENO) && dprintf(STDOUT_FILENO, "\n+ %s\n", name) < 0)
+                return error_set_errno(error, -errno, "cannot write to the script");
         if (pass_files_send(link, &code, 1, streams, SESSION_STREAMS) != 1 ||
             TEMP_FAILURE_RETRY(read(link, &code, 1)) != 1)
                 return error_set(error, -ECONNRESET, "the command was ended on the server");

@@ -1,6 +1,6 @@
 /*
- * ssh makes a terminal only of all three streams, and then takes the user's keyboard for itself. In all other cases the
- * session has pipes. A pseudo-terminal here then stands for those of the user's streams that are terminals. It neither echoes
+ * ssh makes a terminal only of all three streams, and then takes the user's keyboard for itself. So most sessions have
+ * pipes. A pseudo-terminal here then stands for those of the user's streams that are terminals. It neither echoes
  * nor translates, since the user's own terminal does that.
  */
 #include "cli/context/supervise.h"

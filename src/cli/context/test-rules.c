@@ -39,7 +39,8 @@ static void test_input_is_passed_only_to_commands_that_may_read_it(void **state)
         assert_int_equal(session_of("app logs shop", "02"), CALLER_OUTPUT);
         assert_int_equal(session_of("app restart shop", "12"), CALLER_OUTPUT);
         assert_int_equal(session_of("app cp a web:/a", ""), CALLER_OUTPUT);
-        assert_int_equal(session_of("deploy list", "012"), CALLER_TERMINAL);
+        assert_int_equal(session_of("deploy list", "012"), CALLER_INPUT);
+        assert_int_equal(session_of("app run web", "012"), CALLER_TERMINAL);
         assert_int_equal(session_of("deploy --yes", "02"), CALLER_OUTPUT);
         assert_int_equal(session_of("deploy", "02"), CALLER_INPUT);
         assert_int_equal(session_of("app cp - web:/a", "12"), CALLER_INPUT);

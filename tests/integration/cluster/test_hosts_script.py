@@ -124,20 +124,50 @@ def test_terminals_arrive_as_they_are(user: User) -> None:
             assert " echo " in terminal.ok("stty -a")
 
 
-@pytest.mark.parametrize("line", ["faering events --follow", "faering app logs NAME -f | cat",
+@pytest.mark.parametrize("line", ["faering events --follow", "faering events --follow | cat",
                                   "faering app run NAME web -- sh -c 'trap \"echo farewell; exit 7\" INT; echo begun; while :; do sleep 0.1; done'"])
 def test_ctrl_c_ends_the_command_there(one: Desk, user: User, line: str) -> None:
     with user.terminal() as terminal:
         terminal.begin(line.replace("NAME", user.name))
-        if "run" in line:
-            terminal.read_until("begun\n")
-        else:
-            wait_until("the command runs", lambda: len(one.machines.run("m1", "pgrep", "-f", "^faering context serve").stdout.split()) > 1)
+        terminal.read_until("begun\n" if "run" in line else r"\d\d:\d\d:\d\d")
         terminal.send("\x03")
         done = terminal.finish()
         assert (done.returncode, "farewell" in done.stdout) == (7, True) if "run" in line else done.returncode in (0, 130), done.stdout
         wait_until("nothing is left", lambda: one.machines.run("m1", "pgrep", "-f", "^faering context").returncode == 1)
     assert not list(user.computer.path("/tmp").glob("faering.*"))
+
+
+def test_ctrl_c_while_a_file_is_sent_changes_nothing(one: Desk, user: User) -> None:
+    with user.terminal() as terminal:
+        terminal.begin(f"(printf half; sleep 1000) | faering app env set {user.name} HALF")
+        wait_until("the script reads the pipe", lambda: one.computer.run("pgrep", "-u", user.name, "-f", "^head -c").returncode == 0
+                   or any(path.exists() for path in one.computer.path("/tmp").glob("faering.*/complaints")))
+        terminal.send("\x03")
+        assert terminal.finish().returncode == 130
+    assert "HALF" not in user.ok(f"faering app env list {user.name}")
+
+
+def test_ctrl_z_at_a_question_suspends_the_command(user: User) -> None:
+    with user.terminal() as terminal:
+        terminal.begin(f"faering app env set {user.name}-later TYPED")
+        terminal.read_until("TYPED: ")
+        terminal.send("\x1a")
+        assert terminal.finish().returncode == 148
+        terminal.begin("fg")
+        wait_until("it goes on", lambda: user.computer.run("pgrep", "-u", user.name, "--runstates", "T").returncode == 1)
+        terminal.send("\x03")
+        assert terminal.finish().returncode == 130
+    assert "TYPED" not in user.run(f"faering app env list {user.name}-later").stdout
+
+
+def test_output_is_whole_or_the_command_fails(one: Desk, user: User) -> None:
+    assert "could not be written" in user.ends_with(1, "faering backup - --passphrase-file <(echo x) >/dev/full")
+    assert user.ok(f"(faering app exec {user.name} web -- busybox yes || true) | head -n 1").startswith("y\n")
+    one.machines.write("m1", "/root/.bashrc", "echo Welcome; printf 'no line break'\n")
+    try:
+        assert user.run(f"faering app exec {user.name} web -- echo only").stdout == "only\n"
+    finally:
+        one.machines.write("m1", "/root/.bashrc", "")
 
 
 def test_files_are_copied_to_and_from_this_computer(one: Desk, user: User) -> None:
@@ -146,7 +176,8 @@ def test_files_are_copied_to_and_from_this_computer(one: Desk, user: User) -> No
         faering app exec {user.name} web -- busybox ln /data/tree/blob /data/tree/third &&
         faering app cp {user.name} web:/data/tree "out put" && rm "out put/tree/third" && diff -r --no-dereference tree "out put/tree" &&
         echo kept >"out put/tree/own" && faering app cp {user.name} web:/data/tree/. "out put/tree" &&
-        faering app cp {user.name} 'web:/data/tree/sub dir/é' . && faering app cp {user.name} web:/data/tree/blob renamed""")
+        faering app cp {user.name} 'web:/data/tree/sub dir/é' . && faering app cp {user.name} web:/data/tree/blob renamed &&
+        faering app cp {user.name} 'web:/data/tree/sub dir' fresh/ && test -f fresh/é""")
     assert user.path("out put/tree/own").exists() and user.path("é").read_text() == "é\n"
     assert user.path("renamed").read_bytes() == user.path("out put/tree/third").read_bytes() == user.path("tree/blob").read_bytes()
     assert user.path("renamed").stat().st_uid == user.kit.user
@@ -193,10 +224,21 @@ def test_a_unit_names_its_file_and_its_template(one: Desk) -> None:
 
 def test_a_file_outside_the_project_needs_naming(one: Desk) -> None:
     user = one.user("dash")
-    user.write("outside/shared.env", "A=1\n")
-    user.write("inner/compose.yaml", "services: {web: {image: bb, env_file: ../outside/shared.env}}\n")
-    advice = re.search(r"put (FAERING_SEND=\S+) before", user.ends_with(1, "cd inner && faering deploy --dry-run"))[1]
-    user.ok(f"cd inner && {advice} faering deploy --dry-run")
+    user.write("outside/first.env", "A=1\n")
+    user.write("outside/second.env", "B=1\n")
+    user.write("inner/compose.yaml", "services: {web: {image: bb, env_file: [../outside/first.env, ../outside/second.env], volumes: ['${HOME}/d:/d']}}\n")
+    advice = ""
+    for _ in range(2):
+        advice = re.search(r"put (FAERING_SEND=\S+) before", user.ends_with(1, f"cd inner && {advice} faering deploy --dry-run"))[1]
+    assert "your files there are not sent" in user.ok(f"cd inner && {advice} faering deploy --dry-run")
+    assert "never sends the whole home folder" in user.ends_with(1, "faering files add all home=.")
+
+
+def test_rules_beside_a_dockerfile_get_a_warning(one: Desk) -> None:
+    user = one.user("dash")
+    for name, text in {"compose.yaml": "services: {web: {build: .}}\n", "Dockerfile": "FROM bb\nRUN false\n", "Dockerfile.dockerignore": ".env\n"}.items():
+        user.write(f"own-rules/{name}", text)
+    assert "Dockerfile.dockerignore is not read" in user.ends_with(1, "cd own-rules && faering deploy")
 
 
 def test_times_are_those_of_this_computer(user: User) -> None:

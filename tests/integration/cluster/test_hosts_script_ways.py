@@ -35,6 +35,12 @@ def add_login(host: Host, name: str, user: User, rule: str) -> None:
     append(host, "/etc/sudoers", f"Defaults use_pty\n{rule and f'{name} {rule}'}\n")
 
 
+def await_voters(user: User, context: str) -> None:
+    """A new cluster's machines learn of each other a moment after they have joined."""
+    line = f"faering --context {context} version >/dev/null; wc -l <.config/faering/ssh/{context}/voters"
+    wait_until("m1 has named both others", lambda: user.ok(line) == "2\n")
+
+
 def commands_on(host: Host) -> list[str]:
     return host.run("pgrep", "-f", "^faering context serve").stdout.split()
 
@@ -77,6 +83,20 @@ def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
         assert text in user.ends_with(code, f"faering {line}")
     assert "no cluster is chosen" in user.ends_with(1, "faering context remove two && faering status")
     assert user.ok("ls -A .config/faering/ssh") == "one\n"
+
+
+def test_a_deploy_key_goes_on_to_the_next_voter(three: Desk) -> None:
+    user = three.newcomer("holder", "dash")
+    write_shop(user, "keyed")
+    user.write(".ssh/config", "Host key\n  HostName m1\n  User faering-deploy\n")
+    user.ok("""ssh root@m1 faering context script | sh -s prod root@m1 && faering deploy keyed/compose.yaml --yes &&
+        faering app allow keyed .ssh/id_ed25519.pub && faering context add key key""")
+    await_voters(user, "key")
+    three.computer.nft(f"table ip away {{ chain output {{ type filter hook output priority 0; ip daddr {three.machines.address('m1')} reject; }}; }}")
+    try:
+        assert "running" in user.ok("faering --context key app ps")
+    finally:
+        three.computer.nft("delete table ip away")
 
 
 def test_a_machine_of_another_cluster_gets_no_command(three: Desk) -> None:
@@ -147,7 +167,8 @@ def test_nothing_stays_on_the_server(three: Desk, fault: str) -> None:
     user.write(f"{name}/compose.yaml", "services:\n  web: {build: .}\n")
     user.write(f"{name}/Dockerfile", "FROM bb\nRUN echo building; sleep 1000\n")
     user.ok(f"cd {name} && echo {SECRET} >.env && (echo {SECRET}; head -c 3000000 /dev/zero) >large")
-    with three.delayed("m1", 0) as relay, subprocess.Popen(user.command(f"cd {name} && faering deploy --yes"), stdout=subprocess.PIPE, text=True) as deploy:
+    command = user.command(f"cd {name} && faering deploy --yes 2>&1")
+    with three.delayed("m1", 0) as relay, subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as deploy:
         assert any(line.strip() == "building" for line in deploy.stdout)
         assert {line.rpartition("/")[2] for line in find_secret(host).split()} == {".env", "large"}
         assert all(line.startswith("/proc/") for line in find_secret(host).split())
@@ -155,7 +176,7 @@ def test_nothing_stays_on_the_server(three: Desk, fault: str) -> None:
             relay.kill()
         else:
             host.ok("kill", "-KILL", *commands_on(host))
-        assert deploy.wait() != 0
+        assert ("is lost" in deploy.stdout.read() or fault == "kill") and deploy.wait() != 0
     wait_until("the command has ended", lambda: not commands_on(host) and not find_secret(host))
 
 
@@ -204,16 +225,19 @@ def test_the_next_voter_takes_over(three: Desk) -> None:
     """The context has only m1, and has heard of the others from it."""
     user, hosts = three.newcomer("patient", "dash"), three.machines.hosts
     user.ok("ssh root@m1 faering context script | sh -s prod root@m1")
-    wait_until("m1 has named both others", lambda: user.ok("faering version >/dev/null; wc -l <.config/faering/ssh/prod/voters") == "2\n")
+    await_voters(user, "prod")
     hosts["m1"].ok("systemctl", "stop", "faering-fleet")
     assert "m1 is passed over" in user.ok("faering machine list")
     assert user.ok("faering machine list 2>&1 >/dev/null") == ""
+    assert user.ok("TZ=UTC0 faering events").split("\n")[0] != user.ok("TZ=ABC-5 faering events").split("\n")[0]
     hosts["m1"].ok("systemctl", "start", "faering-fleet")
     wait_until("m1 works again", lambda: hosts["m1"].run("fleetctl", "list-machines").returncode == 0)
     last = user.ok("cut -d ' ' -f 2 .config/faering/ssh/prod/last").strip()
+    assert f"{last} is passed over, because it cannot remove itself" in user.ends_with(2, f"faering machine remove {last} surplus")
+    last = user.ok("cut -d ' ' -f 2 .config/faering/ssh/prod/last").strip().removeprefix("root@")
     hosts[last].pull_plug()
     wait_until("another voter answers", lambda: user.run("faering store set /after failover").returncode == 0)
-    hosts["m1"].pull_plug()
+    next(host for host in hosts.values() if host.leader).pull_plug()
     wait_until("the last voter says what is wrong", lambda: "majority" in user.run("faering status").stdout)
     next(host for host in hosts.values() if host.leader).pull_plug()
     assert "no voter of the context" in user.ends_with(255, "faering status")

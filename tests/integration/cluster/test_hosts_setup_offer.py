@@ -1,6 +1,6 @@
 """How setup gives a computer its `faering` command. Each test has a new home folder, and the real program only where it puts that."""
-import re
 import itertools
+import re
 from collections.abc import Iterator
 
 import pytest

@@ -11,6 +11,8 @@
 #include "app/deploy/ticket.h"
 #include "base/log.h"
 #include "base/pass-files.h"
+#include "base/text.h"
+#include "cli/context/script.h"
 #include "cli/gate/sent.h"
 #include "cli/gate/service/gate.h"
 #include "cli/gate/service/jail.h"
@@ -234,6 +236,18 @@ static int run_stage(Session *session, Stage stage, Error *error) {
 
 /* ---- a session ---- */
 
+/* Nobody reads the script's answer. */
+static void end_link(Session *session) {
+        _cleanup_buffer_ Buffer voters = BUFFER_INIT;
+
+        script_name_voters(&voters);
+        if (buffer_length(&voters) > 0) {
+                relay_print(&session->relay, "+ ");
+                relay_print(&session->relay, text_of(&voters));
+        }
+        relay_print(&session->relay, "\n+ relay\n");
+}
+
 /* Returns as run_stage() does. */
 static int run_command(Session *session, Error *error) {
         const GateCommand *command = &session->command;
@@ -254,7 +268,7 @@ static int run_command(Session *session, Error *error) {
         if (r < 0)
                 return r;
         if (command->is_from_script)
-                relay_print(&session->relay, "+ relay\n");
+                end_link(session);
         return run_stage(session, command->changes ? STAGE_CHANGE : STAGE_READ, error);
 }
 
