@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include "base/encode.h"
@@ -24,7 +25,7 @@ enum {
 typedef struct Link {
         int input, output;
         int loss; /* 0, or why the link is no longer used */
-        bool is_patient;
+        bool is_patient, interrupts;
         Buffer mark;
         Buffer arrived;   /* what has not been consumed */
         size_t lent;      /* the bytes at its front that caller_link_read() has returned */
@@ -70,6 +71,8 @@ static int receive_more(void) {
         if (own.loss < 0 || await(own.input, POLLIN) < 0)
                 return own.loss;
         length = read(own.input, room, PIECE);
+        if (length == 0 && own.interrupts)
+                (void)raise(SIGINT);
         if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))
                 return lose(-ECONNRESET);
         buffer_commit(&own.arrived, (size_t)max_of(length, (ssize_t)0));
@@ -301,6 +304,10 @@ void caller_link_close(void) {
 
 void caller_link_wait_patiently(bool is_patient) {
         own.is_patient = is_patient;
+}
+
+void caller_link_interrupt_at_end(void) {
+        own.interrupts = true;
 }
 
 void caller_link_abandon(void) {

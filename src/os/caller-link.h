@@ -50,6 +50,9 @@ int caller_link_finish(Error *error);
 /* A user's pipe may be silent for any time. Otherwise the link counts as lost after some minutes. */
 void caller_link_wait_patiently(bool is_patient);
 
+/* The script closes the link at Ctrl-C. From now on a read that meets this end raises SIGINT, and does not first report an error. */
+void caller_link_interrupt_at_end(void);
+
 /* A child process has taken the link over, so this one can ask no more. */
 void caller_link_abandon(void);
 

@@ -162,6 +162,7 @@ static int prepare_process(Caller *caller, Error *error) {
                         return error_set_errno(error, -errno, "cannot prepare the command");
         caller->tell_of_wait = tell_of_wait;
         caller_set_stage(&caller_private_stage);
+        caller_link_interrupt_at_end();
         return 0;
 }
 
