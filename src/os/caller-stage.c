@@ -14,15 +14,14 @@
 #include <unistd.h>
 
 #include "os/caller-link.h"
+#include "os/folder.h"
 #include "os/libarchive.h"
 
 #define DISK "/var/tmp"
-#define RESERVE_MAX ((uint64_t)2 << 30)
 
 enum {
         LARGE = 1 << 20,
         LARGE_WHEN_TIGHT = 8 << 10,
-        RESERVE_PARTS = 10,
         EXTRACT = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_SECURE_SYMLINKS |
                   ARCHIVE_EXTRACT_SECURE_NODOTDOT,
 };
@@ -66,22 +65,13 @@ static bool is_large(uint64_t size) {
         return statvfs(CALLER_STAGE, &memory) < 0 || memory.f_bfree < memory.f_blocks / 2;
 }
 
-/* A tenth of the disk stays free for the store and the services, and on a large disk RESERVE_MAX. */
-static bool fits_on_disk(uint64_t size) {
-        struct statvfs disk;
-
-        return statvfs(DISK, &disk) == 0 &&
-               (uint64_t)disk.f_bavail * disk.f_frsize >=
-                       size + min_of((uint64_t)disk.f_blocks * disk.f_frsize / RESERVE_PARTS, RESERVE_MAX);
-}
-
 /* Returns the descriptor of the new file. */
 static int mount_file(const char *place, uint64_t size, Error *error) {
         char name[] = DISK "/faering-XXXXXX";
         _cleanup_close_ int fd = -1;
         int r;
 
-        if (!fits_on_disk(size))
+        if (folder_find_room(DISK) < size)
                 return error_set(error, -ENOSPC, "the files would leave too little room in " DISK " on the server");
         fd = mkostemp(name, O_CLOEXEC);
         if (fd < 0)

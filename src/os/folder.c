@@ -2,6 +2,7 @@
 #include "os/folder.h"
 
 #include <errno.h>
+#include <sys/statvfs.h>
 
 int folder_list(const char *path, const char *suffix, StringList *names, Error *error) {
         _cleanup_(closedirp) DIR *folder = opendir(path);
@@ -24,4 +25,19 @@ bool folder_has_entries(const char *path) {
                 if (!str_equals(entry->d_name, ".") && !str_equals(entry->d_name, ".."))
                         return true;
         return false;
+}
+
+#define RESERVE_MAX ((uint64_t)2 << 30)
+
+enum { RESERVE_PARTS = 10 };
+
+uint64_t folder_find_room(const char *path) {
+        struct statvfs disk;
+        uint64_t available, reserve;
+
+        if (statvfs(path, &disk) < 0)
+                return 0;
+        available = (uint64_t)disk.f_bavail * disk.f_frsize;
+        reserve = min_of((uint64_t)disk.f_blocks * disk.f_frsize / RESERVE_PARTS, RESERVE_MAX);
+        return available - min_of(available, reserve);
 }

@@ -15,3 +15,6 @@ int folder_list(const char *path, const char *suffix, StringList *names, Error *
 
 /* Whether it is a folder that has anything in it, hidden or not. */
 bool folder_has_entries(const char *path);
+
+/* The bytes that a sender's files may still take there. A tenth of the disk stays free for the store and the services, or 2 GiB if that is less. */
+uint64_t folder_find_room(const char *path);

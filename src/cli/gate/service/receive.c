@@ -4,32 +4,19 @@
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
-#include <sys/statvfs.h>
 
 #include "base/deploy-keys.h"
 #include "data/copier/archive.h"
 #include "os/caller-link.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define EXAMPLE "\"git archive HEAD | ssh " DEPLOY_KEY_USER "@MACHINE deploy %s\""
 #define MEBIBYTE ((uint64_t)1 << 20)
-#define RESERVE_MAX (2048 * MEBIBYTE)
 
 static_assert((int)ARCHIVE_START >= (int)COMMIT_ARCHIVE_START, "the start of an archive must have its commit");
 
-enum { PIECE = 1 << 16, RESERVE_PARTS = 10, MSEC_PER_SEC = 1000 };
-
-/* A tenth of the disk stays free for the store and the services, and on a large disk RESERVE_MAX. */
-static uint64_t find_room(const char *path) {
-        struct statvfs disk;
-        uint64_t available, reserve;
-
-        if (statvfs(path, &disk) < 0)
-                return 0;
-        available = (uint64_t)disk.f_bavail * disk.f_frsize;
-        reserve = min_of((uint64_t)disk.f_blocks * disk.f_frsize / RESERVE_PARTS, RESERVE_MAX);
-        return available - min_of(available, reserve);
-}
+enum { PIECE = 1 << 16, MSEC_PER_SEC = 1000 };
 
 static int fail_without_archive(const Receiving *receiving, Error *error) {
         return error_set(error, -ENODATA, "deploy needs the project as a tar archive on standard input, as in " EXAMPLE,
@@ -42,7 +29,7 @@ static int add_to_spool(const Receiving *receiving, Slice piece, uint64_t total,
 
         if (total > receiving->mebibytes_max * MEBIBYTE)
                 return -EFBIG;
-        if (find_room(receiving->path) < piece.length)
+        if (folder_find_room(receiving->path) < piece.length)
                 return -ENOSPC;
         r = file_write_all(receiving->spool, piece);
         return r < 0 ? error_set_errno(error, r, "cannot store the archive") : 0;
@@ -91,7 +78,7 @@ static int copy_to_spool(const Receiving *receiving, Error *error) {
 static int receive(const Receiving *receiving, Buffer *header, Error *error) {
         static const char zip_mark[] = {'P', 'K', 3, 4};
         const ArchiveUnpack unpack = {.path = receiving->path,
-                                      .room = find_room,
+                                      .room = folder_find_room,
                                       .is_project = true,
                                       .bytes_max = receiving->mebibytes_max * MEBIBYTE,
                                       .entries_max = receiving->entries_max,
