@@ -18,3 +18,10 @@ static inline const char *path_base_name(const char *path) {
 
         return slash ? slash + 1 : path;
 }
+
+/* What follows the first name: "/a/b" for both "top/a/b" and "./top/a/b", and "" for "top". */
+static inline const char *path_below_top(const char *path) {
+        while (path[0] == '/' || (path[0] == '.' && path[1] == '/'))
+                path++;
+        return strchr(path, '/') ?: "";
+}

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/path.h"
 #include "os/caller-files.h"
 #include "os/caller-link.h"
 #include "os/caller.h"
@@ -109,12 +110,6 @@ static int copy_content(Repacking *repacking, const json_t *content) {
         return 0;
 }
 
-static char *rename_top(const char *name) {
-        while (name[0] == '/' || (name[0] == '.' && name[1] == '/'))
-                name++;
-        return str_printf(TOP "%s", strchr(name, '/') ?: "");
-}
-
 /* The script takes no hard links, so each gets the content of its twin. */
 static int repack_entry(Repacking *repacking, struct archive_entry *entry) {
         const char *name = libarchive.entry_pathname(entry) ?: "", *twin = libarchive.entry_hardlink(entry);
@@ -122,7 +117,7 @@ static int repack_entry(Repacking *repacking, struct archive_entry *entry) {
         json_auto_t *content = twin ? json_incref(json_object_get(repacking->contents, twin))
                                     : json_pack("[I, I]", (json_int_t)libarchive.filter_bytes(repacking->from, 0),
                                                 (json_int_t)(type == AE_IFREG ? libarchive.entry_size(entry) : 0));
-        _cleanup_free_ char *renamed = rename_top(name);
+        _cleanup_free_ char *renamed = str_printf(TOP "%s", path_below_top(name));
 
         if ((type != AE_IFREG && type != AE_IFDIR && type != AE_IFLNK) || libarchive.entry_sparse_count(entry) > 0)
                 return error_set(repacking->error, -EINVAL,

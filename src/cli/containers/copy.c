@@ -7,6 +7,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/path.h"
 #include "cli/containers/containers.h"
 #include "os/caller-output.h"
 #include "os/caller.h"
@@ -72,12 +73,7 @@ static int open_temporary(const ContainersGroup *group) {
 
 /* "top/a/b" becomes "NAME/a/b"; without a name "./a/b". NULL without memory. */
 static char *rename_top(const char *path, const char *name) {
-        const char *slash;
-
-        while (path[0] == '/' || (path[0] == '.' && path[1] == '/'))
-                path++;
-        slash = strchr(path, '/');
-        return str_printf("%s%s", name ?: ".", slash ?: "");
+        return str_printf("%s%s", name ?: ".", path_below_top(path));
 }
 
 /* libarchive warns of names that are not in the locale's character set, and passes their bytes on unchanged. */
