@@ -118,12 +118,38 @@ static __attribute__((noreturn)) void pump(int to) {
         _exit(0);
 }
 
+static int open_empty_pipe(void) {
+        int ends[2];
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return -errno;
+        (void)close(ends[1]);
+        return ends[0];
+}
+
+static int open_pumped_pipe(void) {
+        int ends[2], r;
+        pid_t child;
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return -errno;
+        child = fork();
+        if (child == 0) {
+                (void)close(ends[0]);
+                pump(ends[1]);
+        }
+        r = child < 0 ? -errno : ends[0];
+        (void)close(ends[1]);
+        if (r < 0)
+                (void)close(ends[0]);
+        return r;
+}
+
 int caller_open_stream(const char *path) {
         _cleanup_free_ char *whole = caller_path(path);
         const char *real;
         UserFile file;
-        int ends[2], r = whole ? caller_look(whole, &file, &real) : -ENOMEM;
-        pid_t child;
+        int r = whole ? caller_look(whole, &file, &real) : -ENOMEM;
 
         if (r < 0)
                 return r;
@@ -134,20 +160,13 @@ int caller_open_stream(const char *path) {
                 return r;
         /* A file that cannot be opened has an empty body. */
         caller_link_wait_patiently(true);
-        r = caller_link_is_at_end() ? caller_link_finish(NULL) ?: 1 : 0;
-        if (r < 0)
-                return note_refusal(r, whole);
-        if (pipe2(ends, O_CLOEXEC) < 0)
-                return -errno;
-        child = r > 0 ? 1 : fork();
-        if (child == 0) {
-                (void)close(ends[0]);
-                pump(ends[1]);
-        }
-        r = child < 0 ? -errno : ends[0];
-        (void)close(ends[1]);
-        if (r < 0)
-                (void)close(ends[0]);
+        if (caller_link_is_at_end()) {
+                r = caller_link_finish(NULL);
+                if (r < 0)
+                        return note_refusal(r, whole);
+                r = open_empty_pipe();
+        } else
+                r = open_pumped_pipe();
         caller_link_abandon();
         return r;
 }

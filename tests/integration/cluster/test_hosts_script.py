@@ -198,6 +198,15 @@ def test_exports_backups_and_keys_are_here(user: User) -> None:
     assert not list(user.path(".").glob(".faering.*"))
 
 
+def test_an_archive_that_is_not_whole_replaces_nothing(user: User) -> None:
+    user.ok(f"""faering app exec {user.name} web -- sh -c 'echo kept >/data/before' && mkdir parts && echo one >parts/a && echo two >parts/b &&
+        tar -cf whole.tar -C parts a b && head -c 1024 whole.tar >first-file.tar && : >empty.tar && cp whole.tar closed.tar && chmod 0 closed.tar""")
+    causes = {"first-file.tar": "ends too early", "empty.tar": "has no bytes", "closed.tar": "Permission denied", "absent.tar": "No such file"}
+    for name, cause in causes.items():
+        assert cause in user.ends_with(1, f"faering volume import {user.name}_data {name} --yes")
+    assert user.ok(f"faering app exec {user.name} web -- busybox cat /data/before") == "kept\n"
+
+
 def test_the_servers_files_never_stand_in(one: Desk) -> None:
     user = one.user("dash")
     one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
