@@ -207,6 +207,24 @@ def test_an_archive_that_is_not_whole_replaces_nothing(user: User) -> None:
     assert user.ok(f"faering app exec {user.name} web -- busybox cat /data/before") == "kept\n"
 
 
+@pytest.mark.parametrize("mode", ["000", "300", "600"])
+def test_a_closed_folder_is_not_taken_for_an_empty_one(user: User, mode: str) -> None:
+    name = f"{user.name}-{mode}"
+    compose = "services:\n  web: {build: src, command: sleep 100000, init: true, volumes: ['./uploads:/uploads', './conf:/conf:ro']}\n"
+    files = {"compose.yaml": compose, "src/Dockerfile": "FROM bb\nCOPY . /app\n", "src/.dockerignore": "*\n!kept\n", "src/ignored/sub/file": "",
+             **{f"{top}/sub/file": "there\n" for top in ("uploads", "conf", "src/kept")}}
+    for file, text in files.items():
+        user.write(f"{name}/{file}", text)
+    user.ok(f"cd {name} && chmod {mode} src/ignored/sub && faering deploy --yes")
+    for top, code, line, text in (("conf", 1, "deploy --yes", "you may not read all of"), ("src/kept", 1, "deploy --yes", "Permission denied"),
+                                  ("conf", 1, "app cp conf web:/copied", "Permission denied"), ("conf", 1, f"files add {name} conf", "Permission denied"),
+                                  ("uploads", 0, "deploy --yes --delete-files", "none of its files are sent")):
+        assert text in user.ends_with(code, f"cd {name} && chmod {mode} {top}/sub && faering {line}"), line
+        user.ok(f"chmod 755 {name}/{top}/sub")
+    assert user.ok(f"faering app exec {name} web -- cat /uploads/sub/file /conf/sub/file /app/kept/sub/file") == "there\n" * 3
+    user.ok(f"faering app remove {name} --yes")
+
+
 def test_the_servers_files_never_stand_in(one: Desk) -> None:
     user = one.user("dash")
     one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
