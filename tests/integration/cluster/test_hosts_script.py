@@ -225,6 +225,25 @@ def test_a_closed_folder_is_not_taken_for_an_empty_one(user: User, mode: str) ->
     user.ok(f"faering app remove {name} --yes")
 
 
+def test_a_full_disk_here_never_shortens_a_project(one: Desk, user: User) -> None:
+    deploy = f"{ENTER} GREETING=$'two\\nlines' STAGE=live faering deploy --yes"
+    codes = set()
+    one.computer.sh("mount -t tmpfs -o size=1m,mode=1777 none /tmp")
+    try:
+        for pages in (0, 1, 2, 3, 32, 128):
+            one.computer.sh(f"rm -f /tmp/ballast; head -c {(256 - pages) * 4096} /dev/zero >/tmp/ballast")
+            done = user.run(deploy)
+            codes.add(done.returncode)
+            assert ("1 service, unchanged" if done.returncode == 0 else "/tmp on this computer is full") in done.stdout + done.stderr, (pages, done)
+            assert user.name in user.ok("faering app list")
+        one.computer.sh("head -c 1048576 /dev/zero >>/tmp/ballast || true")
+        assert "no context was added" in user.ends_with(1, "XDG_CONFIG_HOME=/tmp/own faering context add full root@m1")
+        assert not list(one.computer.path("/tmp/own/faering/ssh").iterdir())
+    finally:
+        one.computer.sh("umount /tmp")
+    assert codes == {0, 1}
+
+
 def test_the_servers_files_never_stand_in(one: Desk) -> None:
     user = one.user("dash")
     one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
