@@ -1,13 +1,16 @@
 """Daily work through the script, with each kit of programs: arguments, streams, terminals, and the files of the user's computer."""
 import hashlib
 import json
+import os
 import re
 import shlex
+import subprocess
 from collections.abc import Iterator
 
 import pytest
 from computers import KITS, Desk, User, desk, needs_desk
 from hosts import wait_until
+from setups import Terminal
 
 pytestmark = needs_desk
 FOLDER = "my shop's \"café\" $x"
@@ -147,14 +150,26 @@ def test_ctrl_c_while_a_file_is_sent_changes_nothing(one: Desk, user: User) -> N
     assert "HALF" not in user.ok(f"faering app env list {user.name}")
 
 
+def suspend_and_resume(terminal: Terminal) -> None:
+    """The shell's prompt may come before ssh has stopped. ssh would then notice "fg", and wait for that line later."""
+    job = str(os.tcgetpgrp(terminal.fd))
+
+    def states() -> set[str]:
+        lines = subprocess.run(["ps", "-e", "-o", "pgid=,state="], capture_output=True, text=True, check=True).stdout.splitlines()
+        return {state for group, state in map(str.split, lines) if group == job} - {"Z"}
+
+    terminal.send("\x1a")
+    assert terminal.finish().returncode == 148
+    wait_until("all of it has stopped", lambda: states() == {"T"})
+    terminal.begin("fg")
+    wait_until("it goes on", lambda: "T" not in states())
+
+
 def test_ctrl_z_at_a_question_suspends_the_command(user: User) -> None:
     with user.terminal() as terminal:
         terminal.begin(f"faering app env set {user.name}-later TYPED")
         terminal.read_until("TYPED: ")
-        terminal.send("\x1a")
-        assert terminal.finish().returncode == 148
-        terminal.begin("fg")
-        wait_until("it goes on", lambda: user.computer.run("pgrep", "-u", user.name, "--runstates", "T").returncode == 1)
+        suspend_and_resume(terminal)
         terminal.send("\x03")
         assert terminal.finish().returncode == 130
     assert "TYPED" not in user.run(f"faering app env list {user.name}-later").stdout
