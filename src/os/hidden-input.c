@@ -14,17 +14,25 @@ static volatile sig_atomic_t interrupted;
 static struct {
         int fd;
         bool is_terminal;
-        struct termios settings;
-        struct sigaction actions[ARRAY_SIZE(signals)];
+        struct termios settings, quiet;
+        struct sigaction actions[ARRAY_SIZE(signals)], resuming;
 } saved;
 
 static void on_signal(int number) {
         interrupted = number;
 }
 
+/* The shell has turned the echo on after Ctrl-Z, and "fg" leaves it so. */
+static void on_resume(int number) {
+        const int saved_errno = errno;
+
+        (void)number;
+        (void)tcsetattr(saved.fd, TCSANOW, &saved.quiet);
+        errno = saved_errno;
+}
+
 void hidden_input_begin(int fd) {
         const struct sigaction action = {.sa_handler = on_signal};
-        struct termios quiet;
 
         interrupted = 0;
         for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
@@ -34,9 +42,10 @@ void hidden_input_begin(int fd) {
         if (!saved.is_terminal)
                 return;
         caller_set_echo(false);
-        quiet = saved.settings;
-        quiet.c_lflag &= ~(tcflag_t)ECHO;
-        (void)tcsetattr(fd, TCSAFLUSH, &quiet);
+        saved.quiet = saved.settings;
+        saved.quiet.c_lflag &= ~(tcflag_t)ECHO;
+        (void)sigaction(SIGCONT, &(struct sigaction){.sa_handler = on_resume, .sa_flags = SA_RESTART}, &saved.resuming);
+        (void)tcsetattr(fd, TCSAFLUSH, &saved.quiet);
 }
 
 int hidden_input_read(Buffer *line) {
@@ -59,6 +68,7 @@ int hidden_input_read(Buffer *line) {
 
 void hidden_input_end(void) {
         if (saved.is_terminal) {
+                (void)sigaction(SIGCONT, &saved.resuming, NULL);
                 (void)tcsetattr(saved.fd, TCSAFLUSH, &saved.settings);
                 caller_set_echo(true);
         }

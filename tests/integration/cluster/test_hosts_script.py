@@ -5,6 +5,8 @@ import os
 import re
 import shlex
 import subprocess
+import termios
+import tty
 from collections.abc import Iterator
 
 import pytest
@@ -171,8 +173,32 @@ def test_ctrl_z_at_a_question_suspends_the_command(user: User) -> None:
         terminal.read_until("TYPED: ")
         suspend_and_resume(terminal)
         terminal.send("\x03")
-        assert terminal.finish().returncode == 130
+        done = terminal.finish()
+        assert done.returncode == 130 and "descriptor" not in done.stdout
     assert "TYPED" not in user.run(f"faering app env list {user.name}-later").stdout
+
+
+def check_secret_after_ctrl_z(terminal: Terminal, application: str) -> None:
+    terminal.begin(f"faering app env set {application} RESUMED")
+    terminal.read_until("RESUMED: ")
+    suspend_and_resume(terminal)
+    wait_until("the echo is off again", lambda: not termios.tcgetattr(terminal.fd)[tty.LFLAG] & termios.ECHO)
+    terminal.send("very-hidden\n")
+    assert terminal.finish().returncode == 0 and "very-hidden" not in terminal.transcript
+    assert "RESUMED" in terminal.ok(f"faering app env list {application}") and " echo " in terminal.ok("stty -a")
+
+
+def test_a_secret_stays_hidden_after_ctrl_z(user: User) -> None:
+    with user.terminal() as terminal:
+        check_secret_after_ctrl_z(terminal, f"{user.name}-later")
+
+
+def test_the_real_program_keeps_it_hidden_too(one: Desk) -> None:
+    terminal = Terminal(one.machines.hosts["m1"], as_root=True, home="/root", folder="/root")
+    try:
+        check_secret_after_ctrl_z(terminal, "real-later")
+    finally:
+        terminal.hang_up()
 
 
 def test_output_is_whole_or_the_command_fails(one: Desk, user: User) -> None:
