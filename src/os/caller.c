@@ -1,6 +1,7 @@
 /* Reads the script's greeting, and keeps what it says for the life of the process. */
 #include "os/caller.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 
@@ -125,19 +126,51 @@ static const char *find_in(const StringList *entries, const char *name) {
         return NULL;
 }
 
-const char *caller_variable(const char *name) {
-        CallerAnswer *answer;
+static bool is_shell_name(const char *name) {
+        for (const char *at = name; *at; at++)
+                if (!isalnum((unsigned char)*at) && *at != '_')
+                        return false;
+        return !isdigit((unsigned char)name[0]);
+}
 
-        if (!caller_get())
-                return getenv(name);
-        if (find_in(&the_caller.environment, name) || !string_list_contains(&the_caller.offered, name))
-                return find_in(&the_caller.environment, name);
-        answer = caller_link_ask(VALUE_MAX, "variable %s", name);
-        /* Without its value, a service would silently get another one. */
+void caller_lose_variable(const char *name) {
+        (void)error_set(&the_caller.lost_variable, -EIO, "the variable %s of your shell has not arrived", name);
+}
+
+static void check_odd_name(const char *name) {
+        const CallerAnswer *answer = caller_link_ask(VALUE_MAX, "variable %s", name);
+
+        if (answer->result == -EPERM)
+                (void)error_set(&the_caller.lost_variable, -EIO,
+                                "the script cannot send the variable %s, because a shell has no such names. Give it "
+                                "with -e %s=VALUE",
+                                name, shell_word(name).text);
+        else if (answer->result != -ENOENT)
+                caller_lose_variable(name);
+}
+
+static void fetch_variable(const char *name) {
+        CallerAnswer *answer = caller_link_ask(VALUE_MAX, "variable %s", name);
+
         if (answer->result < 0 ||
             string_list_take(&the_caller.environment, str_printf("%s=%s", name, text_of(&answer->body))) < 0)
-                the_caller.has_lost_variable = true;
+                caller_lose_variable(name);
+}
+
+const char *caller_variable(const char *name) {
+        if (!caller_get())
+                return getenv(name);
+        if (!is_shell_name(name))
+                check_odd_name(name);
+        else if (!find_in(&the_caller.environment, name) && string_list_contains(&the_caller.offered, name))
+                fetch_variable(name);
         return find_in(&the_caller.environment, name);
+}
+
+int caller_check_variables(Error *error) {
+        const char *why = the_caller.lost_variable.text;
+
+        return *why ? error_set(error, -EIO, "%s. Nothing was changed", why) : 0;
 }
 
 /* ---- the terminal and the network ---- */

@@ -30,7 +30,7 @@ typedef struct Caller {
         StringList withheld;    /* the names of such variables that the script does not send */
         StringList offered;     /* the names of the variables that it would send */
         StringList environment; /* NAME=VALUE for a Compose project: HOME, COMPOSE_*, and those that were asked for */
-        bool has_lost_variable; /* one was offered, and has not arrived */
+        Error lost_variable;    /* why one that was needed has not arrived; an empty text: all have */
         CallerSession session;
         char *refused;                          /* the last path that the script has refused to send, or NULL */
         void (*tell_of_wait)(const char *path); /* hears of files that take long to arrive; may be NULL */
@@ -51,6 +51,12 @@ void caller_note_offers(Slice names);
 
 /* The user's value of a variable, or NULL. Without a caller, this is getenv(). */
 const char *caller_variable(const char *name);
+
+/* Notes that the variable could not be asked for. */
+void caller_lose_variable(const char *name);
+
+/* -EIO with `error`: caller_variable() has returned NULL for one that may be set. A service would silently get another value. */
+int caller_check_variables(Error *error);
 
 /* Where ssh gives the command no terminal of its own, the user's terminal must stop its echo itself. */
 void caller_set_echo(bool echoes);

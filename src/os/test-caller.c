@@ -137,9 +137,10 @@ static void test_only_offered_variables_are_asked_for(void **state) {
         assert_null(caller_variable("B"));
         assert_int_equal(user_file_read(".env", FILE_SMALL_MAX, &text, NULL), 0);
         assert_string_equal(caller_variable("B"), "two\nlines");
-        assert_false(caller_get()->has_lost_variable);
+        assert_null(caller_variable("not.set"));
+        assert_int_equal(caller_check_variables(NULL), 0);
         assert_null(caller_variable("TAG"));
-        assert_true(caller_get()->has_lost_variable);
+        assert_int_equal(caller_check_variables(NULL), -EIO);
 }
 
 static void test_a_lost_link_is_no_missing_file(void **state) {

@@ -23,7 +23,7 @@ static void fetch_variable(const ComposeRequest *request, Slice name) {
         if (text)
                 (void)caller_variable(text);
         else
-                caller_get()->has_lost_variable = true;
+                caller_lose_variable("that the project uses");
 }
 
 static void look_into(Slice folder, const char *const *names) {
@@ -81,12 +81,13 @@ int loading_run(Loading *loading, ComposeReader *reader, const ComposeRequest *r
         for (;;) {
                 const size_t known = caller->environment.length;
                 const int r = merge_variables(loading) ?: reader(&loading->request, disk, ret, error);
+                const int lost = caller_check_variables(error);
 
-                if (caller->environment.length == known && !caller->has_lost_variable)
+                if (caller->environment.length == known && lost == 0)
                         return r;
                 compose_project_deinit(ret);
                 *ret = (ComposeProject){0};
-                if (caller->has_lost_variable)
-                        return error_set(error, -EIO, "a variable of your shell has not arrived. Nothing was changed");
+                if (lost < 0)
+                        return lost;
         }
 }

@@ -214,7 +214,7 @@ int containers_environment_build(const StringList *files, const StringList *vari
                 if (append_variable(array, variables->items[i]) < 0)
                         r = error_set(error, -EINVAL, "--env \"%s\" is not UTF-8", variables->items[i]);
         *ret = array;
-        return r;
+        return r < 0 ? r : caller_check_variables(error);
 }
 
 static int build_labels(const StringList *labels, json_t **ret) {

@@ -114,6 +114,15 @@ def test_arguments_input_and_exit_codes_arrive(user: User) -> None:
     assert {"PIPED", "B"} <= set(user.ok(f"faering app env list {user.name}-later").split())
 
 
+def test_no_variable_is_dropped_in_silence(user: User) -> None:
+    assert user.ok(f"JOINED=yes faering app exec {user.name} web -TeJOINED -- sh -c 'echo $JOINED'") == "yes\n"
+    user.write("dotted/compose.yaml", "services:\n  web: {image: bb, environment: [spring.profile, a-b]}\n")
+    user.ok("cd dotted && faering deploy --dry-run && env a-b=x faering deploy --dry-run -e a-b=x")
+    for name, line in (("spring.profile", "deploy --yes"), ("a-b", "deploy --yes"), ("a.b", f"app exec {user.name} web -e a.b -- busybox true")):
+        done = user.run(f"cd dotted && env {name}=x faering {line}")
+        assert done.returncode != 0 and f"Give it with -e {name}=VALUE" in done.stderr, done
+
+
 def test_terminals_arrive_as_they_are(user: User) -> None:
     probe = f"faering app exec {user.name} web -- sh -c 'for n in 0 1; do [ -t $n ] && echo tty$n || echo pipe$n; done'"
     with user.terminal() as terminal:

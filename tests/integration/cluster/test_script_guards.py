@@ -54,7 +54,8 @@ class Laptop:
                 (self.folder / f"data-{number}").write_bytes(request[1])
             plan.append([request, None] if isinstance(request, str) else [request[0], str(self.folder / f"data-{number}")])
         (self.folder / "plan").write_text(json.dumps(plan))
-        variables = {"HOME": str(self.home), "PATH": str(self.folder / "bin"), "PLAN": str(self.folder / "plan"), "TAG": "v1", "TOKEN": SECRET, "name": SECRET}
+        variables = {"HOME": str(self.home), "PATH": str(self.folder / "bin"), "PLAN": str(self.folder / "plan"), "TAG": "v1",
+                     "TOKEN": SECRET, "name": SECRET, "a.b": SECRET}
         self.done = subprocess.run([self.folder / "bin/sh", SCRIPT, *words.split()], cwd=folder or self.shop, env=variables, stdin=subprocess.DEVNULL,
                                    capture_output=True, timeout=60, check=False)
         answers = json.loads((self.folder / "plan").read_text())
@@ -123,8 +124,10 @@ def test_a_name_with_a_line_break_does_not_lead_outside(pc: Laptop) -> None:
 
 
 def test_only_variables_that_occur_are_sent(pc: Laptop) -> None:
-    statuses = pc.ask("variable TAG", f"read {pc.shop}/compose.yaml", "variable TAG", "variable TOKEN", "variable name", "variable TAG TOKEN", "variable *")
-    assert statuses == ["refused", "ok", "ok", "refused", "refused", "refused", "refused"] and "v1ok" in pc.said
+    statuses = pc.ask("variable TAG", f"read {pc.shop}/compose.yaml", "variable TAG", "variable TOKEN", "variable name")
+    assert statuses == ["refused", "ok", "ok", "refused", "refused"] and "v1ok" in pc.said
+    odd = {"TAG TOKEN": "missing", "*": "missing", "TOKEN=must": "refused", "TOKEN=other": "refused", "a.b": "refused", "a.c": "missing"}
+    assert pc.ask(*(f"variable {name}" for name in odd)) == list(odd.values())
 
 
 def test_nothing_that_arrives_is_executed(pc: Laptop) -> None:
