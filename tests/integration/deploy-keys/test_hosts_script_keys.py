@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 from computers import Desk, User, desk, needs_desk
+from hosts import wait_until
 
 pytestmark = needs_desk
 COMPOSE = """services:
@@ -56,6 +57,18 @@ def test_a_deploy_takes_the_files_variables_and_commit_of_this_computer(one: Des
     assert "unchanged" in user.ok("TAG='a b' faering --context key deploy -p shop $PWD/shop/deploy/compose.yaml")
     assert "unchanged" in user.ok("faering --context key deploy -p shop -f shop/deploy/compose.yaml --env-file <(echo 'TAG=a b')")
     assert one.machines.run("m1", "sh", "-c", "find /var/tmp -name compose.yaml").stdout == ""
+
+
+def test_ctrl_c_says_that_the_deploy_goes_on(user: User) -> None:
+    user.write("shop/deploy/slow.yaml", "services:\n  web: {environment: {TAG: outlasted}, healthcheck: {test: cat /go, interval: 1s, retries: 600}}\n")
+    with user.terminal() as terminal:
+        terminal.begin(f"{DEPLOY} --name shop -f compose.yaml -f slow.yaml")
+        terminal.read_until("changed: ")
+        terminal.send("\x03")
+        done = terminal.finish()
+    assert done.returncode == 130 and "the command goes on in the cluster" in done.stdout
+    wait_until("the new container runs", lambda: user.run("faering app exec shop web -- sh -c '[ $TAG = outlasted ] && echo >/go'").returncode == 0)
+    user.ok(f"{DEPLOY} --name shop")
 
 
 def test_the_other_verbs_are_typed_as_in_the_manual(user: User) -> None:

@@ -245,6 +245,9 @@ static void end_link(Session *session) {
                 relay_print(&session->relay, "+ ");
                 relay_print(&session->relay, text_of(&voters));
         }
+        if (session->command.changes)
+                relay_print(&session->relay,
+                            "\n+ parting the command goes on in the cluster, because a deploy key cannot cancel it");
         relay_print(&session->relay, "\n+ relay\n");
 }
 
