@@ -227,7 +227,7 @@ static int put_entry(Unpacking *unpacking, const char *name, ArchiveEntry *entry
         r = claim_entry(unpacking);
         if (r < 0)
                 return r;
-        if (unpacking->spec->is_project && is_apple_double(path, entry))
+        if (unpacking->spec->may_have_apple_doubles && is_apple_double(path, entry))
                 return 0;
         r = make_parents(unpacking, path);
         if (r < 0)

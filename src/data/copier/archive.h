@@ -28,13 +28,14 @@ typedef struct ArchiveUnpack {
         uint64_t (*room)(const char *path); /* the bytes that may still be written; asked again and again */
         /*
          * `path` is a directory that exists, and the archive is a project. Owners and attributes are dropped, modes lose what a
-         * umask of 022 takes, the files "._NAME" of macOS are left out, and devices and pipes are refused.
+         * umask of 022 takes, and devices and pipes are refused.
          */
         bool is_project;
-        uint64_t bytes_max;    /* of the decompressed archive, and of all files with their holes; 0: no limit */
-        uint64_t entries_max;  /* with the directories that the archive implies; 0: no limit */
-        ArchiveClaims *claims; /* for several archives that share the limits; may be NULL */
-        Buffer *start;         /* gets the first bytes of the decompressed archive, up to ARCHIVE_START; may be NULL */
+        bool may_have_apple_doubles; /* the files "._NAME" are left out, since the tar of macOS may have added them */
+        uint64_t bytes_max;          /* of the decompressed archive, and of all files with their holes; 0: no limit */
+        uint64_t entries_max;        /* with the directories that the archive implies; 0: no limit */
+        ArchiveClaims *claims;       /* for several archives that share the limits; may be NULL */
+        Buffer *start; /* gets the first bytes of the decompressed archive, up to ARCHIVE_START; may be NULL */
 } ArchiveUnpack;
 
 /*

@@ -37,7 +37,7 @@ def allow(user: User, name: str, application: str, options: str) -> None:
 def user_fixture(one: Desk) -> User:
     user = one.user("mac")
     files = {"deploy/compose.yaml": COMPOSE, "deploy/Dockerfile": "FROM bb\nCOPY . /app\n", "deploy/token": "t\n", "på vei/index.html": "one\n",
-             ".dockerignore": "node_modules\n.git\n", ".gitignore": "node_modules\n"}
+             "på vei/._own": "", ".dockerignore": "node_modules\n.git\n", ".gitignore": "node_modules\n"}
     for name, text in files.items():
         user.write(f"shop/{name}", text)
     user.ok("""cd shop && mkdir node_modules && head -c 20000000 /dev/urandom >node_modules/blob && git init -q && git add . && git commit -q -m First &&
@@ -51,7 +51,7 @@ def test_a_deploy_takes_the_files_variables_and_commit_of_this_computer(one: Des
     before = int(one.machines.sh("m1", "cat /sys/class/net/host0/statistics/rx_bytes"))
     user.ok(f"echo two >'shop/på vei/index.html' && git -C shop commit -qam Second && export TAG='a b' && {DEPLOY} --name shop")
     assert int(one.machines.sh("m1", "cat /sys/class/net/host0/statistics/rx_bytes")) - before < 1_000_000
-    seen = user.ok("faering app exec shop web -- sh -c 'cat /www/index.html /run/secrets/token; echo $TAG $PASSWORD; echo /app/*'")
+    seen = user.ok("faering app exec shop web -- sh -c 'cat /www/index.html /www/._own /run/secrets/token; echo $TAG $PASSWORD; echo /app/*'")
     assert seen == "two\nt\na b stored\n/app/deploy /app/på vei\n"
     assert re.search("key:key .*Second", user.ok("faering --context key app versions"))
     assert "unchanged" in user.ok("TAG='a b' faering --context key deploy -p shop $PWD/shop/deploy/compose.yaml")

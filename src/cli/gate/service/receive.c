@@ -80,6 +80,7 @@ static int receive(const Receiving *receiving, Buffer *header, Error *error) {
         const ArchiveUnpack unpack = {.path = receiving->path,
                                       .room = folder_find_room,
                                       .is_project = true,
+                                      .may_have_apple_doubles = receiving->input >= 0,
                                       .bytes_max = receiving->mebibytes_max * MEBIBYTE,
                                       .entries_max = receiving->entries_max,
                                       .claims = receiving->claims,
