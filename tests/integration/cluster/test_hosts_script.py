@@ -318,6 +318,14 @@ def test_a_unit_names_its_file_and_its_template(one: Desk) -> None:
     assert {"plain.service", "many@1.service", "many@2.service"} <= set(user.ok("faering fleet list-unit-files").split())
 
 
+def test_the_advice_works_for_a_path_with_a_colon(one: Desk) -> None:
+    user = one.user("mac")
+    user.write("at 10:00, daily/a.env", "A=1\n")
+    user.write("timed/compose.yaml", "services:\n  web: {image: bb, env_file: '../at 10:00, daily/a.env'}\n")
+    advice = re.search("put (FAERING_SEND=.*) before the command", user.ends_with(1, "cd timed && FAERING_SEND=/srv faering deploy --dry-run"))[1]
+    user.ok(f"cd timed && {advice} faering deploy --dry-run")
+
+
 def test_a_file_outside_the_project_needs_naming(one: Desk) -> None:
     user = one.user("dash")
     user.write("outside/first.env", "A=1\n")
