@@ -20,6 +20,7 @@ typedef enum CallerSession {
 typedef struct Caller {
         const char *folder, *home, *user, *host;
         const char *cluster;       /* that its context is for; "": it does not know yet */
+        const char *members;       /* the IDs of that cluster's voters at the last command, parted by blanks */
         const char *zone, *offset; /* of its clock, such as "Europe/Oslo" and "+0100" */
         bool is_terminal[3];       /* standard input, output and errors */
         bool has_one_output;       /* the last two are the same file */

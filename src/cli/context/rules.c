@@ -87,6 +87,17 @@ bool script_removes_machine(const Caller *caller, const char *name, const char *
                (string_list_contains(words, name) || string_list_contains(words, address));
 }
 
+bool script_knows_other_members(const Caller *caller, Slice members) {
+        Slice id;
+
+        if (!*caller->members || members.length == 0)
+                return false;
+        while (slice_split(&members, ' ', &id))
+                if (slice_find_word(slice_from(caller->members), ' ', id) >= 0)
+                        return false;
+        return true;
+}
+
 static int check_option(const char *word, Error *error) {
         const char *name = word + strspn(word, "-");
         const Slice option = {name, strcspn(name, "=")};

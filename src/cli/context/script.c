@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -90,6 +91,12 @@ void script_name_voters(Buffer *request) {
                 list_voters(&self, request);
 }
 
+static void list_members(const Self *self, Buffer *to) {
+        roster_foreach (machine, &self->roster)
+                if (machine->member != 0)
+                        (void)buffer_printf(to, "%s%" PRIx64, buffer_length(to) > 0 ? " " : "", machine->member);
+}
+
 /* NULL if there is none. */
 static const char *find_reason_to_decline(const Caller *caller, const Self *self, bool is_voter) {
         if (!is_voter)
@@ -105,7 +112,7 @@ static bool takes_command(const Caller *caller) {
         _cleanup_self_ Self self = {0};
         char host[HOST_NAME_MAX + 1] = "";
         const bool is_voter = system && self_read_voter(system, &self, NULL) == 0;
-        _cleanup_buffer_ Buffer voters = BUFFER_INIT;
+        _cleanup_buffer_ Buffer voters = BUFFER_INIT, members = BUFFER_INIT;
         const char *reason;
 
         (void)gethostname(host, sizeof(host) - 1);
@@ -114,6 +121,13 @@ static bool takes_command(const Caller *caller) {
                         "refuse %s belongs to the cluster \"%s\", and the context is for \"%s\". If you mean "
                         "that cluster, run \"faering context add\" for it",
                         host, self.cluster, caller->cluster);
+                return false;
+        }
+        list_members(&self, &members);
+        if (script_knows_other_members(caller, buffer_text(&members))) {
+                (void)caller_link_tell("refuse the cluster of %s has none of the voters that the context knows, so it "
+                                       "may be a restored copy. If you mean it, run \"faering context add\" again",
+                                       host);
                 return false;
         }
         reason = caller->has_no_other_voter ? NULL : find_reason_to_decline(caller, &self, is_voter);
@@ -127,6 +141,7 @@ static bool takes_command(const Caller *caller) {
         }
         list_voters(&self, &voters);
         caller_link_ask_ahead("cluster %s", self.cluster);
+        caller_link_ask_ahead("members %s", text_of(&members));
         caller_link_ask_ahead("%s", text_of(&voters));
         return true;
 }

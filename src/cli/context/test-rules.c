@@ -78,11 +78,20 @@ static void test_an_unknown_zone_becomes_its_offset(void **state) {
         expect_zone("", "%z", false, "");
 }
 
+static void test_one_common_voter_makes_it_the_same_cluster(void **state) {
+        (void)state;
+        assert_false(script_knows_other_members(&(Caller){.members = "a1 b2 c3"}, slice_from("d4 c3")));
+        assert_false(script_knows_other_members(&(Caller){.members = ""}, slice_from("d4")));
+        assert_false(script_knows_other_members(&(Caller){.members = "a1"}, slice_from("")));
+        assert_true(script_knows_other_members(&(Caller){.members = "a1 b2"}, slice_from("a b2c")));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_input_is_passed_only_to_commands_that_may_read_it),
                 cmocka_unit_test(test_what_would_apply_on_the_server_is_refused),
                 cmocka_unit_test(test_an_unknown_zone_becomes_its_offset),
+                cmocka_unit_test(test_one_common_voter_makes_it_the_same_cluster),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@ import subprocess
 import termios
 import tty
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from computers import KITS, Desk, User, desk, needs_desk
@@ -343,6 +344,15 @@ def test_rules_beside_a_dockerfile_get_a_warning(one: Desk) -> None:
     for name, text in {"compose.yaml": "services: {web: {build: .}}\n", "Dockerfile": "FROM bb\nRUN false\n", "Dockerfile.dockerignore": ".env\n"}.items():
         user.write(f"own-rules/{name}", text)
     assert "Dockerfile.dockerignore is not read" in user.ends_with(1, "cd own-rules && faering deploy")
+
+
+def test_a_restored_copy_gets_no_command_of_the_original(tmp_path: Path) -> None:
+    with desk(tmp_path) as own:
+        user = own.user("mac")
+        user.ok("faering store set /where original && ssh root@m1 'echo x >p && faering backup b --passphrase-file p && faering cluster renew'")
+        user.ok("faering store get /where && ssh root@m1 'faering cluster leave --force && faering restore b --passphrase-file p'")
+        assert "may be a restored copy" in user.ends_with(255, "faering store set /where stray")
+        assert user.ok("faering context add prod root@m1 >/dev/null && faering store get /where") == "original\n"
 
 
 def test_times_are_those_of_this_computer(user: User) -> None:
