@@ -462,7 +462,8 @@ static int check_closed(const Takeover *takeover, const json_t *work) {
                             is_new ? "you may not read all of %s. Nothing was changed: deploy with \"sudo -E\", or run "
                                      "\"docker compose create\" so that Docker reads it, or add --takeover none to "
                                      "start without its files"
-                                   : "warning: you may not read all of %s, so none of its files are sent",
+                                   : "warning: you may not read all of %s, so none of its files are sent. "
+                                     "The plan takes them for deleted, but the service keeps its copy",
                             path);
                 if (is_new)
                         return UI_FAILED;

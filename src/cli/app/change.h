@@ -126,6 +126,7 @@ void app_warn_of_tunnel(App *app, const Version *version);
 typedef struct AppPlan {
         const Version *version;   /* to switch to */
         const json_t *bundles;    /* service → the entries of a bundle that is not stored yet; may be NULL */
+        const json_t *work;       /* that of a deploy's draft; may be NULL */
         const Checkout *checkout; /* that it comes from; may be NULL */
         const Version *restored;  /* the earlier version to which a rollback goes; NULL for other changes */
         Usec wait;                /* --wait; 0: not given */

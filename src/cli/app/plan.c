@@ -220,6 +220,9 @@ static int compare_copies(App *app, const Version *version, const Service *from,
 }
 
 static int note_change(AppPlan *plan, const Service *service, const json_t *phrases) {
+        /* The files of a folder that the user cannot read only seem deleted, and --delete-files would not remove them. */
+        if (json_object_get(json_object_get(plan->work, service->name), "closed"))
+                return string_list_add(&plan->changed, service->name);
         for (size_t i = 0; i < json_array_size(phrases); i++) {
                 const char *phrase = json_item(phrases, i);
 

@@ -550,6 +550,7 @@ static int run(Deploy *deploy) {
                 return code;
         deploy->plan.version = deploy->project.draft.version;
         deploy->plan.bundles = deploy->bundles;
+        deploy->plan.work = deploy->project.draft.work;
         deploy->plan.checkout = &deploy->checkout;
         if (deploy_variables_describe(&deploy->variables, app, &deploy->project) != 0 ||
             app_show_plan(app, &deploy->plan) != 0)

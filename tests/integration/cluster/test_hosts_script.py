@@ -270,7 +270,8 @@ def test_a_closed_folder_is_not_taken_for_an_empty_one(user: User, mode: str) ->
     for top, code, line, text in (("conf", 1, "deploy --yes", "you may not read all of"), ("src/kept", 1, "deploy --yes", "Permission denied"),
                                   ("conf", 1, "app cp conf web:/copied", "Permission denied"), ("conf", 1, f"files add {name} conf", "Permission denied"),
                                   ("uploads", 0, "deploy --yes --delete-files", "none of its files are sent")):
-        assert text in user.ends_with(code, f"cd {name} && chmod {mode} {top}/sub && faering {line}"), line
+        said = user.ends_with(code, f"cd {name} && chmod {mode} {top}/sub && faering {line}")
+        assert text in said and "--delete-files" not in said, line
         user.ok(f"chmod 755 {name}/{top}/sub")
     assert user.ok(f"faering app exec {name} web -- cat /uploads/sub/file /conf/sub/file /app/kept/sub/file") == "there\n" * 3
     user.ok(f"faering app remove {name} --yes")
