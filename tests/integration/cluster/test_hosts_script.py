@@ -277,6 +277,20 @@ def test_a_closed_folder_is_not_taken_for_an_empty_one(user: User, mode: str) ->
     user.ok(f"faering app remove {name} --yes")
 
 
+def test_what_lies_behind_a_closed_folder_is_not_taken_for_missing(user: User) -> None:
+    user.write("behind/closed/www/index.html", "there\n")
+    user.write("behind/closed/more.env", "A=1\n")
+    user.ok("cd behind && ln -s closed/www link && ln -s loop loop && chmod 0 closed")
+    denied = "Permission denied"
+    for keys, cause in (("volumes: ['./closed/www:/www:ro']", denied), ("volumes: ['./closed/www:/www']", denied), ("volumes: ['./link:/www:ro']", denied),
+                        ("env_file: [{path: closed/more.env, required: false}]", denied), ("build: closed/www", denied),
+                        ("volumes: ['./loop:/www:ro']", "cannot read")):
+        user.write("behind/compose.yaml", f"services:\n  web: {{image: bb, {keys}}}\n")
+        assert cause in user.ends_with(1, "cd behind && faering deploy --yes"), keys
+    user.write("behind/compose.yaml", "services:\n  web: {image: bb, env_file: [{path: absent/more.env, required: false}]}\n")
+    user.ok("cd behind && faering deploy --dry-run")
+
+
 def test_a_full_disk_here_never_shortens_a_project(one: Desk, user: User) -> None:
     deploy = f"{ENTER} GREETING=$'two\\nlines' STAGE=live faering deploy --yes"
     codes = set()
