@@ -124,6 +124,13 @@ def test_no_variable_is_dropped_in_silence(user: User) -> None:
         assert done.returncode != 0 and f"Give it with -e {name}=VALUE" in done.stderr, done
 
 
+def test_a_variable_arrives_with_every_byte(user: User) -> None:
+    value = "".join(map(chr, [*range(1, 128), 1, 1, 127, 127, 1])) + "é"
+    typed = "".join(f"\\x{byte:02x}" for byte in value.encode())
+    seen = user.ok(f"V=$'{typed}' faering app exec {user.name} web -e V -- sh -c 'printf %s \"$V\"' | sha256sum")
+    assert seen.split()[0] == hashlib.sha256(value.encode()).hexdigest()
+
+
 def test_terminals_arrive_as_they_are(user: User) -> None:
     probe = f"faering app exec {user.name} web -- sh -c 'for n in 0 1; do [ -t $n ] && echo tty$n || echo pipe$n; done'"
     with user.terminal() as terminal:
