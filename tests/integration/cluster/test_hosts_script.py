@@ -322,7 +322,7 @@ def test_the_servers_files_never_stand_in(one: Desk) -> None:
     one.machines.write("m1", "/srv/there/compose.yaml", "services: {web: {image: bb}}\n")
     one.machines.write("m1", "/root/compose.yaml", "services: {web: {image: bb}}\n")
     for line in ("deploy /srv/there/compose.yaml --yes", "files add x /srv/there", "volume import xx /srv/there/compose.yaml --yes",
-                 "app allow x /root/compose.yaml", "entrance add-cert /root/compose.yaml /root/compose.yaml",
+                 "app allow x /srv/there/compose.yaml", "entrance add-cert /srv/there/compose.yaml /srv/there/compose.yaml",
                  "backup /srv/there/b --passphrase-file <(echo x)"):
         assert "No such file" in user.ends_with(1, f"faering {line}"), line
     assert "there is no compose.yaml" in user.ends_with(1, "faering deploy")
