@@ -87,13 +87,13 @@ bool script_removes_machine(const Caller *caller, const char *name, const char *
                (string_list_contains(words, name) || string_list_contains(words, address));
 }
 
-bool script_knows_other_members(const Caller *caller, Slice members) {
+bool script_are_other_members(Slice known, Slice members) {
         Slice id;
 
-        if (!*caller->members || members.length == 0)
+        if (known.length == 0 || members.length == 0)
                 return false;
         while (slice_split(&members, ' ', &id))
-                if (slice_find_word(slice_from(caller->members), ' ', id) >= 0)
+                if (slice_find_word(known, ' ', id) >= 0)
                         return false;
         return true;
 }

@@ -14,5 +14,5 @@ int script_check_command(const Caller *caller, Error *error);
 /* Writes the value of TZ that gives the caller's time. `knows_zone`: this machine has a file for its zone. */
 void script_write_zone(const Caller *caller, bool knows_zone, Buffer *to);
 
-/* A restored copy has the name of its cluster, but none of its voters' IDs. `members` has these, parted by blanks. */
-bool script_knows_other_members(const Caller *caller, Slice members);
+/* A restored copy has the name of its cluster, but none of its voters' IDs. Both lists are parted by blanks. */
+bool script_are_other_members(Slice known, Slice members);

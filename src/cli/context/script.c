@@ -77,24 +77,56 @@ static bool has_leader(void) {
 }
 
 static void list_voters(const Self *self, Buffer *to) {
-        (void)buffer_append_string(to, "voters");
         roster_foreach (machine, &self->roster)
                 if (machine->member != 0 && *machine->name && !str_equals(machine->name, self->identity.name))
                         (void)buffer_printf(to, " %s=%s", machine->name, machine->address);
-}
-
-void script_name_voters(Buffer *request) {
-        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
-        _cleanup_self_ Self self = {0};
-
-        if (system && self_read(system, &self, NULL) == 0)
-                list_voters(&self, request);
 }
 
 static void list_members(const Self *self, Buffer *to) {
         roster_foreach (machine, &self->roster)
                 if (machine->member != 0)
                         (void)buffer_printf(to, "%s%" PRIx64, buffer_length(to) > 0 ? " " : "", machine->member);
+}
+
+static int read_self(Self *self) {
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
+
+        return system ? self_read(system, self, NULL) : -ENOMEM;
+}
+
+void script_describe_cluster(StringList *requests) {
+        _cleanup_buffer_ Buffer voters = BUFFER_INIT, members = BUFFER_INIT;
+        _cleanup_self_ Self self = {0};
+
+        if (read_self(&self) < 0)
+                return;
+        list_voters(&self, &voters);
+        list_members(&self, &members);
+        (void)string_list_take(requests, str_printf("cluster %s", self.cluster));
+        (void)string_list_take(requests, str_printf("members %s", text_of(&members)));
+        (void)string_list_take(requests, str_printf("voters%s", text_of(&voters)));
+}
+
+int script_check_cluster(const char *cluster, const char *members, Error *error) {
+        _cleanup_buffer_ Buffer own = BUFFER_INIT;
+        _cleanup_self_ Self self = {0};
+        char host[HOST_NAME_MAX + 1] = "";
+
+        if (read_self(&self) < 0)
+                return 0;
+        (void)gethostname(host, sizeof(host) - 1);
+        if (*self.cluster && *cluster && !str_equals(self.cluster, cluster))
+                return error_set(error, -EXDEV,
+                                 "%s belongs to the cluster \"%s\", and the context is for \"%s\". If you mean "
+                                 "that cluster, run \"faering context add\" for it",
+                                 host, self.cluster, cluster);
+        list_members(&self, &own);
+        if (script_are_other_members(slice_from(members), buffer_text(&own)))
+                return error_set(error, -EXDEV,
+                                 "the cluster of %s has none of the voters that the context knows, so it may be a "
+                                 "restored copy. If you mean it, run \"faering context add\" again",
+                                 host);
+        return 0;
 }
 
 /* NULL if there is none. */
@@ -112,24 +144,15 @@ static bool takes_command(const Caller *caller) {
         _cleanup_self_ Self self = {0};
         char host[HOST_NAME_MAX + 1] = "";
         const bool is_voter = system && self_read_voter(system, &self, NULL) == 0;
-        _cleanup_buffer_ Buffer voters = BUFFER_INIT, members = BUFFER_INIT;
+        _cleanup_string_list_ StringList requests = {0};
         const char *reason;
+        Error error;
 
+        if (script_check_cluster(caller->cluster, caller->members, &error) < 0) {
+                (void)caller_link_tell("refuse %s", error.text);
+                return false;
+        }
         (void)gethostname(host, sizeof(host) - 1);
-        if (*self.cluster && *caller->cluster && !str_equals(self.cluster, caller->cluster)) {
-                (void)caller_link_tell(
-                        "refuse %s belongs to the cluster \"%s\", and the context is for \"%s\". If you mean "
-                        "that cluster, run \"faering context add\" for it",
-                        host, self.cluster, caller->cluster);
-                return false;
-        }
-        list_members(&self, &members);
-        if (script_knows_other_members(caller, buffer_text(&members))) {
-                (void)caller_link_tell("refuse the cluster of %s has none of the voters that the context knows, so it "
-                                       "may be a restored copy. If you mean it, run \"faering context add\" again",
-                                       host);
-                return false;
-        }
         reason = caller->has_no_other_voter ? NULL : find_reason_to_decline(caller, &self, is_voter);
         if (reason) {
                 (void)caller_link_tell("decline %s is passed over, because %s", host, reason);
@@ -139,10 +162,9 @@ static bool takes_command(const Caller *caller) {
                 cli_complain(PROGRAM, "warning: %s is not a voter of a cluster", host);
                 return true;
         }
-        list_voters(&self, &voters);
-        caller_link_ask_ahead("cluster %s", self.cluster);
-        caller_link_ask_ahead("members %s", text_of(&members));
-        caller_link_ask_ahead("%s", text_of(&voters));
+        script_describe_cluster(&requests);
+        for (size_t i = 0; i < requests.length; i++)
+                caller_link_ask_ahead("%s", requests.items[i]);
         return true;
 }
 

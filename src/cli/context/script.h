@@ -9,8 +9,11 @@ void script_set_runner(ScriptRunner *runner);
 /* Prints a shell script that installs the script. Returns the exit code. */
 int script_print_installer(const char *program);
 
-/* Writes the request that names the other voters, without its plus. It stays empty on a machine without a cluster. */
-void script_name_voters(Buffer *request);
+/* -EXDEV with `error` if a context that knows this cluster's name and these voters' IDs is not for this machine. */
+int script_check_cluster(const char *cluster, const char *members, Error *error);
+
+/* Adds the requests that tell a context about the cluster, without their plus. A machine without a cluster has none. */
+void script_describe_cluster(StringList *requests);
 
 int script_verb_print(void *group, VerbCall *call);
 int script_verb_serve(void *group, VerbCall *call);

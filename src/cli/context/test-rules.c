@@ -80,10 +80,10 @@ static void test_an_unknown_zone_becomes_its_offset(void **state) {
 
 static void test_one_common_voter_makes_it_the_same_cluster(void **state) {
         (void)state;
-        assert_false(script_knows_other_members(&(Caller){.members = "a1 b2 c3"}, slice_from("d4 c3")));
-        assert_false(script_knows_other_members(&(Caller){.members = ""}, slice_from("d4")));
-        assert_false(script_knows_other_members(&(Caller){.members = "a1"}, slice_from("")));
-        assert_true(script_knows_other_members(&(Caller){.members = "a1 b2"}, slice_from("a b2c")));
+        assert_false(script_are_other_members(slice_from("a1 b2 c3"), slice_from("d4 c3")));
+        assert_false(script_are_other_members(slice_from(""), slice_from("d4")));
+        assert_false(script_are_other_members(slice_from("a1"), slice_from("")));
+        assert_true(script_are_other_members(slice_from("a1 b2"), slice_from("a b2c")));
 }
 
 int main(void) {

@@ -96,6 +96,8 @@ void gate_command_deinit(GateCommand *command) {
         string_list_deinit(&command->words);
         free(command->application);
         free(command->help);
+        free(command->cluster);
+        free(command->members);
         *command = (GateCommand){0};
 }
 
@@ -326,12 +328,20 @@ static int read_verb(const GateVerb *verb, const StringList *given, const Deploy
         return string_list_add_all(&command->words, &arguments);
 }
 
+enum { SCRIPT_CLUSTER = 2, SCRIPT_MEMBERS, SCRIPT_OWN_WORDS }; /* places in a command of the script */
+
 /* Leaves the verb as the first word. -EINVAL with `error` for a command of another group. */
 static int take_script_words(StringList *given, GateCommand *command, Error *error) {
         _cleanup_string_list_ StringList rest = {0};
-        size_t first = 2;
+        size_t first = SCRIPT_OWN_WORDS;
         const char *group = given->length > first ? given->items[first] : "help";
 
+        if (given->length < first)
+                return error_set(error, -EINVAL, "only the script uses \"" GATE_SCRIPT_WORDS "\"");
+        command->cluster = strdup(given->items[SCRIPT_CLUSTER]);
+        command->members = strdup(given->items[SCRIPT_MEMBERS]);
+        if (!command->cluster || !command->members)
+                return -ENOMEM;
         command->is_from_script = true;
         if (str_equals(group, "app"))
                 first++;

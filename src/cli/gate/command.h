@@ -6,7 +6,7 @@
 /* Where a command finds the unpacked archive. It is its working directory, and nothing but the archive is there. */
 #define GATE_PROJECT DEPLOY_KEY_ARCHIVE
 
-/* The login shell puts these before the words that it has got from the script. */
+/* The login shell puts these before what it has got from the script: its cluster, its voters' IDs, and the words. */
 #define GATE_SCRIPT_WORDS "script run"
 
 enum { GATE_COMMAND_MAX = 32768 }; /* bytes */
@@ -16,7 +16,8 @@ typedef struct GateCommand {
         StringList words;  /* the verb, options of the list in their long form, "--", the application, and arguments */
         char *application; /* NULL with `help` */
         char *help;        /* NULL, or what to print in place of running a verb */
-        bool changes;      /* it must go on to its end, also if the connection is lost */
+        char *cluster, *members; /* as the script's context knows them; NULL without the script */
+        bool changes;            /* it must go on to its end, also if the connection is lost */
         bool takes_archive;
         bool is_from_script; /* its words were typed as in the manual, and the sender speaks the script's link */
         bool is_named;       /* such a deploy has named its application */

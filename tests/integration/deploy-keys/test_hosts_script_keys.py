@@ -1,6 +1,8 @@
 """The script with a deploy key: it gives what the key may do, and no more."""
+import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from computers import Desk, User, desk, needs_desk
@@ -91,6 +93,20 @@ def test_the_key_gains_nothing(one: Desk, user: User) -> None:
     allow(user, "viewer", "shop", "--read-only")
     assert "read-only" in user.ends_with(1, "cd shop/deploy && faering --context viewer deploy --name shop")
     assert "running" in user.ok("faering --context viewer status")
+
+
+def test_a_restored_copy_gets_no_deploy_of_the_original(tmp_path: Path) -> None:
+    with desk(tmp_path) as own:
+        user = own.user("dash")
+        user.write("shop/compose.yaml", "services: {web: {image: bb, command: sleep 100000, init: true, environment: [TAG]}}\n")
+        user.ok("cd shop && faering deploy --yes")
+        allow(user, "key", "shop", "--image bb")
+        user.ok("ssh root@m1 'echo x >p && faering backup b --passphrase-file p && faering cluster leave --force && faering restore b --passphrase-file p'")
+        wait_until("the copy admits the key", lambda: user.run("ssh key help").returncode == 0)
+        for line in ("deploy", "app restart web", "status"):
+            assert "may be a restored copy" in user.ends_with(255, f"cd shop && TAG=stray faering --context key {line}"), line
+        user.ok("faering context add key key")
+        assert len(json.loads(user.ok("faering --context key app versions -o json"))) == 1
 
 
 @pytest.mark.variant

@@ -237,18 +237,34 @@ static int run_stage(Session *session, Stage stage, Error *error) {
 /* ---- a session ---- */
 
 /* Nobody reads the script's answer. */
-static void end_link(Session *session) {
-        _cleanup_buffer_ Buffer voters = BUFFER_INIT;
+static void tell_script(Session *session, const char *verb, const char *rest) {
+        const char *const parts[] = {"+ ", verb, rest, "\n"};
 
-        script_name_voters(&voters);
-        if (buffer_length(&voters) > 0) {
-                relay_print(&session->relay, "+ ");
-                relay_print(&session->relay, text_of(&voters));
-        }
+        for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+                relay_print(&session->relay, parts[i]);
+}
+
+static void end_link(Session *session) {
+        _cleanup_string_list_ StringList requests = {0};
+
+        script_describe_cluster(&requests);
+        for (size_t i = 0; i < requests.length; i++)
+                tell_script(session, requests.items[i], "");
         if (session->command.changes)
-                relay_print(&session->relay,
-                            "\n+ parting the command goes on in the cluster, because a deploy key cannot cancel it");
-        relay_print(&session->relay, "\n+ relay\n");
+                tell_script(session, "parting ",
+                            "the command goes on in the cluster, because a deploy key cannot cancel it");
+        tell_script(session, "relay", "");
+}
+
+/* A restored copy has the same keys. The script then tries its next voter. */
+static bool refuses_context(Session *session) {
+        const GateCommand *command = &session->command;
+        Error why;
+
+        if (!command->is_from_script || script_check_cluster(command->cluster, command->members, &why) == 0)
+                return false;
+        tell_script(session, "refuse ", why.text);
+        return true;
 }
 
 /* Returns as run_stage() does. */
@@ -287,6 +303,8 @@ static int run_request(Session *session, Error *error) {
         session->name = str_printf("key %s, %s %s", key->name,
                                    r < 0 || session->command.help ? "asking about" : session->command.words.items[0],
                                    session->command.application ?: key->application);
+        if (refuses_context(session))
+                return CLI_FAILED;
         if (r == -EINVAL) {
                 relay_complain(&session->relay, "%s", error->text);
                 return CLI_USAGE;

@@ -46,23 +46,28 @@ static int fail_closed(int number) {
                         strerror(number));
 }
 
+static void append_word(Buffer *text, const char *word) {
+        (void)shell_quote(slice_from(word), text);
+        (void)buffer_append_byte(text, ' ');
+}
+
 /* The script sends its words through the link. One that is too long is cut so that it is still too long. */
 static int read_command(GateRequest *request, Error *error) {
         const char *given = getenv("SSH_ORIGINAL_COMMAND") ?: "";
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        const StringList *words;
+        const Caller *caller;
 
         TEXT_COPY(request->command, given);
         if (!str_equals(given, "script serve"))
                 return 0;
         if (caller_open(STDIN_FILENO, STDOUT_FILENO, error) < 0)
                 return -EBADMSG;
-        words = &caller_get()->words;
+        caller = caller_get();
         (void)buffer_append_string(&text, GATE_SCRIPT_WORDS " ");
-        for (size_t i = 0; i < words->length; i++) {
-                (void)shell_quote(slice_from(words->items[i]), &text);
-                (void)buffer_append_byte(&text, ' ');
-        }
+        append_word(&text, caller->cluster);
+        append_word(&text, caller->members);
+        for (size_t i = 0; i < caller->words.length; i++)
+                append_word(&text, caller->words.items[i]);
         TEXT_COPY(request->command, text_of(&text));
         return buffer_failed(&text);
 }
