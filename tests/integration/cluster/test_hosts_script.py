@@ -296,6 +296,8 @@ def test_what_lies_behind_a_closed_folder_is_not_taken_for_missing(user: User) -
         assert cause in user.ends_with(1, "cd behind && faering deploy --yes"), keys
     user.write("behind/compose.yaml", "services:\n  web: {image: bb, env_file: [{path: absent/more.env, required: false}]}\n")
     user.ok("cd behind && faering deploy --dry-run")
+    said = user.ends_with(1, "cd behind && touch .env && chmod 0 .env && faering deploy --yes")
+    assert denied in said and len(said.splitlines()) == 1, said
 
 
 def test_a_full_disk_here_never_shortens_a_project(one: Desk, user: User) -> None:
@@ -366,6 +368,9 @@ def test_rules_beside_a_dockerfile_get_a_warning(one: Desk) -> None:
     for name, text in {"compose.yaml": "services: {web: {build: .}}\n", "Dockerfile": "FROM bb\nRUN false\n", "Dockerfile.dockerignore": ".env\n"}.items():
         user.write(f"own-rules/{name}", text)
     assert "Dockerfile.dockerignore is not read" in user.ends_with(1, "cd own-rules && faering deploy")
+    user.write("own-rules/compose.yaml", "services: {web: {build: {dockerfile: o.Dockerfile}}}\n")
+    user.ok("cd own-rules && mv Dockerfile o.Dockerfile && mv Dockerfile.dockerignore o.Dockerfile.dockerignore")
+    assert "o.Dockerfile.dockerignore is not read" in user.ends_with(1, "cd own-rules && faering deploy")
 
 
 def test_a_restored_copy_gets_no_command_of_the_original(tmp_path: Path) -> None:

@@ -79,7 +79,7 @@ def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
     for line, code, text in (("--context three status", 1, "no context"), ("--context default status", 2, "this computer"),
                              ("status --context", 2, "needs a name"),
                              ("context add ../x root@m1", 2, "not a name"), ("context add x 'root@m1;id'", 2, "not a login"),
-                             ("context add x root@m1:23", 1, "no context was added")):
+                             ("context add x root@m1 --read-only", 2, "app allow --read-only"), ("context add x root@m1:23", 1, "no context was added")):
         assert text in user.ends_with(code, f"faering {line}")
     assert "no cluster is chosen" in user.ends_with(1, "faering context remove two && faering status")
     assert user.ok("ls -A .config/faering/ssh") == "one\n"
