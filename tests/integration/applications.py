@@ -15,6 +15,7 @@ BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /roo
 chroot /root/bb /bin/busybox --install -s /bin
 tar -C /root/bb -c . | docker import - bb"""
 IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
+INSTANCES = "http://fleet/faering/v1/instances"
 CHECK = {"test": ["CMD", "test", "-e", "/tmp/well"], "interval": "500ms", "retries": 3, "start_period": "1s", "start_interval": "100ms"}
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
 # Without a health check, each start takes three seconds.
@@ -59,7 +60,11 @@ class Application:
         return self.machines.command("exec", "m1", "--", "env", "-C", self.folder, "faering", "deploy", "--yes", *options)
 
     def try_deploy(self, *options: str) -> subprocess.CompletedProcess:
-        return subprocess.run(self.command(*options), capture_output=True, text=True, timeout=120, check=False)
+        try:
+            return subprocess.run(self.command(*options), capture_output=True, text=True, timeout=120, check=False)
+        except subprocess.TimeoutExpired as late:
+            states = self.machines.run("m1", "curl", "-sm", "10", "--unix-socket", "/run/faering/fleet.sock", f"{INSTANCES}?prefix={self.name}")
+            raise AssertionError(f"the deploy has not ended:\n{(late.stdout or b'').decode()}\nfleet says: {states.stdout}") from None
 
     def deploy(self, *options: str) -> str:
         """All that it has printed."""
