@@ -286,9 +286,11 @@ static void test_a_supervisor_that_is_killed_while_it_starts_units(void **state)
         (void)wait_unit(m, "kills.service", "running");
         for (int i = 0; i < UNITS_AT_ONCE; i++) {
                 _cleanup_free_ char *name = str_printf("many%d.service", i), *line = str_printf("many%d\n", i);
+                Error error = ERROR_NONE;
                 const char *first;
 
-                assert_int_equal(start(m, name, NULL), 0);
+                if (start(m, name, &error) < 0)
+                        fail_msg("%s", error.text);
                 wait_file(m, "begun", line);
                 first = strstr(read_file(m, "begun", text, sizeof(text)), line);
                 if (strstr(first + 1, line))
