@@ -16,6 +16,7 @@
 #include "base/shell-word.h"
 #include "client/fleet/names.h"
 #include "fleet/unit/volume-name.h"
+#include "os/caller.h"
 
 void takeover_deinit(Takeover *takeover) {
         free(takeover->from);
@@ -458,15 +459,18 @@ static int check_closed(const Takeover *takeover, const json_t *work) {
                                                       json_string_value(value));
                 if (is_covered)
                         continue;
-                ui_complain(takeover->app->ui,
-                            is_new ? "you may not read all of %s. Nothing was changed: deploy with \"sudo -E\", or run "
-                                     "\"docker compose create\" so that Docker reads it, or add --takeover none to "
-                                     "start without its files"
-                                   : "warning: you may not read all of %s, so none of its files are sent. "
-                                     "The plan takes them for deleted, but the service keeps its copy",
-                            path);
                 if (is_new)
-                        return UI_FAILED;
+                        return ui_fail(takeover->app->ui,
+                                       "you may not read all of %s. Nothing was changed: %s, or add --takeover none to "
+                                       "start without its files",
+                                       path,
+                                       caller_get() ? "make it readable"
+                                                    : "deploy with \"sudo -E\", or run \"docker compose create\" so "
+                                                      "that Docker reads it");
+                ui_complain(takeover->app->ui,
+                            "warning: you may not read all of %s, so none of its files are sent. "
+                            "The plan takes them for deleted, but the service keeps its copy",
+                            path);
         }
         return 0;
 }

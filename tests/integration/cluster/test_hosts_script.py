@@ -277,9 +277,10 @@ def test_a_closed_folder_is_not_taken_for_an_empty_one(user: User, mode: str) ->
     for top, code, line, text in (("conf", 1, "deploy --yes", "you may not read all of"), ("src/kept", 1, "deploy --yes", "Permission denied"),
                                   ("conf", 1, "app cp conf web:/copied", "Permission denied"), ("conf", 1, f"files add {name} conf", "Permission denied"),
                                   ("uploads", 0, "deploy --yes --delete-files", "none of its files are sent")):
-        said = user.ends_with(code, f"cd {name} && chmod {mode} {top}/sub && faering {line}")
-        assert text in said and "--delete-files" not in said, line
-        user.ok(f"chmod 755 {name}/{top}/sub")
+        for closed in (f"{top}/sub", top.split("/", maxsplit=1)[0]):
+            said = user.ends_with(code, f"cd {name} && chmod {mode} {closed} && faering {line}")
+            assert text in said and "--delete-files" not in said and "FAERING_SEND" not in said, (closed, line)
+            user.ok(f"chmod 755 {name}/{closed}")
     assert user.ok(f"faering app exec {name} web -- cat /uploads/sub/file /conf/sub/file /app/kept/sub/file") == "there\n" * 3
     user.ok(f"faering app remove {name} --yes")
 
@@ -294,6 +295,10 @@ def test_what_lies_behind_a_closed_folder_is_not_taken_for_missing(user: User) -
                         ("volumes: ['./loop:/www:ro']", "cannot read")):
         user.write("behind/compose.yaml", f"services:\n  web: {{image: bb, {keys}}}\n")
         assert cause in user.ends_with(1, "cd behind && faering deploy --yes"), keys
+    user.ok("ln -s closed/ behind/slashed")
+    for source in ("closed", "slashed"):
+        user.write("behind/compose.yaml", f"services:\n  web: {{image: bb, volumes: ['./{source}:/data']}}\n")
+        assert "make it readable, or add --takeover none" in user.ends_with(1, "cd behind && faering deploy --yes")
     user.write("behind/compose.yaml", "services:\n  web: {image: bb, env_file: [{path: absent/more.env, required: false}]}\n")
     user.ok("cd behind && faering deploy --dry-run")
     said = user.ends_with(1, "cd behind && touch .env && chmod 0 .env && faering deploy --yes")
