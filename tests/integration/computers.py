@@ -29,8 +29,8 @@ from stores import ROOT
 
 SCRIPT = ROOT / "data/remote/faering"
 # All that the script may use, and then what the tests type.
-NEEDED = "awk cat chmod date find grep head id ls mkdir mkfifo mktemp mv paste readlink rm sed stty tail tar touch tr uname"
-TYPED = "cmp cp cut dd diff env ln seq sha256sum sleep sort stat tee wc"
+NEEDED = "awk cat chmod date find grep head id ls mkdir mkfifo mktemp mv paste readlink rm sed sleep stty tail tar touch tr uname"
+TYPED = "cmp cp cut dd diff env ln seq sha256sum sort stat tee wc"
 FOR_ALL = "ssh ssh-keygen git curl"
 RELAY_PORTS = 2200
 

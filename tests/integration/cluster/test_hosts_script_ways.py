@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Iterator
 
 import pytest
-from computers import Desk, User, desk, needs_desk
+from computers import KITS, Desk, User, desk, needs_desk
 from hosts import Host, wait_until
 from released_build import LAST_RELEASE, build_release
 from setups import append
@@ -66,6 +66,28 @@ def test_sudo_with_and_without_a_password(three: Desk) -> None:
         assert "needs root or sudo" in terminal.ends_with(1, "faering context add other nobodys@m1")
         assert "sesame" not in terminal.transcript
     assert re.findall(r"^(\*?) +(\w+) ", user.ok("faering context list"), re.M) == [("", "asked"), ("*", "free")]
+
+
+@pytest.mark.parametrize("kit", KITS)
+def test_the_commands_of_a_pipe_ask_for_their_passwords_in_turn(three: Desk, kit: str) -> None:
+    user = three.newcomer(f"piper-{kit}", kit)
+    for machine in ("m1", "m2"):
+        add_login(three.machines.hosts[machine], user.name, user, "ALL=(ALL) ALL")
+    write_shop(user, user.name)
+    user.ok(f"ssh root@m1 faering context script | sh -s prod root@m1 && cd {user.name} && faering deploy --yes")
+    with user.terminal() as terminal:
+        terminal.answers = {r"sudo at \S+: \Z": "sesame"}
+        terminal.ok("faering context add one m1 && faering context add two m2")
+        before, terminal.answers = terminal.ok("stty -g"), {}
+        # The first command reads the terminal, too.
+        terminal.begin(f"faering --context one app exec {user.name} web -- echo piped | faering --context two app exec {user.name} web -- cat")
+        for machine, password in (("m1", "wrong"), ("m1", "sesame"), ("m2", "wrong"), ("m2", "sesame")):
+            assert re.findall(r"sudo at (\S+): ", terminal.read_until(r"sudo at \S+: ")) == [machine]
+            terminal.send(f"{password}\n")
+        done = terminal.finish()
+        assert (done.returncode, done.stdout.split()) == (0, ["piped"])
+        assert "sesame" not in terminal.transcript and terminal.ok("stty -g") == before
+    user.ok(f"faering app remove {user.name} --yes")
 
 
 def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
