@@ -44,7 +44,8 @@ int app_check_key(App *app) {
 
 static void tell_of_holder(const App *app, Slice holder, const char *what) {
         ui_complain(app->ui,
-                    "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 s at most",
+                    "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 s at most. "
+                    "It may wait five minutes for a computer that has vanished",
                     (int)holder.length, holder.data, what);
 }
 
