@@ -6,8 +6,12 @@
 #include "app/model/units.h"
 #include "base/json.h"
 
+bool loss_is_brought(const ComposeInput *input) {
+        return !input->is_default && (input->origin == COMPOSE_FROM_CALLER || input->origin == COMPOSE_FROM_FILE);
+}
+
 static int note_input(const ComposeInput *input, ServiceInputs *notes) {
-        if (input->is_default || (input->origin != COMPOSE_FROM_CALLER && input->origin != COMPOSE_FROM_FILE))
+        if (!loss_is_brought(input))
                 return 0;
         return pairs_set(input->kind == COMPOSE_LINE ? &notes->lines : &notes->variables, input->variable, input->file);
 }

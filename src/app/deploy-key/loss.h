@@ -21,6 +21,9 @@ typedef struct LossCheck {
         KeyRefusals *refusals;
 } LossCheck;
 
+/* Whether the deploy itself has brought this variable, and a setting depends on it. */
+bool loss_is_brought(const ComposeInput *input);
+
 /* For every deploy: notes in the drafted service what a later push must not lack. -ENOMEM. */
 int loss_note_inputs(const ComposeProject *project, const AppOptions *options, InputsAuthor author, Service *service);
 

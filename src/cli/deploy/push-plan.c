@@ -1,6 +1,7 @@
-/* Warns in an administrator's plan if the version needs variables or files that an archive from git does not have. */
+/* Warns a person if the version needs variables or files that an archive from git does not have. */
 #include <errno.h>
 
+#include "app/deploy-key/loss.h"
 #include "app/deploy/keys.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -28,16 +29,17 @@ static bool is_in_git(Survey *survey, const char *path) {
         return json_flag(survey->in_git, path);
 }
 
-/* `sources` has the file of each variable, or "" for the shell and --env. A push has its own PWD. */
-static int add_variables(Survey *survey, const Pairs *sources, const json_t *stored) {
-        for (size_t i = 0; i < sources->keys.length; i++) {
-                const char *name = sources->keys.items[i], *file = sources->values.items[i];
+/* `file` is "" for the shell and --env. A push has its own PWD. */
+static int add_variable(Survey *survey, const char *name, const char *file, const json_t *stored) {
+        if (json_object_get(stored, name) || str_equals(name, "PWD") || (*file && is_in_git(survey, file)))
+                return 0;
+        return list_add_once(&survey->variables, name);
+}
 
-                if (json_object_get(stored, name) || str_equals(name, "PWD") || (*file && is_in_git(survey, file)))
-                        continue;
-                if (list_add_once(&survey->variables, name) < 0)
+static int add_variables(Survey *survey, const Pairs *sources, const json_t *stored) {
+        for (size_t i = 0; i < sources->keys.length; i++)
+                if (add_variable(survey, sources->keys.items[i], sources->values.items[i], stored) < 0)
                         return -ENOMEM;
-        }
         return 0;
 }
 
@@ -117,5 +119,25 @@ int push_warn_of_refusals(Push push, const Checkout *checkout, const json_t *sto
                         return app_out_of_memory(push.app);
         }
         warn_of_lacks(push.app, &survey, text_of(&names));
+        return 0;
+}
+
+int push_warn_of_own_variables(const Ui *ui, const ComposeProject *project, const Checkout *checkout,
+                               const json_t *stored) {
+        _cleanup_(survey_deinit) Survey survey = {.checkout = checkout, .in_git = json_object()};
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        compose_inputs_foreach (project, input) {
+                const json_t *stand_ins = input->kind == COMPOSE_LINE ? NULL : stored;
+
+                if (loss_is_brought(input) && add_variable(&survey, input->variable, input->file, stand_ins) < 0)
+                        return -ENOMEM;
+        }
+        if (survey.variables.length > 0)
+                ui_complain(ui,
+                            "warning: after this deploy, pushes are refused unless they bring these variables, which "
+                            "are not from the cluster: %s. An administrator stores each with \"faering app env set %s "
+                            "--if-missing NAME\"",
+                            join(&survey.variables, &names), project->name);
         return 0;
 }

@@ -31,5 +31,9 @@ int push_check_version(Push push, const json_t *bundles);
 /* push-plan.c: warns a person whose deploy uses what the pushes of a key will lack. `stored` has the cluster's variables. */
 int push_warn_of_refusals(Push push, const Checkout *checkout, const json_t *stored);
 
+/* The same for the variables that the script collects for a key. Returns 0 or -ENOMEM. */
+int push_warn_of_own_variables(const Ui *ui, const ComposeProject *project, const Checkout *checkout,
+                               const json_t *stored);
+
 /* After the draft has failed: says the refusals if there are any, and whether missing variables may be the cause. Returns `code`. */
 int push_explain(Push push, int code);

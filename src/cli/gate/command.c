@@ -34,10 +34,14 @@ typedef struct GateVerb {
         const GateOption *options;
 } GateVerb;
 
-#define DRY_RUN {"dry-run", 0, NULL, "only show what would happen"}
-#define WAIT {"wait", 0, "TIME", "how long to wait for a service to become healthy"}
-#define NO_ROLLBACK {"no-rollback", 0, NULL, "do not roll back if a service fails"}
-#define YES {"yes", 'y', NULL, NULL}
+#define DRY_RUN                                                                                                        \
+        { "dry-run", 0, NULL, "only show what would happen" }
+#define WAIT                                                                                                           \
+        { "wait", 0, "TIME", "how long to wait for a service to become healthy" }
+#define NO_ROLLBACK                                                                                                    \
+        { "no-rollback", 0, NULL, "do not roll back if a service fails" }
+#define YES                                                                                                            \
+        { "yes", 'y', NULL, NULL }
 
 static const GateOption of_deploy[] = {
         {"file", 'f', "FILE", "a Compose file in the archive; later ones override earlier ones"},
@@ -384,6 +388,6 @@ int gate_command_parse(const char *text, const DeployKey *key, GateCommand *comm
                                          verb->name);
                 return read_verb(verb, &given, key, command, error);
         }
-        return error_set(error, -EINVAL, "a deploy key has no command \"%.100s\"; \"help\" lists those that it has",
-                         given.items[0]);
+        return error_set(error, -EINVAL, "a deploy key has no command \"%.100s\"; \"%shelp\" lists those that it has",
+                         given.items[0], command->is_from_script ? "faering " : "");
 }

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/containers/build-context.h"
 #include "cli/deploy/proxies.h"
+#include "cli/deploy/push.h"
 #include "cli/deploy/variables.h"
 #include "os/caller-files.h"
 #include "os/caller.h"
@@ -103,9 +104,18 @@ static int fetch_all(const ComposeProject *project, Error *error) {
         return r ?: caller_complete_mirror(error);
 }
 
-static int note_surroundings(const char *project, Error *error) {
+/* A preview cannot lose what an earlier deploy has brought. */
+static int warn_of_variables(const DeployKey *key, const ComposeProject *project, const char *commit,
+                             const json_t *stored) {
+        const Checkout checkout = {.directory = project->directory,
+                                   .commit = commit_from_listing(slice_from(commit ?: ""))};
+        const Ui ui = cli_ui(PROGRAM);
+
+        return deploy_key_is_for_previews(key) ? 0 : push_warn_of_own_variables(&ui, project, &checkout, stored);
+}
+
+static int note_surroundings(const char *project, const char *commit, Error *error) {
         const Caller *caller = caller_get();
-        _cleanup_free_ char *commit = git_ask(project, GIT_COMMIT, NULL, NULL);
         _cleanup_free_ char *folder = str_printf(GATE_PROJECT "%s", caller->folder);
         _cleanup_buffer_ Buffer variables = BUFFER_INIT;
         int r;
@@ -176,7 +186,9 @@ static int collect(const DeployKey *key, const GateCommand *command, json_t *sto
         QuietUi quiet = {cli_ui(PROGRAM), error};
         _cleanup_(project_deinit) Project project = {0};
         _cleanup_(wishes_deinit) Wishes wishes = {0};
+        _cleanup_free_ char *commit = NULL;
         DeployProxies proxies = {0};
+        int r;
 
         if (read_wishes(&command->words, &wishes) < 0)
                 return -ENOMEM;
@@ -194,7 +206,14 @@ static int collect(const DeployKey *key, const GateCommand *command, json_t *sto
                         "this project is called %s, and the key %s opens %s. If that is the same, add \"--name %s\"",
                         project.compose.name, key->name, key->application, shell_word(key->application).text);
         git_ask_ahead(project.compose.directory);
-        return fetch_all(&project.compose, error) ?: note_surroundings(project.compose.directory, error);
+        r = fetch_all(&project.compose, error);
+        if (r < 0)
+                return r;
+        commit = git_ask(project.compose.directory, GIT_COMMIT, NULL, NULL);
+        r = warn_of_variables(key, &project.compose, commit, stored);
+        if (r < 0)
+                return r;
+        return note_surroundings(project.compose.directory, commit, error);
 }
 
 int gate_sent_collect(const DeployKey *key, const GateCommand *command, json_t *stored) {

@@ -61,6 +61,16 @@ def test_a_deploy_takes_the_files_variables_and_commit_of_this_computer(one: Des
     assert one.machines.run("m1", "sh", "-c", "find /var/tmp -name compose.yaml").stdout == ""
 
 
+def test_a_deploy_warns_of_variables_that_a_push_from_git_would_lack(user: User) -> None:
+    user.write("own/compose.yaml", "services: {web: {image: bb, command: sleep 100000, init: true, environment: [A, B, C], env_file: kept.env}}\n")
+    user.write("own/kept.env", "D=1\n")
+    user.ok("""cd own && git init -q && git add . && git commit -q -m First && echo 1 | faering app env set own C && faering deploy --yes""")
+    allow(user, "owner", "own", "--image bb")
+    assert "warning" not in user.ok("cd own && faering --context owner deploy")
+    assert "not from the cluster: A, B. " in user.ok("cd own && echo A=1 >.env && B=1 faering --context owner deploy")
+    assert "this push lacks: A" in user.ends_with(1, "git -C own archive HEAD | ssh owner deploy own")
+
+
 def test_ctrl_c_says_that_the_deploy_goes_on(user: User) -> None:
     user.write("shop/deploy/slow.yaml", "services:\n  web: {environment: {TAG: outlasted}, healthcheck: {test: cat /go, interval: 1s, retries: 600}}\n")
     with user.terminal() as terminal:
@@ -80,7 +90,7 @@ def test_the_other_verbs_are_typed_as_in_the_manual(user: User) -> None:
 
 
 def test_the_key_gains_nothing(one: Desk, user: User) -> None:
-    for line, code, text in (("app exec web -- id", 2, "has no command"), ("volume list", 2, "has no command"), ("app ps other", 1, "opens only"),
+    for line, code, text in (("app exec web -- id", 2, '"faering help" lists'), ("volume list", 2, "has no command"), ("app ps other", 1, "opens only"),
                              ("deploy --name other", 1, "opens only"), ("deploy --name shop --publish web:80=x.test", 2, "takes only what")):
         assert text in user.ends_with(code, f"cd shop/deploy && faering --context key {line}"), line
     one.machines.write("m1", "/srv/of-server.env", "A=1\n")
