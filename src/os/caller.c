@@ -42,9 +42,9 @@ static int read_fact(Slice key, const char *value, Caller *caller) {
         const struct {
                 const char *key;
                 const char **text;
-        } texts[] = {{"folder", &caller->folder},   {"home", &caller->home},      {"user", &caller->user},
-                     {"host", &caller->host},       {"zone", &caller->zone},      {"offset", &caller->offset},
-                     {"cluster", &caller->cluster}, {"members", &caller->members}};
+        } texts[] = {{"folder", &caller->folder},   {"home", &caller->home},       {"user", &caller->user},
+                     {"host", &caller->host},       {"zone", &caller->zone},       {"offset", &caller->offset},
+                     {"cluster", &caller->cluster}, {"members", &caller->members}, {"context", &caller->context}};
 
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
                 if (slice_equals(key, slice_from(texts[i].key)))
@@ -72,7 +72,7 @@ int caller_parse(Slice greeting, Caller *caller) {
         Slice fact;
 
         caller->folder = caller->home = caller->user = caller->host = caller->zone = caller->offset = "";
-        caller->cluster = caller->members = "";
+        caller->context = caller->cluster = caller->members = "";
         if (greeting.length == 0 || greeting.data[greeting.length - 1] != '\0')
                 return -EBADMSG;
         for (greeting.length--; slice_split(&greeting, '\0', &fact);) {

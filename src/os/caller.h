@@ -19,6 +19,7 @@ typedef enum CallerSession {
 /* Zeroed is empty. The texts are borrowed from the greeting, and are "" if it lacks them. */
 typedef struct Caller {
         const char *folder, *home, *user, *host;
+        const char *context;       /* the name that the user has given this cluster */
         const char *cluster;       /* that its context is for; "": it does not know yet */
         const char *members;       /* the IDs of that cluster's voters at the last command, parted by blanks */
         const char *zone, *offset; /* of its clock, such as "Europe/Oslo" and "+0100" */

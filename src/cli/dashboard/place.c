@@ -8,6 +8,7 @@
 #include "cli/local/local.h"
 #include "client/context/context.h"
 #include "monitoring/status/daemons.h"
+#include "os/caller.h"
 
 static bool has_tunnel(const Place *place) {
         return place->group->ssh.tunnel && *place->group->ssh.tunnel;
@@ -136,12 +137,20 @@ static int make_command(DashboardPlace *base, const StringList *words, StringLis
         return add_all(command, self) ?: string_list_add_all(command, words);
 }
 
+/* Through the script, commands run on this machine, but the user knows it as a context. NULL: none. */
+static const char *context_of_user(const Place *place) {
+        const Caller *caller = caller_get();
+
+        return caller && *caller->context ? caller->context : place->context;
+}
+
 static void show_command(const DashboardPlace *base, const StringList *words, Buffer *to) {
         const Place *place = container_of(base, Place, base);
+        const char *context = context_of_user(place);
 
         (void)buffer_append_string(to, "faering");
-        if (place->context)
-                append_word(to, " --context ", place->context);
+        if (context)
+                append_word(to, " --context ", context);
         if (place->directory) {
                 (void)buffer_append_string(to, " local exec");
                 if (!str_equals(place->directory, MACHINES_DIRECTORY_DEFAULT))
@@ -159,13 +168,14 @@ static void show_command(const DashboardPlace *base, const StringList *words, Bu
 
 static json_t *describe(const DashboardPlace *base) {
         const Place *place = container_of(base, Place, base);
+        const char *context = context_of_user(place);
         json_auto_t *local = NULL;
 
         if (place->directory) /* without an answer, links merely do not follow the forwarded ports */
                 (void)ask_local_machines(place, &local, NULL);
         return json_pack("{s:o, s:b, s:O*}", "place",
                          has_tunnel(place) ? json_sprintf("through %s", place->group->ssh.tunnel)
-                         : place->context  ? json_sprintf("context %s", place->context)
+                         : context         ? json_sprintf("context %s", context)
                                            : json_string(place->directory ? "local machines" : "this machine"),
                          "readOnly", place->base.is_read_only, "forwards", json_object_get(local, "forwards"));
 }

@@ -137,9 +137,14 @@ def test_the_dashboard_opens_on_this_computer(three: Desk) -> None:
         terminal.begin("faering dashboard")
         origin, code = re.search(r"(http://\S+)/#code=(\w+)", terminal.read_until(r"#code=\w+\n")).groups()
         assert "ssh -N" not in terminal.transcript
-        assert "<html" in user.ok(f"curl -sS {origin}/") and user.ok(f"curl -fsS -H 'Origin: {origin}' -d {code} {origin}/api/login")
+        assert "<html" in user.ok(f"curl -sS {origin}/")
+        token = user.ok(f"curl -fsS -H 'Origin: {origin}' -d {code} {origin}/api/login")
+        post = f"curl -fsS -H 'Origin: {origin}' -H 'Authorization: Bearer {token}' --data-binary @- {origin}/api"
+        assert '"context prod"' in user.ok(f"{post}/about")
+        assert "$faering --context prod events" in user.ok(f"{post}/run", '{"command": "events", "arguments": []}')
         user.ok("faering context add two root@m2")
-        assert "cannot listen on port" in user.ends_with(1, f"faering --context two dashboard --port {origin.rpartition(':')[2]}")
+        said = user.ends_with(1, f"faering --context two dashboard --port {origin.rpartition(':')[2]}")
+        assert re.search("cannot listen on port .*; without --port", said)
         terminal.send("\x03")
         assert terminal.finish().returncode == 0
     user.ends_with(7, f"curl -s {origin}/")
