@@ -81,14 +81,16 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
                 r = deploy_load_stored(&group->client, group->key, name, &variables->stored, &problem);
-        if (name && group->key)
+        if (name && group->key && r >= 0)
                 advice = str_printf(
                         "Variables that are not in git belong in the cluster, where they stand in for .env. An "
                         "administrator stores them with \"faering app env set %s --if-missing --env-file .env\", if "
                         "the key may read all of that file. Another env_file is stored in the same way, and .env takes "
                         "its place in the Compose file",
                         shell_word(group->key->application).text);
-        if (name)
+        if (r < 0)
+                storing = str_printf("It may be stored in the cluster, which cannot be asked: %s", problem.text);
+        else if (name)
                 storing = str_printf("To store it in the cluster instead, run \"faering app env set %s NAME\"",
                                      shell_word(group->key ? group->key->application : name).text);
         request->stored = variables->stored.values;

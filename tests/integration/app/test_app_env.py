@@ -78,6 +78,12 @@ def test_a_forgotten_variable_and_a_mistyped_application_get_advice(one):
         assert "warning" not in one.sh("m1", "faering app env set staging WORD=y 2>&1; faering app env set staging-two WORD=y 2>&1")
 
 
+def test_a_variable_is_not_called_missing_while_the_cluster_cannot_be_asked(one):
+    one.write("m1", "/root/unasked.yaml", "name: unasked\nservices: {web: {image: bb, environment: {WORD: '${WORD:?}'}}}\n")
+    said = refusal(one, "FLEETCTL_ENDPOINT=unix:///run/absent.sock faering deploy --yes /root/unasked.yaml")
+    assert "may be stored in the cluster, which cannot be asked" in said and "absent.sock" in said and "app env set" not in said
+
+
 def test_each_name_that_compose_takes_reaches_the_service(one):
     lines = ["2FA=on", "größe=1", "log-level=info", "servers[0]=a", "spring.profile=x"]
     one.write("m1", "/root/spring.env", "\r\n".join(lines))
