@@ -90,6 +90,33 @@ def test_the_commands_of_a_pipe_ask_for_their_passwords_in_turn(three: Desk, kit
     user.ok(f"faering app remove {user.name} --yes")
 
 
+def test_a_voter_that_is_lost_at_the_password_is_named(three: Desk) -> None:
+    user = three.newcomer("dropped", "mac")
+    add_login(three.machines.hosts["m1"], user.name, user, "ALL=(ALL) ALL")
+    user.ok("ssh root@m1 faering context script | sh -s prod root@m1 && rm .config/faering/ssh/prod/last")
+    user.write(".config/faering/ssh/prod/logins", "m1\nroot@m2\n")
+    with user.terminal() as terminal, three.delayed("m1", 0) as relay:
+        terminal.begin("faering version")
+        terminal.read_until("sudo at m1: ")
+        relay.kill()
+        wait_until("ssh has ended", lambda: not three.computer.run("pgrep", "-u", user.name, "-x", "-r", "RSD", "ssh").stdout)
+        terminal.send("sesame\n")
+        done = terminal.finish()
+    assert done.returncode == 0 and "the connection to m1 is lost" in done.stdout and "printf" not in done.stdout
+
+
+def test_a_long_command_leaves_a_newer_context_alone(three: Desk) -> None:
+    user = three.newcomer("slow", "dash")
+    user.ok("ssh root@m1 faering context script | sh -s prod root@m1")
+    with user.terminal() as terminal:
+        terminal.begin("faering dashboard")
+        terminal.read_until("#code=")
+        user.ok("faering context add prod root@m2")
+        terminal.send("\x03")
+        terminal.finish()
+    assert user.ok("cat .config/faering/ssh/prod/last") == "root@m2\n"
+
+
 def test_contexts_are_chosen_as_with_the_real_program(three: Desk) -> None:
     user = three.newcomer("chooser", "busybox")
     user.ok("ssh root@m1 faering context script | sh -s one root@m1 && faering context add two root@m2:22")
