@@ -305,6 +305,12 @@ int app_copy_before(App *app, const Version *version, AppCopyScope scope, Pairs 
 
         if (code != 0 || json_array_size(volumes) == 0)
                 return code;
+        if (app->state.pending)
+                ui_complain(app->ui,
+                            "warning: the change to version %u has not ended, so this copy may contain its migrations. "
+                            "For the data from before it, use the copy that it has printed; \"faering volume copies\" "
+                            "lists all",
+                            app->state.pending->number);
         printf("Copying the data first\n");
         json_array_foreach (volumes, i, volume) {
                 code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name"), copies) : 0;

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from applications import QUICK_CHECK, Application, prepare, service
+from applications import QUICK_CHECK, Application, kill_at, prepare, service
 from fleets import wait_for
 from machines import Machines, needs_root
 from sealed_files import SECRET, grep_for
@@ -66,6 +66,19 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         assert rows(app)["copyEverySec"] == 3600 and len(made_for_deploys(app)) == 2
         assert "The data is no longer copied" in app.deploy("--copy-every", "never", "--no-copy")
         assert rows(app)["copyEverySec"] == 0 and len(made_for_deploys(app)) == 2
+
+
+@needs_root
+def test_the_copy_of_a_repeated_deploy_comes_with_a_warning(three: Machines) -> None:
+    with shop(three, "again") as app:
+        app.deploy("--copy-every", "1h")
+        app.services["migrate"]["command"][2] = "echo begun; until [ -e /rows/go ]; do sleep 0.1; done"
+        kill_at(three, app.command(), "migrate", "INT", logged=(app, "begun")).communicate()
+        app.sh("db", "echo >/rows/go")
+        assert "version 2 has not ended, so this copy may contain its migrations" in app.deploy()
+        assert len(made_for_deploys(app)) == 2
+        app.services["migrate"]["command"][2] = "true"
+        assert "warning" not in app.deploy()
 
 
 @needs_root
