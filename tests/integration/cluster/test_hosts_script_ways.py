@@ -63,7 +63,7 @@ def test_sudo_with_and_without_a_password(three: Desk) -> None:
         terminal.answers = {r"sudo at \S+: \Z": "sesame"}
         assert "piped" in terminal.ok("echo piped | faering --context asked app exec sudo web -- busybox cat")
         assert "/dev/" in terminal.ok("faering --context asked app exec sudo web -- busybox tty")
-        assert "needs root or sudo" in terminal.ends_with(1, "faering context add other nobodys@m1")
+        assert "needs root or sudo with the right password" in terminal.ends_with(1, "faering context add other nobodys@m1")
         assert "sesame" not in terminal.transcript
     assert re.findall(r"^(\*?) +(\w+) ", user.ok("faering context list"), re.M) == [("", "asked"), ("*", "free")]
 
