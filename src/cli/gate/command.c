@@ -34,14 +34,10 @@ typedef struct GateVerb {
         const GateOption *options;
 } GateVerb;
 
-#define DRY_RUN                                                                                                        \
-        { "dry-run", 0, NULL, "only show what would happen" }
-#define WAIT                                                                                                           \
-        { "wait", 0, "TIME", "how long to wait for a service to become healthy" }
-#define NO_ROLLBACK                                                                                                    \
-        { "no-rollback", 0, NULL, "do not roll back if a service fails" }
-#define YES                                                                                                            \
-        { "yes", 'y', NULL, NULL }
+#define DRY_RUN {"dry-run", 0, NULL, "only show what would happen"}
+#define WAIT {"wait", 0, "TIME", "how long to wait for a service to become healthy"}
+#define NO_ROLLBACK {"no-rollback", 0, NULL, "do not roll back if a service fails"}
+#define YES {"yes", 'y', NULL, NULL}
 
 static const GateOption of_deploy[] = {
         {"file", 'f', "FILE", "a Compose file in the archive; later ones override earlier ones"},
