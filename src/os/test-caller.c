@@ -31,7 +31,7 @@ static void answer(const char *mark, Slice body, const char *status) {
                 (void)file_write_all(answers[1], (Slice){at, 1});
 }
 
-/* The body of "read /long" ends with the beginning of the mark. It dies at a request that it has had before. */
+/* The body of "read /long" ends with the first half of the mark. It dies at a request that it has had before. */
 static void play_script(void) {
         static char line[256], mark[256], seen[4096], body[LONG];
         FILE *input = fdopen(requests[0], "r");
@@ -41,7 +41,7 @@ static void play_script(void) {
                 if (sscanf(line, "+ hello %255s", mark) == 1) {
                         answer(mark, (Slice){GREETING, sizeof(GREETING) - 1}, "ok TAG ");
                 } else if (str_equals(line, "+ read /long\n")) {
-                        for (size_t i = 0, length = strlen(mark) - 1; i < length; i++)
+                        for (size_t i = 0, length = strlen(mark) / 2; i < length; i++)
                                 body[LONG - length + i] = mark[i];
                         answer(mark, (Slice){body, LONG}, "ok ");
                 } else if (str_equals(line, "+ read /home/me/shop/.env\n")) {
