@@ -13,7 +13,7 @@
 
 #define MOUNTS "/proc/self/mounts"
 
-enum { EMPTY_FOLDERS_MAX = 32, MOUNT_LINE_MAX = 4096 };
+enum { EMPTY_FOLDERS_MAX = 32, MOUNT_LINE_MAX = 4096, MOUNT_SOURCE_MAX = 256 };
 
 /* Appends the subdirectories. 1: there is something else, or there are too many. */
 static int list_folders(const char *path, StringList *folders, Error *error) {
@@ -59,6 +59,7 @@ int path_read_content(const char *path, VolumeContent *ret, Error *error) {
 typedef struct Mount {
         size_t length; /* of its mount point; 0: there is none but the root, which is the machine's own in any case */
         char type[PATH_SHARE_SIZE];
+        char source[MOUNT_SOURCE_MAX];
 } Mount;
 
 /* The innermost of the table's mounts that has the path. */
@@ -76,6 +77,7 @@ static Mount find_mount(const char *table, const char *path) {
                         continue;
                 found.length = strlen(entry.mnt_dir);
                 (void)snprintf(found.type, sizeof(found.type), "%s", entry.mnt_type);
+                (void)snprintf(found.source, sizeof(found.source), "%s", entry.mnt_fsname);
         }
         (void)endmntent(mounts);
         return found;
@@ -86,6 +88,15 @@ bool path_may_hang(const char *path) {
 
         return path_type_is_share(mount.type) || str_starts_with(mount.type, "fuse.") ||
                str_equals(mount.type, "autofs");
+}
+
+uint64_t path_find_block_device(const char *path) {
+        const Mount mount = find_mount(MOUNTS, path);
+        struct stat status;
+
+        if (!str_starts_with(mount.source, "/dev/") || stat(mount.source, &status) < 0 || !S_ISBLK(status.st_mode))
+                return 0;
+        return status.st_rdev;
 }
 
 static void note_share(const Mount *mount, PathFinding *found) {

@@ -12,6 +12,9 @@ int path_read_content(const char *path, VolumeContent *ret, Error *error);
 /* Whether a server must answer for the path. It reads only the table of mounts, so it follows no link. */
 bool path_may_hang(const char *path);
 
+/* The block device that the table of mounts names for the path, as for Btrfs; 0: none. */
+uint64_t path_find_block_device(const char *path);
+
 /* Returns within a moment in any case: see bounded-call.h. */
 PathFinding path_look(const char *path);
 
