@@ -14,6 +14,7 @@ static const struct {
         [COPY_OBSTACLE_OLD_RELEASE] = {"old-release", "runs an older release"},
         [COPY_OBSTACLE_CORDONED] = {"cordoned", "is cordoned"},
         [COPY_OBSTACLE_AWAY] = {"away", "is away"},
+        [COPY_OBSTACLE_ILL] = {"ill", "has a disk that takes no writes"},
         [COPY_OBSTACLE_OTHER] = {"other", "takes no copies"},
 };
 
@@ -33,7 +34,9 @@ CopyObstacle copy_find_obstacle(const CopyCandidate *machine) {
                 return COPY_OBSTACLE_OLD_RELEASE;
         if (is_free_choice && machine->is_cordoned)
                 return COPY_OBSTACLE_CORDONED;
-        return machine->is_away ? COPY_OBSTACLE_AWAY : COPY_OBSTACLE_NONE;
+        if (machine->is_away)
+                return COPY_OBSTACLE_AWAY;
+        return machine->has_broken_disk ? COPY_OBSTACLE_ILL : COPY_OBSTACLE_NONE;
 }
 
 const char *copy_obstacle_word(CopyObstacle obstacle) {

@@ -15,6 +15,7 @@ typedef enum CopyObstacle {
         COPY_OBSTACLE_OLD_RELEASE,
         COPY_OBSTACLE_CORDONED,
         COPY_OBSTACLE_AWAY,
+        COPY_OBSTACLE_ILL,
         COPY_OBSTACLE_OTHER, /* a later release has reported one that this release does not know */
 } CopyObstacle;
 
@@ -29,7 +30,7 @@ typedef struct CopyCandidate {
         CopyNaming naming;
         bool is_home;
         bool is_alone; /* all other machines of the cluster only vote. It counts only for the home */
-        bool only_votes, is_worker, has_old_release, is_cordoned, is_away;
+        bool only_votes, is_worker, has_old_release, is_cordoned, is_away, has_broken_disk;
 } CopyCandidate;
 
 CopyObstacle copy_find_obstacle(const CopyCandidate *machine);

@@ -154,6 +154,13 @@ bool transfer_job_is_safe(const TransferCase *known) {
         return !find_volume(known, is_not_held);
 }
 
+bool transfer_waits_for_disk(const TransferCase *known) {
+        const Transfer *transfer = known->transfer;
+
+        return known->has_broken_worker && transfer->kind != TRANSFER_DISCARD &&
+               (transfer->step == STEP_DROPPING || transfer->step == STEP_SETTING_ASIDE);
+}
+
 /* ---- the beginning ---- */
 
 static int refuse_as_judged(const VolumeCase *volume, VolumeVerdictKind kind, Error *error) {
@@ -448,6 +455,9 @@ static int judge_leftovers(const TransferCase *known, TransferAction *action) {
                                 transfer_machine_name(known, worker));
                 return go_with_problem(action, STEP_DONE);
         }
+        if (transfer_waits_for_disk(known))
+                return error_set(&action->why, 0, "the old data stays on %s until its disk works again",
+                                 transfer_machine_name(known, worker));
         if (is_there(known, worker))
                 return judge_job(known, action);
         return error_set(&action->why, 0, "%s is away, and %s when it returns", transfer_machine_name(known, worker),

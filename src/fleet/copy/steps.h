@@ -13,6 +13,7 @@ typedef struct TransferCase {
         const Transfer *earlier; /* one of the same volumes that is under way, and has precedence; NULL: none */
         bool superseded;         /* a recovery of its volumes waits for it */
         bool former_home_wanted; /* another transfer is bringing these volumes to the machine that has a job here */
+        bool has_broken_worker;  /* the machine that has the job has a disk that takes no writes */
         bool has_copy;           /* `from` holds the transfer's copy */
 } TransferCase;
 
@@ -57,6 +58,9 @@ int transfer_cancel(const Transfer *transfer, Transfer *ret, Error *error);
 
 /* Whether the machine that has the job of the present step may do it. Each daemon asks its own mirror. */
 bool transfer_job_is_safe(const TransferCase *known);
+
+/* Whether only old data is left to deal with, on a disk that cannot be changed now. */
+bool transfer_waits_for_disk(const TransferCase *known);
 
 /* Whether it cannot go on until one of its two machines is upgraded. */
 bool transfer_needs_upgrade(const TransferCase *known);

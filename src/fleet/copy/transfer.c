@@ -68,6 +68,7 @@ int transfer_read(const char *text, Transfer *ret) {
                 .volumes = json_object_get(json, "volumes"),
                 .lost_from = json_amount(json, "lostFromMsec"),
                 .lost_until = json_amount(json, "lostUntilMsec"),
+                .is_for_illness = json_flag(json, "illness"),
         };
 
         if (json_amount(json, "format") > (transfer_is_automatic(&transfer) ? UNFENCED_FORMAT : COPY_FORMAT))
@@ -105,6 +106,8 @@ int transfer_write(const Transfer *transfer, Buffer *to) {
                 json_field_u64(&json, "lostFromMsec", transfer->lost_from);
                 json_field_u64(&json, "lostUntilMsec", transfer->lost_until);
         }
+        if (transfer->is_for_illness)
+                json_field_bool(&json, "illness", true);
         json_key(&json, "volumes");
         json_write_raw(&json, slice_from(volumes));
         json_end_object(&json);

@@ -54,6 +54,7 @@ typedef struct Transfer {
         json_t *volumes; /* name → its record before the transfer; empty objects while it is queued */
         /* Of a recovery by itself, the span of the writes that it gives up, in milliseconds since 1970. Otherwise 0. */
         uint64_t lost_from, lost_until;
+        bool is_for_illness; /* the engine has ordered it because the home is ill */
 } Transfer;
 
 /* -EBADMSG; -EPROTONOSUPPORT: a later release wrote it. */
@@ -76,6 +77,11 @@ static inline bool transfer_is_automatic(const Transfer *transfer) {
 
 static inline bool transfer_has_ended(const Transfer *transfer) {
         return transfer->step >= STEP_DONE;
+}
+
+/* Also while it still cleans up. */
+static inline bool transfer_has_failed(const Transfer *transfer) {
+        return transfer->step == STEP_UNDOING || transfer->step == STEP_SWEEPING || transfer->step == STEP_FAILED;
 }
 
 /* Whether later transfers of its volumes must wait for it. */

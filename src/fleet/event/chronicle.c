@@ -85,6 +85,7 @@ static void read_presence(ChronicleBatch *batch, Slice rest) {
         if (event_from_row(json_array_get(json_object_get(json, "events"), 0), &event) < 0)
                 return;
         batch->time = event.time;
+        batch->was_lost = str_equals(event.action, "lost");
         batch->hostname = strdup(json_text(json, "hostname"));
         batch->registered = (uint64_t)json_int(json, "registered");
         batch->whereabouts = batch->registered                     ? WHEREABOUTS_HERE

@@ -37,6 +37,7 @@ typedef struct ChronicleBatch {
         char *hostname;
         uint64_t number, registered;
         Whereabouts whereabouts;
+        bool was_lost; /* it is away, and has not signed off */
         WallUsec time;
 } ChronicleBatch;
 

@@ -4,6 +4,7 @@
 
 #include "fleet/registry/copies.h"
 #include "fleet/registry/disks.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
@@ -43,6 +44,14 @@ static void note_silence(Cluster *cluster, const char *id) {
                 pictured->silent = machine && machine->has_key && !machine->present;
 }
 
+static PictureShape shape_of(const Illness *illness) {
+        if (illness->ill & (ILLNESSES_OF_DISK | ILLNESSES_OF_ENGINE))
+                return SHAPE_BROKEN;
+        if (illness->ill)
+                return SHAPE_ILL;
+        return illness->is_recovering ? SHAPE_RECOVERING : SHAPE_WELL;
+}
+
 static int update_machine(Cluster *cluster, const char *id) {
         const RegistryMachine *machine = registry_machine(cluster->registry, id);
         MetadataPair *metadata;
@@ -72,6 +81,9 @@ static int update_machine(Cluster *cluster, const char *id) {
         if (r < 0)
                 return r;
         r = picture_set_lacks_fence(&cluster->picture, id, machine->record.applications < APPLICATIONS_RECOVER);
+        if (r < 0)
+                return r;
+        r = picture_set_shape(&cluster->picture, id, shape_of(registry_illness(machine)));
         if (r < 0)
                 return r;
         r = picture_set_only_votes(&cluster->picture, id, machine->record.only_votes);
@@ -249,7 +261,7 @@ const char *cluster_lingering_member(Cluster *cluster, const char *machine, cons
         map_foreach (registry_machines(cluster->registry), entry) {
                 const RegistryMachine *other = entry->value;
 
-                if (!other->present || str_equals(other->id, machine))
+                if (!other->present || str_equals(other->id, machine) || illness_may_keep_containers(registry_illness(other)))
                         continue;
                 for (size_t i = 0; other->states.length > 0 && i < known->team->members.length; i++)
                         if (lingers_on(other, known->team->members.items[i]))

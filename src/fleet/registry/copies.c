@@ -5,6 +5,7 @@
 
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/internal.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/verdict.h"
@@ -81,12 +82,14 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
         static const VolumeRecord absent = {VOLUME_OPEN, "", 0, ""};
         const Transfer *transfer = &known->record;
         const RegistryNote *job = registry_note(&registry->jobs, transfer_worker(transfer), transfer->id);
+        const RegistryMachine *worker = registry_machine(registry, transfer_worker(transfer));
         _cleanup_transfer_case_ TransferCase found = {
                 .transfer = transfer,
                 .epoch = registry_epoch(registry),
                 .volumes = calloc(json_object_size(transfer->volumes), sizeof(*found.volumes)),
                 .job = job && json_amount(job->json, "asked") == known->index ? job->json : NULL,
                 .has_copy = registry_note(&registry->copies, transfer->from, transfer->copy),
+                .has_broken_worker = illness_has_broken(registry_illness(worker), DISK_SYSTEM | DISK_VOLUMES),
         };
         const char *name;
         json_t *value;
@@ -135,7 +138,7 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
                 const RegistryMachine *holder = registry_machine(registry, note->machine);
                 const Merit merit = {
                         .elsewhere = anywhere || !known || !str_equals(known->record.machine, note->machine),
-                        .present = holder && holder->present,
+                        .present = registry_can_use_copies(holder),
                         .generation = json_amount(note->manifest.volumes, volume),
                         .rank = copy_rank(&note->manifest),
                 };

@@ -18,6 +18,8 @@
 #define REGISTRY_JOB_SCHEDULE "schedule"
 #define REGISTRY_JOB_IMAGES "images"
 #define REGISTRY_JOB_READY "ready"
+/* The leader's note among the jobs of a lost home, which removes it when it returns. */
+#define REGISTRY_JOB_RECOVERY "recovery"
 
 typedef struct RegistryTransfer {
         char *id;

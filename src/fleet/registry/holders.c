@@ -6,6 +6,7 @@
 
 #include "base/siphash.h"
 #include "fleet/registry/copies.h"
+#include "fleet/registry/illness.h"
 #include "fleet/unit/application-keys.h"
 
 static bool is_alone(const Registry *registry, const char *id) {
@@ -38,6 +39,7 @@ CopyCandidate registry_copy_candidate(const Registry *registry, const CopyGroup 
                 .has_old_release = machine->present && machine->record.applications < APPLICATIONS_KEYS,
                 .is_cordoned = machine->cordon != CORDON_NONE,
                 .is_away = !machine->present,
+                .has_broken_disk = illness_has_broken(registry_illness(machine), DISK_SYSTEM),
         };
 }
 

@@ -11,6 +11,8 @@
 #define REGISTRY_TRANSFERS_KEY "transfer"
 #define REGISTRY_DISK_KEY "disk-full"
 #define REGISTRY_PATHS_KEY "paths"
+#define REGISTRY_ILLNESS_KEY "illness"
+#define REGISTRY_RELIEF_KEY "relief"
 
 struct Registry {
         StoreClient *client;
@@ -27,6 +29,7 @@ struct Registry {
         Map runs;  /* name → RegistryRuns */
         Map host_names; /* a unit's name → its record; see host-names.c */
         Map full_disks; /* a RegistryMachine's id → heap string */
+        Map reliefs;    /* a unit's name → RegistryRelief */
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
         Map volumes;  /* name → RegistryVolume */
@@ -125,6 +128,11 @@ void mirror_clear_orders(Registry *registry);
 /* disks.c: the mark of a listed machine. `value` NULL: it is gone, which cannot fail and is not told. */
 int mirror_disk_full(Registry *registry, const char *id, const char *value, bool quiet);
 void mirror_clear_disks(Registry *registry);
+
+/* illness.c: the keys machines/ID/illness and relief/UNIT. `value` NULL: it is gone. */
+void mirror_illness(Registry *registry, const char *id, const char *value, bool quiet);
+int mirror_relief(Registry *registry, const char *unit, const char *value, bool quiet);
+void mirror_clear_reliefs(Registry *registry);
 
 /* paths.c */
 int mirror_paths(Registry *registry, const char *id, const char *value, bool quiet);

@@ -7,6 +7,7 @@ fleet_registry_sources = files(
   'follow.c',
   'holders.c',
   'host-names.c',
+  'illness.c',
   'mirror-copies.c',
   'mirror-orders.c',
   'mirror-placement.c',
@@ -30,8 +31,8 @@ fleet_registry_sources = files(
   'volumes.c',
 )
 libfleet_registry = static_library('fleet-registry', fleet_registry_sources, include_directories: source_root,
-                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep])
-fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep])
+                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep])
+fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]
 fuzzers += [{'name': 'volume-records', 'dependencies': [fleet_registry_dep]}]
 unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['runs']}]

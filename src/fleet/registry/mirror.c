@@ -372,6 +372,12 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return mirror_rebooting(registry, part[1], quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_DISK_KEY))
                 return mirror_disk_full(registry, part[1], value, quiet);
+        if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_ILLNESS_KEY)) {
+                mirror_illness(registry, part[1], value, quiet);
+                return 0;
+        }
+        if (str_equals(part[0], REGISTRY_RELIEF_KEY) && key.length == 2)
+                return mirror_relief(registry, part[1], value, quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_PATHS_KEY))
                 return mirror_paths(registry, part[1], value, quiet);
         if (str_equals(part[0], "machines") && key.length == 4 && str_equals(part[2], "metadata"))
@@ -413,6 +419,8 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
                 machine->rebooting = false;
         if (!what || str_equals(what, REGISTRY_DISK_KEY))
                 (void)mirror_disk_full(registry, id, NULL, quiet);
+        if (!what || str_equals(what, REGISTRY_ILLNESS_KEY))
+                mirror_illness(registry, id, NULL, true);
         if (!what || str_equals(what, REGISTRY_PATHS_KEY))
                 path_findings_deinit(&machine->paths);
         if (!what || str_equals(what, "metadata"))
@@ -483,6 +491,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
                 return mirror_runs(registry, part[0], part[1], NULL, 0, quiet);
         if (str_equals(part[0], "host-names") && key.length == 2)
                 return mirror_host_name(registry, part[1], NULL, 0, quiet);
+        if (str_equals(part[0], REGISTRY_RELIEF_KEY) && key.length == 2)
+                return mirror_relief(registry, part[1], NULL, quiet);
         if (str_equals(part[0], "machines"))
                 machine_gone(registry, part[1], key.length > 2 ? part[2] : NULL, key.length > 3 ? part[3] : NULL, quiet);
         else if (str_equals(part[0], "unit"))
@@ -511,6 +521,7 @@ void mirror_clear(Registry *registry) {
         mirror_clear_runs(registry);
         mirror_clear_host_names(registry);
         mirror_clear_disks(registry);
+        mirror_clear_reliefs(registry);
         mirror_clear_volumes(registry);
         mirror_clear_copies(registry);
         mirror_clear_network(registry);

@@ -20,12 +20,13 @@
  *     lease/engine-leader          whose engine decides, with a TTL                by the engine
  *
  * volumes.h has the keys of volumes, copies.h those of their copies, runs.h those of Once= and of trials, and network.h those
- * of the cluster network.
+ * of the cluster network. illness.h has those of ill machines.
  *
  * Pure but for the StoreClient and the clock it is given; all callbacks come from the loop.
  */
 #include "base/list.h"
 #include "base/map.h"
+#include "fleet/illness/illness.h"
 #include "fleet/registry/records.h"
 #include "fleet/unit/path-findings.h"
 #include "store/client/storeclient.h"
@@ -49,6 +50,7 @@ typedef struct RegistryMachine {
         Map states;              /* unit name → RegistryState */
         Map reports;             /* volume name → RegistryReport */
         PathFindings paths;      /* see paths.h */
+        Illness illness;         /* as its key has it; registry_illness() says whether that counts */
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */
         uint64_t registered;     /* index at which its daemon last made the key "object" */
 } RegistryMachine;

@@ -3,6 +3,7 @@
 
 #include "base/shell-word.h"
 #include "fleet/registry/copies.h"
+#include "fleet/registry/illness.h"
 
 static const char *home_of(const Registry *registry, const char *name) {
         const RegistryVolume *volume = registry_volume(registry, name);
@@ -148,7 +149,17 @@ static int copy_of(const Transfer *transfer, Transfer *ret) {
                        : 0;
 }
 
-/* An order may queue behind a copy. Only a recovery pushes another transfer aside, and only one that lacks a machine. */
+static bool reads_the_unreadable(const Registry *registry, const Transfer *move) {
+        const char *name;
+        json_t *record;
+
+        json_object_foreach (move->volumes, name, record)
+                if (registry_volume_harm(registry, registry_volume(registry, name)) == VOLUME_HARM_UNREADABLE)
+                        return true;
+        return false;
+}
+
+/* An order may queue behind a copy. Only a recovery pushes another transfer aside, and only one that lacks a machine or its data. */
 static int check_turn(const Registry *registry, const RegistryTransfer *planned, Error *error) {
         _cleanup_transfer_case_ TransferCase known = {0};
         const Transfer *transfer = &planned->record, *earlier;
@@ -165,6 +176,9 @@ static int check_turn(const Registry *registry, const RegistryTransfer *planned,
         to = registry_machine(registry, earlier->to);
         if (transfer->kind == TRANSFER_RECOVER &&
             (!from || !from->present || (earlier->kind != TRANSFER_MOVE && (!to || !to->present))))
+                return 0;
+        if (transfer->kind == TRANSFER_RECOVER && earlier->kind == TRANSFER_MOVE &&
+            reads_the_unreadable(registry, earlier))
                 return 0;
         return error_set(
                 error, -EINVAL, "a %s of volume %s is under way. Wait for its end, or run \"faering volume cancel %s\"",

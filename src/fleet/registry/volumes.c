@@ -114,8 +114,10 @@ const VolumeFence *registry_fence(const Registry *registry, const RegistryVolume
                 volume && volume->record.machine ? registry_machine(registry, volume->record.machine) : NULL;
         const RegistryReport *told = home ? map_get(&home->reports, slice_from(volume->name)) : NULL;
 
-        if (!told || told->report.fence.ttl_sec == 0 || told->report.found.mark != volume->record.generation ||
-            !str_equals(told->report.epoch, registry_epoch(registry)))
+        if (!told || told->report.fence.ttl_sec == 0 || !str_equals(told->report.epoch, registry_epoch(registry)))
+                return NULL;
+        if (told->report.found.mark != volume->record.generation &&
+            told->report.fence.generation != volume->record.generation)
                 return NULL;
         return &told->report.fence;
 }

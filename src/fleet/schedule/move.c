@@ -37,19 +37,28 @@ int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to,
         _cleanup_free_ char *from = strdup(unit->target->id), *name = strdup(picture_unit_name(unit)), *id = strdup(to->id);
         int r;
 
+        if (!schedule_may_overlap(unit))
+                return schedule_move_at_once(picture, unit, to, reason, plan);
         assert(unit->target != to && !unit->source); /* one move of a unit at a time */
         if (!from || !name || !id)
                 return -ENOMEM;
+        r = plan_add_step(plan, PLAN_HAND_OVER, unit, to, strdup(reason));
+        if (r < 0)
+                return r;
+        r = picture_set_placement(picture, name, id, from);
+        plan->steps[plan->length - 1].from = take_ptr(from);
+        return r;
+}
+
+int schedule_move_at_once(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan) {
+        _cleanup_free_ char *name = strdup(picture_unit_name(unit)), *id = strdup(to->id);
+        int r;
+
+        assert(unit->target != to && !unit->source);
+        if (!name || !id)
+                return -ENOMEM;
         if (unit->team)
                 return schedule_move_team(picture, unit->team, to, reason, plan);
-        if (schedule_may_overlap(unit)) {
-                r = plan_add_step(plan, PLAN_HAND_OVER, unit, to, strdup(reason));
-                if (r < 0)
-                        return r;
-                r = picture_set_placement(picture, name, id, from);
-                plan->steps[plan->length - 1].from = take_ptr(from);
-                return r;
-        }
         r = plan_add_step(plan, PLAN_UNSCHEDULE, unit, unit->target, strdup(reason));
         if (r >= 0)
                 r = plan_add_step(plan, PLAN_SCHEDULE, unit, to, strdup(reason));

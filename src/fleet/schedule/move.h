@@ -13,6 +13,9 @@ bool schedule_may_overlap(const PictureUnit *unit);
  * there again. -ENOMEM. */
 int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan);
 
+/* The same without a hand-over. */
+int schedule_move_at_once(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan);
+
 /* The same for all placed members of a team; schedule_move() of a member comes here. */
 int schedule_move_team(Picture *picture, PictureTeam *team, const PictureMachine *to, const char *reason, Plan *plan);
 

@@ -145,6 +145,16 @@ int picture_set_disk_full(Picture *picture, const char *id, const char *why) {
         return why && !machine->disk_full ? -ENOMEM : 0;
 }
 
+int picture_set_shape(Picture *picture, const char *id, PictureShape shape) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        machine->shape = shape;
+        picture_touch_machine(picture, machine);
+        return 0;
+}
+
 int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots) {
         PictureMachine *machine = picture_machine(picture, id);
 
@@ -245,6 +255,9 @@ int picture_copy_machine(const PictureMachine *machine, Picture *to) {
         if (r < 0)
                 return r;
         r = picture_set_lacks_fence(to, machine->id, machine->lacks_fence);
+        if (r < 0)
+                return r;
+        r = picture_set_shape(to, machine->id, machine->shape);
         if (r < 0)
                 return r;
         r = picture_set_only_votes(to, machine->id, machine->only_votes);

@@ -740,6 +740,7 @@ int picture_set_placement(Picture *picture, const char *name, const char *machin
         picture->moving += source != NULL;
         picture->moving -= left_source != NULL;
         unit->source = source;
+        unit->arrival_due = 0;
         if (machine)
                 machine->placed++;
         if (source)

@@ -32,6 +32,7 @@ enum {
         APPLICATIONS_ROLES = 7,   /* Role=, and an application's keys in the store */
         APPLICATIONS_PASSTHROUGH = 8, /* that word in Publish= */
         APPLICATIONS_QUESTIONS = 8,   /* its entrance says when a withdrawn instance has no requests */
+        APPLICATIONS_ILLNESS = 8,     /* it judges its own health, and its engine relieves ill machines */
         APPLICATIONS_NEWEST = APPLICATIONS_PASSTHROUGH,
 };
 
@@ -65,6 +66,14 @@ typedef enum PictureCordon {
         CORDON_DRAINING, /* and what is there moves away */
 } PictureCordon;
 
+/* A unit goes to the machine in the best shape that can run it. fleet/relief decides what leaves the others. */
+typedef enum PictureShape {
+        SHAPE_WELL,
+        SHAPE_RECOVERING,
+        SHAPE_ILL,
+        SHAPE_BROKEN, /* a new unit would probably not even start */
+} PictureShape;
+
 struct PictureMachine {
         uint64_t globals_changed; /* counts up when other global units run here than before */
         char *id;
@@ -72,6 +81,7 @@ struct PictureMachine {
         MetadataPair *metadata;
         size_t n_metadata;
         PictureCordon cordon;
+        PictureShape shape;
         bool only_votes;    /* it admits no units, apart from the cluster's own that serve voters */
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
@@ -120,6 +130,7 @@ struct PictureUnit {
         bool *runs_on;                       /* global units: by slot, whether it is an occupant */
         unsigned role_weight;                /* as in its state, or the highest of its team. Only the engine sets it, in a drain */
         bool is_spared;                      /* likewise: it holds a role, and is stopped only after the units that hold less */
+        uint64_t arrival_due;                /* likewise: when its hand-over is given up; 0: that is not set yet */
         size_t planned;                      /* marks of the planner */
 };
 
@@ -254,6 +265,7 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
 int picture_set_capacity(Picture *picture, const char *id, uint64_t memory, uint64_t cpu);
 int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon);
 int picture_set_only_votes(Picture *picture, const char *id, bool only_votes);
+int picture_set_shape(Picture *picture, const char *id, PictureShape shape);
 int picture_set_lacks_fence(Picture *picture, const char *id, bool lacks_fence);
 
 /* Copies `why`, which is NULL for a machine with room. -ENOENT: no such machine. */

@@ -279,15 +279,20 @@ static size_t spread_here(const PictureUnit *unit, const PictureMachine *machine
 }
 
 bool schedule_is_no_worse(const PictureUnit *unit, const PictureMachine *here, const PictureMachine *there) {
+        if (here->shape != there->shape)
+                return here->shape < there->shape;
         return avoided_here(unit, here) <= avoided_here(unit, there) && spread_here(unit, here) <= spread_here(unit, there);
 }
 
 typedef struct Score {
         size_t avoided, spread, load;
         bool has_image;
+        PictureShape shape;
 } Score;
 
 static bool score_is_better(const Score *a, const char *a_id, const Score *b, const char *b_id) {
+        if (a->shape != b->shape)
+                return a->shape < b->shape;
         if (a->avoided != b->avoided)
                 return a->avoided < b->avoided;
         if (a->spread != b->spread)
@@ -301,7 +306,7 @@ static bool score_is_better(const Score *a, const char *a_id, const Score *b, co
 
 static Score score_of(const PictureUnit *unit, const PictureMachine *machine) {
         return (Score){avoided_here(unit, machine), spread_here(unit, machine), load_without(machine, unit),
-                       string_list_contains(&unit->requirements->image_holders, machine->id)};
+                       string_list_contains(&unit->requirements->image_holders, machine->id), machine->shape};
 }
 
 bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b) {
@@ -342,7 +347,7 @@ static void note_refusal(Decision *decision, ObstacleKind kind, const PictureMac
 }
 
 static Score score_of_team(const PictureTeam *team, const PictureMachine *machine) {
-        Score score = {.load = picture_machine_load(machine)};
+        Score score = {.load = picture_machine_load(machine), .shape = machine->shape};
 
         for (size_t i = 0; i < team->members.length; i++) {
                 const PictureUnit *unit = team->members.items[i];
@@ -477,6 +482,8 @@ Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
         decision.machine = picture_least_loaded(picture, unit, is_able, &decision.eligible);
         if (!decision.machine && !picture->index.valid) /* there was no memory for it */
                 return schedule_decide(picture, unit);
+        if (decision.machine && decision.machine->shape != SHAPE_WELL)
+                return schedule_decide(picture, unit);
         decision.machines = picture->machines.length;
         decision.load = decision.machine ? picture_machine_load(decision.machine) : 0;
         return decision;
@@ -485,6 +492,8 @@ Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
 static void describe_wishes(const Decision *decision, Buffer *to) {
         if (decision->has_image)
                 (void)buffer_append_string(to, " among those that have its image");
+        if (decision->machine->shape >= SHAPE_ILL)
+                (void)buffer_append_string(to, ", although it is ill");
         if (decision->avoided > 0)
                 (void)buffer_printf(to, ", although %zu units that it avoids are there", decision->avoided);
         if (!decision->spreads)

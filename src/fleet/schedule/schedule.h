@@ -70,7 +70,8 @@ typedef struct Decision {
 
 #define SPREAD_NO_VALUE SIZE_MAX
 
-/* Of the machines that may run the unit: those with the fewest units that it avoids, of these those whose value of Spread=
+/* Of the machines that may run the unit: those in the best shape, of these those with the fewest units that it avoids,
+ * of these those whose value of Spread=
  * has the fewest of its group, then those with its image, then the one with the fewest units, then with the least ID. Where the
  * unit is now does not count. For units that are not global; the desired state is not looked at. */
 Decision schedule_decide(const Picture *picture, const PictureUnit *unit);
@@ -117,7 +118,7 @@ bool schedule_replaces(const Picture *picture, const PictureUnit *by, const Pict
 /* Units on such a way; what lies behind more of them is not seen. */
 #define SCHEDULE_CHAIN_MAX 128
 
-/* Whether the wishes of the unit, Avoids= and Spread=, are met on a machine at least as well as on another. */
+/* Whether a machine is in better shape than another, or is in the same and meets the unit's Avoids= and Spread= at least as well. */
 bool schedule_is_no_worse(const PictureUnit *unit, const PictureMachine *here, const PictureMachine *there);
 
 /* What is left of a machine's memory and CPUs for the unit, leaving itself aside. */

@@ -9,6 +9,7 @@
 #define PROGRESS_NETWORK PROGRESS_WAITING "the cluster network" /* a part of each start, and no trouble */
 #define PROGRESS_CONTAINER PROGRESS_WAITING "the container engine to end its last container"
 #define PROGRESS_GROUP PROGRESS_WAITING "its group to stop on the machine that it comes from"
+#define PROGRESS_ROLE PROGRESS_WAITING "another instance to take its role, because its machine is ill"
 #define PROGRESS_PULLING "pulling image "
 
 /* The progress of a unit that has failed, while its agent looks for the reason. */

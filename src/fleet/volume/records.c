@@ -99,7 +99,8 @@ bool volume_fence_equals(const VolumeFence *a, const VolumeFence *b) {
         if (a->ttl_sec == 0 || b->ttl_sec == 0)
                 return a->ttl_sec == b->ttl_sec;
         if (a->ttl_sec != b->ttl_sec || a->copy_rank != b->copy_rank || a->is_proven != b->is_proven ||
-            a->is_leaving != b->is_leaving || a->addresses.length != b->addresses.length)
+            a->is_leaving != b->is_leaving || a->generation != b->generation ||
+            a->addresses.length != b->addresses.length)
                 return false;
         for (size_t i = 0; i < a->addresses.length; i++)
                 if (!str_equals(a->addresses.items[i], b->addresses.items[i]))
@@ -111,11 +112,16 @@ void volume_fence_deinit(VolumeFence *fence) {
         string_list_deinit(&fence->addresses);
 }
 
+const char *const volume_harm_names[VOLUME_HARMS] = {
+        [VOLUME_UNHARMED] = "", [VOLUME_HARM_UNWRITABLE] = "unwritable", [VOLUME_HARM_UNREADABLE] = "unreadable"};
+
 static void write_fence(JsonWriter *json, const VolumeFence *fence) {
         json_field_object(json, "fence");
         json_field_u64(json, "format", FENCE_FORMAT);
         json_field_u64(json, "ttlSec", fence->ttl_sec);
         json_field_u64(json, "copyRank", fence->copy_rank);
+        if (fence->generation > 0)
+                json_field_u64(json, "generation", fence->generation);
         json_field_bool(json, "proven", fence->is_proven);
         json_field_bool(json, "leaving", fence->is_leaving);
         json_field_strings(json, "addresses", &fence->addresses);
@@ -129,6 +135,7 @@ static int read_fence(const json_t *object, VolumeFence *fence) {
         if (json_amount(object, "format") != FENCE_FORMAT || !read_number(object, "ttlSec", INT32_MAX, &fence->ttl_sec))
                 return 0;
         fence->copy_rank = json_amount(object, "copyRank");
+        fence->generation = json_amount(object, "generation");
         fence->is_proven = json_flag(object, "proven");
         fence->is_leaving = json_flag(object, "leaving");
         for (size_t i = 0; i < json_array_size(addresses); i++)
@@ -157,6 +164,8 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
                 json_field_string(&json, "problem", report->problem);
         if (report->fence.ttl_sec > 0)
                 write_fence(&json, &report->fence);
+        if (report->harm != VOLUME_UNHARMED)
+                json_field_string(&json, "harm", volume_harm_names[report->harm]);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -164,7 +173,8 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
 int volume_report_read(const char *text, VolumeReport *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
         size_t content = json_word(object, "content", content_names, ARRAY_SIZE(content_names));
-        VolumeReport report = {0};
+        const size_t harm = json_word(object, "harm", volume_harm_names, VOLUME_HARMS);
+        VolumeReport report = {.harm = harm == VOLUME_HARMS ? VOLUME_UNHARMED : (VolumeHarm)harm};
 
         if (content == ARRAY_SIZE(content_names) || !read_number(object, "asked", INT64_MAX, &report.asked) ||
             !read_number(object, "mark", VOLUME_GENERATION_MAX, &report.found.mark) ||

@@ -60,22 +60,34 @@ typedef struct VolumeFence {
         uint64_t ttl_sec; /* of that registration; 0: nothing is declared */
         uint64_t
                 copy_rank; /* of the newest whole copy elsewhere, in milliseconds; 0: there is none, or it is overdue */
-        bool is_proven;    /* the units have been healthy on this generation */
-        bool is_leaving;   /* the machine or its daemon is being shut down */
+        uint64_t generation;  /* that it is about, if the report cannot say so by its mark; otherwise 0 */
+        bool is_proven;       /* the units have been healthy on this generation */
+        bool is_leaving;      /* the machine or its daemon is being shut down */
         StringList addresses; /* of the group's containers, sorted */
 } VolumeFence;
 
 bool volume_fence_equals(const VolumeFence *a, const VolumeFence *b);
 void volume_fence_deinit(VolumeFence *fence);
 
+/* What an ill disk does to a volume (docs/formats/illness.md). */
+typedef enum VolumeHarm {
+        VOLUME_UNHARMED,
+        VOLUME_HARM_UNWRITABLE,
+        VOLUME_HARM_UNREADABLE,
+        VOLUME_HARMS,
+} VolumeHarm;
+
+extern const char *const volume_harm_names[VOLUME_HARMS];
+
 /* A machine's answer to one version of a record. It also promises that no unit there uses the volume, unless that
- * version makes the machine its settled home. Strings as in VolumeRecord. */
+ * version makes the machine its settled home, or the fence has silenced the units for a recovery. Strings as in VolumeRecord. */
 typedef struct VolumeReport {
         uint64_t asked; /* the store's index of that version */
         const char *epoch;
         VolumeFinding found;
         const char *problem; /* why it could not look, or mark; "": none */
         VolumeFence fence;
+        VolumeHarm harm;
 } VolumeReport;
 
 typedef struct CensusEntry {

@@ -157,7 +157,7 @@ static int apply(Tree *tree, Command command, const char *path) {
 /* What fleet keeps of machines; units, what is wanted of them, and updates under way stay. */
 static int drop_machines(Tree *tree, Slice prefix, WallUsec now) {
         static const char *const names[] = {"machines", "states", "state", "schedule", "cordon",
-                                            "ban",      "move",   "lease", "secrets"};
+                                            "ban",      "move",   "lease", "secrets",  "relief"};
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(names); i++) {
